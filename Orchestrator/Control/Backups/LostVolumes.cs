@@ -6,8 +6,11 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Decides which volumes of a dead node <c>node replace</c> restores from backups, in one namespace. A node's
-/// copy of a volume is stale once another copy has replaced it. Pure.</summary>
+/// <summary>Decides which volumes <c>node replace</c> restores from backups, in one namespace. Pure.</summary>
+/// <remarks>A <see cref="Volume"/> is one node's copy of a volume. Two kinds of the dead node's copies need a restore:
+/// 1. An active copy, which is one that tasks mount.
+/// 2. A copy whose restore from a database dump is unfinished. Only a running database can load a dump, so that restore
+///    has already switched the tasks to a new copy, and marked the dead node's copy as stale (replaced).</remarks>
 public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 {
     private readonly BackupCatalog _catalog = new(state);
@@ -22,17 +25,16 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         state.All(StoredKinds.BackupRuns).Values
             .FirstOrDefault(run => run is { IsRestore: true, IsFinished: false } && run.Volume == volume);
 
-    /// <summary>The copies to restore, grouped by the tasks that share them.</summary>
+    /// <summary>The copies to restore, grouped by the tasks that share them. Unfinished dump restores come last,
+    /// because their database task may be waiting for a volume that is not restored yet.</summary>
     public IEnumerable<List<Volume>> RestoreGroups(DateTimeOffset now)
     {
-        // While a database dump is being loaded into a new copy, the previous copy is stale and locked. It is included,
-        // but sorted last, because the loading task may be waiting for a volume that is not restored yet.
         var remaining = Copies.Where(copy => copy.IsActive || copy.Lock is { IsLoading: true })
-            .OrderBy(copy => copy.IsStale).ToList();
+            .OrderBy(IsInDumpRestore).ToList();
         while (remaining is [var first, ..])
         {
-            var mountedTogether = new MoveGroup(state, [first], now).Copies;
-            var group = remaining.FindAll(copy => mountedTogether.Any(other => other.Key == copy.Key));
+            var mountedBySameTasks = new MoveGroup(state, [first], now).Copies;
+            var group = remaining.FindAll(copy => mountedBySameTasks.Any(other => other.Key == copy.Key));
             remaining.RemoveAll(group.Contains);
             yield return group;
         }
@@ -44,16 +46,15 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         var arguments = EngineNames.Arguments(copy.Name);
         if (UnfinishedRestoreOf(state, copy.DisplayName) is not null)
             return null; // its restore has already begun
-        if (copy is { IsPerNode: true, Slots.IsEmpty: true })
+        if (copy is { IsPerNode: true, Slots.IsEmpty: true }) // not the data of a particular replica
             return "each node has its own copy";
         var policy = _catalog.PolicyOf(copy.Namespace, copy.DisplayName);
         if (ReplicaVolumes.MayBeReplica(state, copy))
         {
-            // The volume of a database replica may get its data back from the other replicas instead.
+            // The volume may belong to a member of a database cluster, which can recover its data from the others.
             var text = $"it belongs to a replica. If the members replicate, {ReplicaVolumes.Advice(state, copy)}";
-            return policy is null || copy.IsPerNode || ReplicaVolumes.IsReplicated(state, copy)
-                ? text
-                : $"{text}; if they are independent: swarmnet volume restore {arguments}";
+            var mayBeIndependent = policy is not null && !copy.IsPerNode && !ReplicaVolumes.IsReplicated(state, copy);
+            return mayBeIndependent ? $"{text}; if they are independent: swarmnet volume restore {arguments}" : text;
         }
         return policy is null ? $"it has no backup. To give up its data, {VolumeAdvice.StartEmpty(arguments)}" : null;
     }
@@ -76,21 +77,24 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         $"volume {copy.DisplayName} was reset or has failed over, and keeps its current data. To return to its "
         + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}");
 
-    /// <summary>Whether a service is down without this copy: either a dump is being loaded into the copy's replacement,
-    /// or a service that mounts the copy, and is not global, has no ready task.</summary>
-    public bool IsNeeded(Volume copy) =>
-        copy.IsStale || _users.UsersOf(copy).Any(user => user.PinnedNode is null && !HasServingTask(user.ServiceId));
+    /// <summary>Whether a service is down until this copy from <see cref="RestoreGroups"/> is restored.</summary>
+    public bool IsNeeded(Volume copy) => IsInDumpRestore(copy) || _users.UsersOf(copy).Any(IsOfUnavailableService);
 
     public BackupRun? LastBackupOf(string volume) => LastBackupNamed(_catalog.BackupNameOf(ns, volume));
 
-    /// <summary>The newest backup contains this copy's data, but a reset or a failover has replaced the copy.</summary>
+    /// <summary>Among the copies to restore, only those of an unfinished dump restore are stale.</summary>
+    private static bool IsInDumpRestore(Volume copyToRestore) => copyToRestore.IsStale;
+
+    /// <summary>The newest backup has this copy's data, but a reset or a failover gave the tasks other data. Copies
+    /// with the same lineage ID hold the same data.</summary>
     private bool WasReplaced(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
         && LastBackupNamed(copy.DisplayName)?.LineageId == copy.LineageId
-        && CurrentCopies.Of(state, copy.Name).All(current => current.LineageId != copy.LineageId);
+        && CurrentCopies.Of(state, copy.Name).All(active => active.LineageId != copy.LineageId);
 
     private BackupRun? LastBackupNamed(string volume) =>
         _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
 
-    private bool HasServingTask(ServiceId service) =>
-        state.TasksOf(service).Values.Any(task => task.Status.IsServing && !NodeEviction.IsNodeLost(state, task));
+    /// <summary>The task's service has no ready task, and is not global (pinned to each node).</summary>
+    private bool IsOfUnavailableService(ServiceTask task) => task.PinnedNode is null
+        && !state.TasksOf(task.ServiceId).Values.Any(t => t.Status.IsServing && !NodeEviction.IsNodeLost(state, t));
 }

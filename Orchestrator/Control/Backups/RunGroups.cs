@@ -27,22 +27,22 @@ public static class RunGroups
     /// A restore uses the newest snapshot, so an incomplete backup would shadow the older, complete ones.</summary>
     public static string? FindMissingVolume(StateSnapshot state, BackupRun[] runs, SnapshotHistory history)
     {
-        if (runs[0].IsRestore || SnapshotNames.KindOf(runs[0]) != SnapshotNames.Stop)
+        if (!IsColdBackup(runs[0]))
             return null;
         var (catalog, ns) = (new BackupCatalog(state), runs[0].Namespace);
-        var names = Array.ConvertAll(runs, run => run.Volume);
+        var members = Array.ConvertAll(runs, run => run.Volume);
         var siblings = new VolumeSiblings(state, ns);
         // Read the earlier members from the restic repository: a restored cluster state lacks the most recent runs.
-        var earlierMembers = names.Select(history.DefaultOf).OfType<ResticSnapshot>()
-            .SelectMany(SnapshotNames.SiblingsOf).ToArray();
-        // If no service mounts these volumes, no spec defines siblings. Use the unmounted earlier members instead.
-        var ofRemovedService = names.Any(IsMounted) ? [] : earlierMembers.Where(name => !IsMounted(name));
-        return names.SelectMany(siblings.Of).Concat(ofRemovedService).Except(names)
-            .FirstOrDefault(name => CanJoinGroup(name) && WasInGroup(name));
+        var newestSnapshots = members.Select(history.DefaultOf).OfType<ResticSnapshot>();
+        var earlierMembers = newestSnapshots.SelectMany(SnapshotNames.SiblingsOf).ToArray();
+        var expected = members.SelectMany(siblings.Of);
+        if (!members.Any(IsMounted)) // the service was removed, so no spec defines the siblings
+            expected = expected.Concat(earlierMembers.Where(name => !IsMounted(name)));
+        return expected.Except(members).FirstOrDefault(name => CanJoinGroup(name) && WasInGroup(name));
 
         bool IsMounted(string name) => siblings.ServicesOf(name).Any();
 
-        // Only backups that stop the tasks form groups, and only for volumes that are on at most one node.
+        // Only cold backups, which stop the tasks, form groups, and only for volumes that are on at most one node.
         bool CanJoinGroup(string name) =>
             catalog.PolicyOf(ns, name) is { Settings.Consistency: BackupConsistency.Stop }
             && BackupCatalog.ActiveCopies(state, ns, name).Length <= 1;
@@ -51,11 +51,10 @@ public static class RunGroups
             || catalog.BackupsOf(ns, name).Any(run => run is { Phase: BackupPhase.Succeeded, Group.Length: > 0 });
     }
 
-    /// <summary>Builds a queued run's group without storing it. A backup that stops tasks adds the siblings.</summary>
+    /// <summary>Builds a queued run's group without storing it. Only a cold backup adds the siblings.</summary>
     public static BackupRun[] Create(StateSnapshot state, BackupRun run, DateTimeOffset now)
     {
-        if (run.IsRestore || SnapshotNames.KindOf(run) != SnapshotNames.Stop
-            || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var copy])
+        if (!IsColdBackup(run) || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var copy])
             return RunsOf(state, run);
         var catalog = new BackupCatalog(state);
         var siblings = new VolumeSiblings(state, run.Namespace).BackedUpWith(copy);
@@ -69,4 +68,7 @@ public static class RunGroups
                 next => next is { Phase: BackupPhase.Queued, Error: "", Settings.Consistency: BackupConsistency.Stop })
             ?? BackupScheduler.NewRun(catalog.PolicyOf(run.Namespace, volume)!, volume, RunIdOf(run, volume), now);
     }
+
+    private static bool IsColdBackup(BackupRun run) =>
+        !run.IsRestore && SnapshotNames.KindOf(run) == SnapshotNames.Stop;
 }

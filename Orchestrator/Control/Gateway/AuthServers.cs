@@ -5,43 +5,43 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Forward authentication, as in Traefik: the gateway's proxy checks each request to a protected service (a
-/// "site") with an auth server. The proxy can reach every task, and passes a denial's body to the client, so namespace
+/// <summary>Forward authentication, as in Traefik: the gateway's proxy checks each request to a protected service (the
+/// backend) with an auth server. The proxy can reach every task, and passes a denial's body to the client, so namespace
 /// isolation and <c>--allow-from</c> are enforced here, when the server's address is resolved. Pure.</summary>
 public static class AuthServers
 {
-    private static readonly ConditionalWeakTable<StateSnapshot, ILookup<ServiceId, AuthReference>> ReferencesByServer =
-        [];
+    private static readonly ConditionalWeakTable<StateSnapshot, ILookup<ServiceId, AuthReference>> ReferenceCache = [];
 
-    public static (AuthServer? Server, string? Problem) Resolve(StateSnapshot state, Service site, AuthAddress address)
+    public static (AuthServer? Server, string? Problem) Resolve(
+        StateSnapshot state, Service backend, AuthAddress address)
     {
         state = state.AllNamespaces;
-        var ns = NamespaceOf(site, address);
+        var ns = NamespaceOf(backend, address);
         var (service, port) = Find(state.In(ns), address);
 
         // Both cases share one message, so that it does not reveal which services the other namespace has.
-        if (ns != site.Namespace && (service is null || !ShareNetwork(state, site, service)))
+        if (ns != backend.Namespace && (service is null || !ShareNetwork(state, backend, service)))
             return (null, $"no service {address.Name} of namespace {address.Namespace} shares a network with this "
                 + "service: attach both to a shared network");
         if (service is null)
-            return (null, address.IsServiceName
+            return (null, address.IsServiceName // the URL names a Kubernetes Service
                 ? $"port {address.Port} of the name {address.Name} must lead to exactly one service"
                 : $"service {address.Name} not found: create it, or correct the name");
         if (state.NetworksOf(service.Spec).IsEmpty)
             return (null, $"the gateway cannot reach service {address.Name}: give it an overlay network or a domain");
-        if (NetworkPolicies.Of(state, service)?.Allows(site.Id, port) == false)
+        if (NetworkPolicies.Of(state, service)?.Allows(backend.Id, port) == false)
             return (null, $"service {address.Name} does not accept this caller: add it to its --allow-from");
         if (AutoscaleOptions.Policy.Of(service.Spec) is { Min: 0 })
             return (null, $"authentication requests cannot wake service {address.Name}: set its --autoscale min=1");
         return (new AuthServer { Service = service.Id, Port = port }, null);
     }
 
-    /// <returns>why the gateway refuses the requests that need forward authentication, or null</returns>
-    public static string? Problem(StateSnapshot state, Service site)
+    /// <returns>why the gateway rejects the requests that need forward authentication, or null</returns>
+    public static string? Problem(StateSnapshot state, Service backend)
     {
-        foreach (var address in GatewayOptions.AuthAddressesOf(site.Spec.Labels))
+        foreach (var address in GatewayOptions.AuthAddressesOf(backend.Spec.Labels))
         {
-            var (server, problem) = Resolve(state, site, address);
+            var (server, problem) = Resolve(state, backend, address);
             if (server is null)
                 return problem;
             if (!state.AllNamespaces.TasksOf(server.Service).Values.Any(task => task.Status.IsServing))
@@ -52,8 +52,7 @@ public static class AuthServers
 
     /// <summary>Validates the newly added addresses that point to another namespace. An auth server in the same
     /// namespace need not exist yet, because the stack may create it later.</summary>
-    public static string? Validate(StateSnapshot state, Service desired, Service? old) =>
-    (
+    public static string? Validate(StateSnapshot state, Service desired, Service? old) => (
         from address in GatewayOptions.AuthAddressesOf(desired.Spec.Labels)
             .Except(GatewayOptions.AuthAddressesOf(old?.Spec.Labels ?? StringMap.Empty))
         let ns = NamespaceOf(desired, address)
@@ -66,72 +65,72 @@ public static class AuthServers
 
     /// <summary>The services of all namespaces that authenticate through this server.</summary>
     public static IEnumerable<Service> ProtectedServicesOf(StateSnapshot state, ServiceId server) =>
-        ReferencesOf(state)[server].Where(reference => !reference.IsFromOldSpec).Select(reference => reference.Site)
-            .Distinct().Select(id => state.AllNamespaces.Service(id)!);
+        ReferencesOf(state)[server].Where(reference => !reference.IsFromEarlierSpec)
+            .Select(reference => reference.Backend).Distinct().Select(id => state.AllNamespaces.Service(id)!);
 
-    /// <summary>For each address that resolves differently after a change, the IDs of its site and server.</summary>
+    /// <summary>For each address that resolves differently after a change, the IDs of its backend and server.</summary>
     public static IEnumerable<string> Affected(StateSnapshot before, StateSnapshot after)
     {
-        if (!SitesIn(before).Any() && !SitesIn(after).Any())
+        if (!BackendsIn(before).Any() && !BackendsIn(after).Any())
             return [];
         if (ReferenceEquals(before.Services, after.Services) && ReferenceEquals(before.Networks, after.Networks)
             && ReferenceEquals(before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames)))
         {
             // Most changes concern tasks, and need not resolve the addresses again.
-            ReferencesByServer.TryAdd(after, ReferencesOf(before));
+            ReferenceCache.TryAdd(after, ReferencesOf(before));
             return [];
         }
         var changed = ReferencesOf(before).SelectMany(references => references).ToHashSet();
         changed.SymmetricExceptWith(ReferencesOf(after).SelectMany(references => references));
-        return changed.SelectMany(reference => new[] { reference.Site.Value, reference.Server.Service.Value });
+        return changed.SelectMany(reference => new[] { reference.Backend.Value, reference.Server.Service.Value });
     }
 
     private static ILookup<ServiceId, AuthReference> ReferencesOf(StateSnapshot snapshot) =>
-        ReferencesByServer.GetValue(snapshot.AllNamespaces, static state => (
-            from site in SitesIn(state)
-            let current = GatewayOptions.AuthAddressesOf(site.Spec.Labels).ToList()
-            from address in current.Union(OldSpecAddressesOf(state, site))
-            let server = Resolve(state, site, address).Server
+        ReferenceCache.GetValue(snapshot.AllNamespaces, static state => (
+            from backend in BackendsIn(state)
+            let current = GatewayOptions.AuthAddressesOf(backend.Spec.Labels).ToList()
+            from address in current.Union(EarlierAddressesOf(state, backend))
+            let server = Resolve(state, backend, address).Server
             where server is not null
-            select new AuthReference(site.Id, address.Url, server, !current.Contains(address)))
+            select new AuthReference(backend.Id, address.Url, server, !current.Contains(address)))
             .ToLookup(reference => reference.Server.Service));
 
-    private static IEnumerable<Service> SitesIn(StateSnapshot state) => RouteIndexKeys
+    /// <summary>Looks up the services that use forward authentication, or whose earlier specs still apply.</summary>
+    private static IEnumerable<Service> BackendsIn(StateSnapshot state) => RouteIndexKeys
         .ServicesWithPrefix(state, RouteIndexKeys.OnForwardAuth)
         .UnionBy(RouteIndexKeys.ServicesWithPrefix(state, RouteIndexKeys.OnEarlierRules), service => service.Id);
 
-    /// <summary>The auth addresses of old specs, which still apply during a rolling update. The result must not depend
-    /// on tasks, because <see cref="Affected"/> reuses the cached references when only tasks have changed.</summary>
-    private static IEnumerable<AuthAddress> OldSpecAddressesOf(StateSnapshot state, Service site) =>
-        state.IndexEntries.ContainsKey(RouteIndexKeys.OnEarlierRules + site.Key)
-            ? state.RevisionsOf(site.Id).Select(revision => revision.Spec.Labels)
-                .Append(site.FormerRoutes?.Labels ?? StringMap.Empty).SelectMany(GatewayOptions.AuthAddressesOf)
+    /// <summary>Earlier specs still apply during a rolling update, or while a removed route awaits its new service. The
+    /// result must not depend on tasks: <see cref="Affected"/> keeps the cache when only tasks change.</summary>
+    private static IEnumerable<AuthAddress> EarlierAddressesOf(StateSnapshot state, Service backend) =>
+        state.IndexEntries.ContainsKey(RouteIndexKeys.OnEarlierRules + backend.Key)
+            ? state.RevisionsOf(backend.Id).Select(revision => revision.Spec.Labels)
+                .Append(backend.FormerRoutes?.Labels ?? StringMap.Empty).SelectMany(GatewayOptions.AuthAddressesOf)
             : [];
 
-    private static string NamespaceOf(Service site, AuthAddress address) =>
-        address.Namespace is null ? site.Namespace : Namespaces.ToStored(address.Namespace);
+    private static string NamespaceOf(Service backend, AuthAddress address) =>
+        address.Namespace is null ? backend.Namespace : Namespaces.ToStored(address.Namespace);
 
-    /// <summary>Finds the target service. A service name (like a Kubernetes Service) must select exactly one.</summary>
+    /// <summary>The address names a swarmnet service, or a Kubernetes Service that must select exactly one.</summary>
     private static (Service? Service, int Port) Find(StateSnapshot view, AuthAddress address)
     {
-        if (!address.IsServiceName)
+        if (!address.IsServiceName) // not a Kubernetes Service
             return (view.ServiceNamed(address.Name), address.Port);
-        var names = view.All(StoredKinds.ServiceNames).Values.Select(name => name.Spec)
-            .Where(name => name.DnsName.Equals(address.Name, StringComparison.OrdinalIgnoreCase));
-        if (names.ToArray() is not [{ Services: [var only] } spec])
+        var matches = view.All(StoredKinds.ServiceNames).Values.Select(record => record.Spec)
+            .Where(candidate => candidate.DnsName.Equals(address.Name, StringComparison.OrdinalIgnoreCase));
+        if (matches.ToArray() is not [{ Services: [var selected] } spec])
             return default;
         if (spec.Ports.IsEmpty || spec.Headless)
-            return (view.ServiceNamed(only), address.Port);
+            return (view.ServiceNamed(selected), address.Port);
         var port = spec.Ports.FirstOrDefault(entry => (entry.Protocol, entry.Port) == (PortProtocol.Tcp, address.Port))
             ?.TargetPort;
-        return port is null ? default : (view.ServiceNamed(only), port.Value);
+        return port is null ? default : (view.ServiceNamed(selected), port.Value);
     }
 
     /// <summary>Checks both namespaces, because a network may no longer be shared with one of them.</summary>
-    private static bool ShareNetwork(StateSnapshot state, Service site, Service server) =>
-        state.In(site.Namespace).NetworksOf(site.Spec).Where(network => !network.Spec.Ingress)
+    private static bool ShareNetwork(StateSnapshot state, Service backend, Service server) =>
+        state.In(backend.Namespace).NetworksOf(backend.Spec).Where(network => !network.Spec.Ingress)
             .IntersectBy(state.In(server.Namespace).NetworksOf(server.Spec).Select(n => n.Id), n => n.Id).Any();
 
-    /// <param name="IsFromOldSpec">only an old spec has the address; see <see cref="EffectiveSpecs"/></param>
-    private sealed record AuthReference(ServiceId Site, string Url, AuthServer Server, bool IsFromOldSpec);
+    private sealed record AuthReference(ServiceId Backend, string Url, AuthServer Server, bool IsFromEarlierSpec);
 }

@@ -2,15 +2,13 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Networks;
 
-/// <summary>
-/// Allocates task addresses round-robin. A released address is reused last, because caches and connections may still
-/// refer to its previous owner. A new instance continues after the newest address in the state. Not thread-safe.
-/// </summary>
+/// <summary>Allocates task addresses round-robin. A released address is reused last, because caches and connections may
+/// still refer to its old owner. A new instance continues after the newest stored address. Not thread-safe.</summary>
 public sealed class TaskAddresses
 {
     private readonly Dictionary<NetworkId, Cursors> _networks = [];
     private StateSnapshot _state = StateSnapshot.Empty;
-    private long _schedulingRun;
+    private long _cycle;
 
     public TaskAddresses()
     {
@@ -18,10 +16,10 @@ public sealed class TaskAddresses
 
     public TaskAddresses(StateSnapshot state) => Begin(state);
 
-    /// <summary>Starts a scheduling run. Earlier allocations are either in the state or were not committed.</summary>
+    /// <summary>Starts a scheduling cycle. Earlier allocations are either in the state or were not committed.</summary>
     public void Begin(StateSnapshot state)
     {
-        (_state, _schedulingRun) = (state, _schedulingRun + 1);
+        (_state, _cycle) = (state, _cycle + 1);
         if (_networks.Count <= state.Networks.Count)
             return;
         foreach (var removed in _networks.Keys.Where(id => state.Network(id) is null).ToArray())
@@ -34,21 +32,19 @@ public sealed class TaskAddresses
         return cursors.Ipv4.HasFree(_state) && cursors.Ipv6?.HasFree(_state) != false;
     }
 
-    /// <summary>Allocates the next free address for the rest of this run.</summary>
+    /// <summary>Allocates the next free address for the rest of this cycle.</summary>
     public NetworkAddress Take(SwarmNetwork network)
     {
         Invariant.Require(HasFree(network), "the caller has checked that an address is free");
         var cursors = CursorsOf(network);
-        return new NetworkAddress
-        {
-            Network = network.Id, Address = cursors.Ipv4.Take(), Address6 = cursors.Ipv6?.Take() ?? "",
-        };
+        return new() { Network = network.Id, Address = cursors.Ipv4.Take(), Address6 = cursors.Ipv6?.Take() ?? "" };
     }
 
     private Cursors CursorsOf(SwarmNetwork network)
     {
+        // Added subnets need new cursors, but not within a cycle: new cursors would not know its allocations.
         if (!_networks.TryGetValue(network.Id, out var cursors)
-            || (cursors.Run != _schedulingRun && cursors.ExtraSubnets != network.ExtraSubnets.Length))
+            || (cursors.Cycle != _cycle && cursors.ExtraSubnetCount != network.ExtraSubnets.Length))
         {
             var newest = NewestOn(network.Id);
             cursors = new Cursors(
@@ -57,9 +53,9 @@ public sealed class TaskAddresses
                 network.ExtraSubnets.Length);
             _networks[network.Id] = cursors;
         }
-        if (cursors.Run != _schedulingRun)
+        if (cursors.Cycle != _cycle)
         {
-            cursors.Run = _schedulingRun;
+            cursors.Cycle = _cycle;
             cursors.Ipv4.Begin();
             cursors.Ipv6?.Begin();
         }
@@ -69,7 +65,7 @@ public sealed class TaskAddresses
     /// <summary>The address of the newest task, including finished tasks that are still stored.</summary>
     private NetworkAddress? NewestOn(NetworkId network)
     {
-        // Claims are the store's secondary index. These name the tasks and services on the network.
+        // The value of each index entry is the ID of a task or of a service on the network.
         var services = _state.IndexEntries.StartingWith(IndexKey.OnNetwork(network))
             .Select(entry => _state.Tasks.GetValueOrDefault(entry.Value)?.ServiceId ?? new ServiceId(entry.Value))
             .Distinct();
@@ -81,12 +77,12 @@ public sealed class TaskAddresses
         NetworkAddress? OnNetwork(ServiceTask task) => task.Addresses.FirstOrDefault(ip => ip.Network == network);
     }
 
-    private sealed record Cursors(RingCursor Ipv4, RingCursor? Ipv6, int ExtraSubnets)
+    private sealed record Cursors(RingCursor Ipv4, RingCursor? Ipv6, int ExtraSubnetCount)
     {
-        public long Run { get; set; }
+        public long Cycle { get; set; }
     }
 
-    /// <summary>Iterates over the network's addresses with wrap-around, at most once per scheduling run.</summary>
+    /// <summary>Iterates over the network's addresses with wrap-around, at most once per scheduling cycle.</summary>
     /// <param name="last">the last allocated address; null or empty if none</param>
     private sealed class RingCursor(NetworkId network, AddressSpace addresses, string? last)
     {

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.Control.Scheduling;
 
+/// <summary>The task-to-node assignments of the current scheduling cycle, with a lookup by service.</summary>
 internal sealed class CyclePlacements
 {
     private readonly List<(ServiceTask Task, int Node)> _all = [];
@@ -26,7 +27,7 @@ internal sealed class CyclePlacements
             yield return this[at];
     }
 
-    /// <summary>Indexed lazily: a run of new services without affinities needs no lookups.</summary>
+    /// <summary>The index is built lazily, because new services without affinities need no lookups.</summary>
     private void UpdateIndex()
     {
         for (var at = _previous.Count; at < _all.Count; at++)

@@ -4,7 +4,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Schedules pending tasks when one may fit. As in kube-scheduler, events retry refused tasks.</summary>
+/// <summary>Schedules pending tasks. As in kube-scheduler, cluster events requeue unschedulable tasks.</summary>
 public sealed class SchedulingController : IController
 {
     private const string PendingTasksKey = "pending";
@@ -27,6 +27,7 @@ public sealed class SchedulingController : IController
     /// <summary>Pending reasons can be long.</summary>
     private const int MaxReasonsPerBatch = 500;
 
+    /// <summary>The delay lets a client create all services of a stack before a new volume's node is chosen.</summary>
     private readonly Scheduler _scheduler = new() { StackDelay = TimeSpan.FromSeconds(2) };
 
     /// <summary>The kinds of change since the last decision that may let a task fit. Initially all.</summary>
@@ -39,7 +40,7 @@ public sealed class SchedulingController : IController
 
     public TableSet Watches { get; } = new(
         Table.Clusters, Table.Nodes, Table.Services, Table.Tasks, Table.Networks, Table.Containers, Table.Volumes,
-        Table.Standalones, Table.Namespaces, Table.Placements, Table.GatewaySettings);
+        Table.Standalones /* docker run */, Table.Namespaces, Table.Placements, Table.GatewaySettings);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
@@ -75,16 +76,16 @@ public sealed class SchedulingController : IController
 
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
-        // Uncommitted placements held capacity for which other tasks may have been refused.
+        // Uncommitted placements held capacity, which may have made other tasks unschedulable.
         if (!_lastPlaced.All(placed => context.State.Task(placed.Task.Id)?.NodeId == placed.Node.Id))
             _events = RequeueEvents.All;
         var decision = _scheduler.Decide(
             context.State, context.Now, seed: context.State.Index, _events, usage: context.Usage);
         (_events, _lastDecisionState, _lastPlaced) = (RequeueEvents.None, context.State, decision.Placed);
         var placed = InBatches(decision.Placed).Select(batch => Assign(batch, context.Now));
-        var preempted = decision.Preempted.Select(item => Evict(item, UnschedulableOf(item.For, decision), context.Now));
+        var preempted = decision.Preempted.Select(item => Evict(item, PreemptorOf(item, decision), context.Now));
         var preemptors = decision.Preempted.Select(item => item.For.Id).ToHashSet(); // Evict stores their reasons
-        var unschedulable = decision.Refused.Where(pending => HasChanged(pending) && !preemptors.Contains(pending.Task.Id))
+        var unschedulable = decision.Refused.Where(item => HasChanged(item) && !preemptors.Contains(item.Task.Id))
             .Chunk(MaxReasonsPerBatch).Select(batch => StoreReasons(batch, context.Now));
         return new ControllerDecision([.. placed, .. preempted, .. unschedulable], decision.RequeueAt);
     }
@@ -123,34 +124,35 @@ public sealed class SchedulingController : IController
             NodeId = placed.Node.Id,
             Allocation = placed.Allocation,
             Nomination = null,
-            IsIsolated = placed.Volumes.Any(DumpLoads.IsLoading),
+            IsIsolated = placed.Volumes.Any(DumpLoads.IsLoading), // no traffic while a database dump is restored
             Addresses = placed.Addresses,
             Meta = placed.Task.Meta.Touched(now),
             Status = status,
         }));
-        // If several tasks share a volume, the row with the most slots is the newest.
+        // Each placement adds its slot to the volume's record, so the version with the most slots is the newest.
         var volumes = batch.Where(placed => !placed.Volumes.IsEmpty).SelectMany(placed => placed.Volumes)
-            .GroupBy(volume => volume.Key).Select(rows => VolumeChangeSet.ChangeOf(rows.MaxBy(row => row.Slots.Length)!));
+            .GroupBy(volume => volume.Key, (_, versions) => versions.MaxBy(volume => volume.Slots.Length)!)
+            .Select(VolumeChangeSet.ChangeOf);
         return new Transaction { Changes = [.. nodes, .. volumes, .. tasks] };
     }
 
     /// <summary>Commits only if the pending task and the node are unchanged.</summary>
-    private static Transaction Evict(Preempted item, Unschedulable unschedulable, DateTimeOffset now) => new()
+    private static Transaction Evict(Preempted item, Unschedulable preemptor, DateTimeOffset now) => new()
     {
-        Changes = [Change.Precondition(item.Node), WithReason(unschedulable, now), .. item.Victims.Select(Change.Update)],
+        Changes = [Change.Precondition(item.Node), WithReason(preemptor, now), .. item.Victims.Select(Change.Update)],
     };
 
-    private static Unschedulable UnschedulableOf(ServiceTask task, SchedulingDecision decision) =>
-        decision.Refused.First(unschedulable => unschedulable.Task.Id == task.Id);
+    private static Unschedulable PreemptorOf(Preempted item, SchedulingDecision decision) =>
+        decision.Refused.First(pending => pending.Task.Id == item.For.Id);
 
     private static Transaction StoreReasons(Unschedulable[] batch, DateTimeOffset now) =>
-        new() { Changes = [.. batch.Select(unschedulable => WithReason(unschedulable, now))] };
+        new() { Changes = [.. batch.Select(pending => WithReason(pending, now))] };
 
     /// <summary>Keeps the status timestamp, which records since when the task is pending.</summary>
-    private static Change WithReason(Unschedulable unschedulable, DateTimeOffset now) => Change.Update(unschedulable.Task with
+    private static Change WithReason(Unschedulable pending, DateTimeOffset now) => Change.Update(pending.Task with
     {
-        Meta = unschedulable.Task.Meta.Touched(now),
-        Status = unschedulable.Task.Status with { Error = unschedulable.Reason },
-        Nomination = unschedulable.Nomination,
+        Meta = pending.Task.Meta.Touched(now),
+        Status = pending.Task.Status with { Error = pending.Reason },
+        Nomination = pending.Nomination,
     });
 }

@@ -10,7 +10,6 @@ public static class ServiceReconciler
 {
     public static Decision Decide(ReconcileContext context, ServiceId id) => Decide(context, id, out _);
 
-    /// <param name="isSteady">see <see cref="SteadyService.IsSteady"/></param>
     internal static Decision Decide(ReconcileContext context, ServiceId id, out bool isSteady)
     {
         isSteady = false;
@@ -23,20 +22,21 @@ public static class ServiceReconciler
     /// <summary>The full reconciliation, without the fast path for a service that needs no changes.</summary>
     internal static Decision Reconcile(ReconcileContext context, Service service)
     {
-        var (id, plan, history) = (service.Id, new TaskPlan(context, service.Id), HistoryLimitOf(context.State));
+        var (id, plan, historyLimit) = (service.Id, new TaskPlan(context, service.Id), HistoryLimitOf(context.State));
         var progress = new UpdateProgress(plan, service);
         // Changes to the service itself are committed alone; its tasks are reconciled afterwards.
         var serviceChanges = service.Spec.Mode.IsJob
-            ? JobRuns.Advance(plan, service, history)
-            : progress.FailureChanges();
+            ? JobRuns.Advance(plan, service, historyLimit)
+            : progress.FailureChanges(); // pauses or rolls back a failed update
         if (!serviceChanges.IsEmpty)
             return new Decision(serviceChanges, null);
-        if (OneShots.AwaitedBy(context.State, service) is not null) // the update waits for a job or migration
+        var updateWaitsForJob = OneShots.AwaitedBy(context.State, service) is not null;
+        if (updateWaitsForJob)
             plan.RequeueAt(plan.Now + OneShots.PollInterval);
         ReconcileTasks(plan, service, progress);
-        Reaper.Apply(plan, history); // deletes removed tasks, and history beyond the limit
+        Reaper.Apply(plan, historyLimit); // deletes removed tasks, and history beyond the limit
         var decision = plan.ToDecision();
-        // Checking for the update's end may request a wake-up, so the decision is built again.
+        // Checking for the update's end may request a requeue, so the decision is built again.
         if (decision.Changes.IsEmpty)
             return progress.CompletionChange() is { } end ? decision with { Changes = [end] } : plan.ToDecision();
         // A concurrent change to the service or its autoscaled count must reject these changes.
@@ -46,7 +46,7 @@ public static class ServiceReconciler
         ImmutableArray<Change> changes =
         [
             .. preconditions, .. plan.Preconditions(), .. decision.Changes, .. Revisions.PruneHistory(context, service),
-            .. FormerNodes.Record(context.State, service, decision.Changes), // the nodes that have its images
+            .. FormerNodes.Record(context.State, service, decision.Changes), // remembers which nodes have the images
         ];
         return decision with { Changes = changes };
     }
@@ -54,16 +54,16 @@ public static class ServiceReconciler
     /// <summary>The order matters: each step sees the changes of the earlier ones.</summary>
     private static void ReconcileTasks(TaskPlan plan, Service service, UpdateProgress progress)
     {
-        Failover.Apply(plan, progress); // the tasks of down nodes
+        Failover.Apply(plan, progress); // replaces the tasks of down nodes
         switch (service.Spec.Mode.Kind)
         {
             case ModeKind.Replicated:
-                Replacement.Apply(plan, progress); // ended and evicted tasks
+                Replacement.Apply(plan, progress); // replaces ended and evicted tasks
                 Scaling.Apply(plan, service, progress);
                 break;
             case ModeKind.Global:
                 Scaling.StopDuplicates(plan, progress);
-                GlobalTasks.Apply(plan, service.Id, run: 0, progress.RevisionFor(null));
+                GlobalTasks.Apply(plan, service.Id, run: 0, progress.RevisionFor(replaced: null)); // 0: not a job
                 Replacement.Apply(plan, progress);
                 break;
             case ModeKind.ReplicatedJob or ModeKind.GlobalJob:
@@ -73,7 +73,7 @@ public static class ServiceReconciler
         RollingUpdate.Apply(plan, progress);
         if (service.Spec.Mode.Kind == ModeKind.Global)
             GlobalTasks.StopExcluded(plan, service, progress);
-        RollingUpdate.StartPrepared(plan, progress);
+        RollingUpdate.StartPrepared(plan, progress); // starts the Ready tasks whose delay has passed
     }
 
     private static int HistoryLimitOf(StateSnapshot state) =>

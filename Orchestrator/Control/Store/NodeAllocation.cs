@@ -1,3 +1,5 @@
+using System.Numerics;
+
 namespace Orchestrator.Control.Store;
 
 /// <summary>The total reservations on one node. The store keeps it current, so no decision scans the tasks.</summary>
@@ -16,15 +18,15 @@ public sealed record NodeAllocation
     public ImmutableSortedDictionary<string, long> Generic { get; init; } =
         ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
 
-    /// <summary>The number of users of each named generic resource, <c>kind=unit</c>. Two tasks may overlap.</summary>
+    /// <summary>The number of tasks that hold each device, keyed by <c>kind=ID</c>. It may exceed 1.</summary>
     public ImmutableSortedDictionary<string, int> Units { get; init; } =
         ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
 
-    /// <summary>The number of users of each host port. Two tasks may overlap while one of them stops.</summary>
+    /// <summary>The number of users of each host port. Two tasks may hold one port while one of them stops.</summary>
     public ImmutableSortedDictionary<HostPort, int> Ports { get; init; } =
         ImmutableSortedDictionary<HostPort, int>.Empty;
 
-    public bool HasUnit(GenericResource unit) => Units.ContainsKey(UnitKey(unit));
+    public bool HasUnit(GenericResource unit) => Units.ContainsKey(DeviceKey(unit));
 
     public bool IsFree(HostPort port)
     {
@@ -41,11 +43,12 @@ public sealed record NodeAllocation
         if (task.Status.Ports.IsEmpty)
             return next;
         foreach (var port in HostPort.DynamicOf(task, spec))
-            next = next with { Ports = Count(next.Ports, port, sign) };
+            next = next with { Ports = Add(next.Ports, port, sign) };
         return next;
     }
 
     /// <summary>Counts a task that has not started, and so has reported no dynamic ports.</summary>
+    /// <param name="allocation">the devices and host ports that the scheduler chose for the task</param>
     public NodeAllocation With(ServiceSpec spec, TaskAllocation? allocation, int sign)
     {
         var reserved = spec.Template.TotalReservations();
@@ -56,12 +59,12 @@ public sealed record NodeAllocation
             MemoryBytes = MemoryBytes + (sign * (reserved?.MemoryBytes ?? 0)),
         };
         foreach (var resource in reserved?.Generic ?? [])
-            next = next with { Generic = Sum(next.Generic, resource.Kind, sign * resource.Count) };
+            next = next with { Generic = Add(next.Generic, resource.Kind, sign * resource.Count) };
         if (spec.Endpoint is not null)
             foreach (var port in HostPort.Of(spec))
-                next = next with { Ports = Count(next.Ports, port, sign) };
+                next = next with { Ports = Add(next.Ports, port, sign) };
         if (allocation is not null)
-            next = next.With(allocation, sign);
+            next = next.WithDevicesAndPorts(allocation, sign);
         Invariant.Require(next.Tasks >= 0, "a node's task count is never negative");
         return next;
     }
@@ -72,32 +75,25 @@ public sealed record NodeAllocation
         NanoCpus = NanoCpus + (sign * container.Reservations.NanoCpus),
         MemoryBytes = MemoryBytes + (sign * container.Reservations.MemoryBytes),
         Ports = container.Ports.Concat(container.BoundPorts)
-            .Aggregate(Ports, (ports, port) => Count(ports, HostPort.Of(port), sign)),
+            .Aggregate(Ports, (ports, port) => Add(ports, HostPort.Of(port), sign)),
     };
 
-    private NodeAllocation With(TaskAllocation allocation, int sign)
+    private NodeAllocation WithDevicesAndPorts(TaskAllocation allocation, int sign)
     {
         var next = this;
-        foreach (var unit in allocation.Generic.Where(resource => resource.Unit.Length > 0))
-            next = next with { Units = Count(next.Units, UnitKey(unit), sign) };
+        foreach (var device in allocation.Generic.Where(resource => resource.Unit.Length > 0))
+            next = next with { Units = Add(next.Units, DeviceKey(device), sign) };
         foreach (var port in allocation.Ports)
-            next = next with { Ports = Count(next.Ports, HostPort.Of(port), sign) };
+            next = next with { Ports = Add(next.Ports, HostPort.Of(port), sign) };
         return next;
     }
 
-    private static string UnitKey(GenericResource unit) => $"{unit.Kind}={unit.Unit}";
+    private static string DeviceKey(GenericResource unit) => $"{unit.Kind}={unit.Unit}";
 
-    private static ImmutableSortedDictionary<T, int> Count<T>(ImmutableSortedDictionary<T, int> counts, T key, int sign)
-        where T : notnull
-    {
-        var count = counts.GetValueOrDefault(key) + sign;
-        return count == 0 ? counts.Remove(key) : counts.SetItem(key, count);
-    }
-
-    private static ImmutableSortedDictionary<string, long> Sum(
-        ImmutableSortedDictionary<string, long> sums, string key, long amount)
+    private static ImmutableSortedDictionary<TKey, T> Add<TKey, T>(
+        ImmutableSortedDictionary<TKey, T> sums, TKey key, T amount) where TKey : notnull where T : struct, INumber<T>
     {
         var sum = sums.GetValueOrDefault(key) + amount;
-        return sum == 0 ? sums.Remove(key) : sums.SetItem(key, sum);
+        return T.IsZero(sum) ? sums.Remove(key) : sums.SetItem(key, sum);
     }
 }

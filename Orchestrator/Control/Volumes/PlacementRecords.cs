@@ -2,11 +2,9 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Records the node on which each replica last ran, to locate data that no volume object tracks, such as bind mounts.
-/// Each service has one <see cref="PlacementRecord"/>, which outlives the service. The record also stores the node that
-/// the service is pinned to because of its relative bind mounts (<see cref="HostPathPins"/>). Pure.
-/// </summary>
+/// <summary>Records the node on which each replica last ran, to locate data that no volume object tracks, such as bind
+/// mounts. Each service has one <see cref="PlacementRecord"/>, which outlives the service. The record's <c>Pin</c>
+/// keeps the service on the node that has its relative bind mounts (<see cref="HostPathPins"/>). Pure.</summary>
 public static class PlacementRecords
 {
     /// <summary>Bounds the size of a record. The node of a higher slot is known only from the task history.</summary>
@@ -15,16 +13,17 @@ public static class PlacementRecords
     /// <summary>The table may have this many more records than there are services.</summary>
     public const int MaxRemovedServiceRecords = 1000;
 
-    /// <summary>The oldest records are deleted first, so an unchanged record is rewritten after this time.</summary>
+    /// <summary>Eviction is least recently used first, so even an unchanged record is touched this often.</summary>
     private static readonly TimeSpan RefreshAfter = TimeSpan.FromHours(1);
 
-    /// <param name="tasks">the tasks with their new statuses</param>
+    /// <summary>Computes the record changes for tasks that have just reported a new status.</summary>
     public static IEnumerable<Change> AfterStatuses(
         StateSnapshot state, IEnumerable<ServiceTask> tasks, DateTimeOffset now)
     {
         SortedDictionary<string, PlacementRecord>? changed = null;
         foreach (var task in tasks)
         {
+            // The task's status confirms the pinned node, or shows that the files are missing there.
             if (!state.Placements.IsEmpty && HostPathPins.StoredFor(state, state.SpecOf(task)) is not null)
                 HostPathPins.UpdateFrom(state, task, changed ??= new(StringComparer.Ordinal));
             if (MayHaveLeftData(state, task))
@@ -37,7 +36,7 @@ public static class PlacementRecords
         state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec))
         ?? new PlacementRecord { ServiceName = HostPathPins.KeyOf(spec), Meta = ObjectMeta.New(now) };
 
-    /// <summary>Tasks of global services and jobs are excluded: they have a PinnedNode instead of a slot.</summary>
+    /// <summary>Excludes the tasks of global services and jobs, which have a fixed node instead of a slot.</summary>
     private static bool MayHaveLeftData(StateSnapshot state, ServiceTask task) =>
         task is { PinnedNode: null, Slot: >= 1 and <= MaxSlots } && VolumeMounts.HasRun(task)
         && state.SpecOf(task).Template.AllMounts().Any(VolumeMounts.MayContainUntrackedData);

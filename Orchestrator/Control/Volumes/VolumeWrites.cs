@@ -4,18 +4,20 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Computes the changes for <c>volume rm</c> and <c>volume reset</c>. Pure; use one instance per request. A node's copy
-/// of the volume is active while tasks may mount it, and stale once replaced. It is incomplete until a move or restore
-/// has finished writing it. A bound copy pins all the volume's tasks to its node, like a local PersistentVolume. Other
-/// active copies pin only the replicas in their <c>Slots</c>.
-/// </summary>
+/// <summary>Computes the changes for <c>volume rm</c> and <c>volume reset</c>. Pure; use one per request.</summary>
+/// <remarks>Each <see cref="Volume"/> record describes one node's copy of the volume, in one of these states:
+/// - Bound: active (tasks may mount it), and all the volume's tasks run on its node, like a local PersistentVolume.
+/// - Per node: active, and one of several independent copies. It pins only the replicas in its <c>Slots</c>.
+/// - Stale: replaced by another copy, or incomplete because a move or restore has not finished writing it.
+/// - Being removed: it has a <c>RemovalId</c>, and its node has not yet confirmed the deletion.</remarks>
 /// <param name="name">in the form of <see cref="Volume.Name"/></param>
 public sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
 {
     private readonly string _displayName = EngineNames.DisplayName(name);
     private readonly VolumeUsers _users = new(state);
     private readonly VolumeChangeSet _changeSet = new(state, now);
+
+    private IReadOnlyList<Volume> AllCopies => _changeSet.CopiesOf(name);
 
     /// <summary>Requests the deletion of the data. Each record is removed once its node has confirmed that.</summary>
     /// <param name="node">null: on all nodes</param>
@@ -24,38 +26,38 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     /// <param name="force">also deletes the volume of a service that a user has scaled to 0</param>
     public IEnumerable<Change> Remove(Node? node, bool onlyStale, string? incomplete = null, bool force = false)
     {
-        var copies = _changeSet.CopiesOf(name).Where(copy => node is null || copy.NodeId == node.Id)
+        var copies = AllCopies.Where(copy => node is null || copy.NodeId == node.Id)
             .Where(copy => IsSelected(copy, onlyStale, incomplete)).ToArray();
-        if (_changeSet.CopiesOf(name).Count == 0)
+        if (AllCopies.Count == 0)
             throw VolumeErrors.NotFound(name);
         if (copies.Length == 0)
             throw StorageException.Missing($"volume {_displayName} has no such copy: see swarmnet volume ls");
         var inUse = new InUse(state);
         var references = force && !onlyStale ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
-        if (copies.Select(references.RejectionFor).FirstOrDefault(text => text is not null) is { } rejection)
-            throw StorageException.InUse(rejection);
+        if (copies.Select(references.RejectionFor).FirstOrDefault(text => text is not null) is { } inUseError)
+            throw StorageException.InUse(inUseError);
         foreach (var copy in copies.Where(copy => copy.RemovalId.Length == 0))
             RequestRemoval(copy);
         // After a cluster restore, nodes may have copies that the state does not list. Tombstones delete those too.
         // None are added while a service needs the volume, because the state may list only its stale copies.
         var removesAllCopies = node is null && !onlyStale && incomplete is null;
-        var asBoundCopy = copies[0] with { IsStale = false, IsPerNode = false, RemovalId = "" };
-        var addsTombstones = removesAllCopies && !references.ServicesOf(asBoundCopy).Any();
-        var conditions = addsTombstones ? Tombstones.Add(state, _changeSet, name, requestId, now) : [];
-        return [.. conditions, .. _changeSet.Changes];
+        var addsTombstones = removesAllCopies && !IsMountedByAnyService(copies[0], references);
+        var preconditions = addsTombstones ? Tombstones.Add(state, _changeSet, name, requestId, now) : [];
+        return [.. preconditions, .. _changeSet.Changes];
     }
 
     /// <summary>Makes the next task start on a new, empty copy. No data is deleted.</summary>
     public IEnumerable<Change> Reset()
     {
-        VolumeErrors.RequireUnlocked(_changeSet.CopiesOf(name));
+        VolumeErrors.RequireUnlocked(AllCopies);
         // A volume that was created by hand has no record yet, but tasks wait for it too, so record it as stale.
-        if (_changeSet.CopiesOf(name).Count == 0)
+        if (AllCopies.Count == 0)
             foreach (var node in state.Nodes.Values.Where(n => n.Description.Volumes?.Find(name)?.IsLocal == true))
-                _changeSet.Put(_changeSet.New(name, node, requestId + node.Key) with { IsStale = true, IsCreated = true });
-        if (_changeSet.CopiesOf(name).Count == 0)
+                _changeSet.Put(
+                    _changeSet.New(name, node, requestId + node.Key) with { IsStale = true, IsCreated = true });
+        if (AllCopies.Count == 0)
             throw VolumeErrors.NotFound(name);
-        var replaced = CopiesToReplace();
+        var replaced = CopiesToReset();
         MarkStale(replaced);
         return [.. _changeSet.Changes, .. Evictions(replaced)];
     }
@@ -64,20 +66,22 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     /// <param name="chosen">the Docker name of the copy; empty for the default</param>
     public IEnumerable<Change> ResetTo(Node node, string chosen = "")
     {
-        VolumeErrors.RequireUnlocked(_changeSet.CopiesOf(name));
+        VolumeErrors.RequireUnlocked(AllCopies);
         var target = RequireTarget(node, chosen);
-        var active = _changeSet.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
-        // The target pins all tasks, unless the active copies belong to individual replicas.
-        var isBound = active.Any(copy => copy.IsBound) || active.All(copy => copy.Slots.IsEmpty);
-        var replaced = SupersededBy(target, isBound, active).Union(active.Where(copy => copy.NodeId == node.Id))
-            .Where(copy => copy.Key != target.Key).ToArray();
+        var active = AllCopies.Where(copy => copy.IsActive).ToArray();
+        // The target becomes bound, unless the active copies belong to individual replicas.
+        var becomesBound = active.Any(copy => copy.IsBound) || active.All(copy => copy.Slots.IsEmpty);
+        var replaced = CopiesReplacedBy(target, becomesBound, active);
         MarkStale(replaced);
-        _changeSet.PutKeepingGeneration(_changeSet.WithNextGeneration(target) with
+        var activated = target with
         {
-            IsStale = false, IsPerNode = !isBound, IsCreated = true, IsLabelled = false, IsIncomplete = false,
-            Warning = "",
+            IsStale = false, IsIncomplete = false, IsPerNode = !becomesBound, IsCreated = true, Warning = "",
+            IsLabelled = false, // a Docker volume that was created by hand lacks the label with the record's ID
             Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))],
-        });
+        };
+        // A cluster that is restored from a backup uses the copy with the highest generation (a timestamp). Put would
+        // not raise it for a target that was already active, so it is set here.
+        _changeSet.PutKeepingGeneration(_changeSet.WithNextGeneration(activated));
         return [.. _changeSet.Changes, .. Evictions(_users.IsMissing(target) ? [.. replaced, target] : replaced)];
     }
 
@@ -90,6 +94,10 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
 
     private static bool PinsTasks(Volume copy) => copy.IsBound || !copy.Slots.IsEmpty;
 
+    /// <summary>Asks about a hypothetical bound copy, which every service that mounts the name would use.</summary>
+    private static bool IsMountedByAnyService(Volume copy, VolumeReferences references) =>
+        references.ServicesOf(copy with { IsStale = false, IsPerNode = false, RemovalId = "" }).Any();
+
     private void RequestRemoval(Volume copy)
     {
         if (state.Node(copy.NodeId) is not { } host)
@@ -101,21 +109,24 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
                 + "remove volumes: it needs this version of swarmnet");
     }
 
-    /// <summary>The copies that the target replaces. An unbound target that is already active replaces none.</summary>
-    private IEnumerable<Volume> SupersededBy(Volume target, bool isBound, Volume[] active)
+    private Volume[] CopiesReplacedBy(Volume target, bool becomesBound, Volume[] active)
     {
-        if (isBound)
-            return active.Where(PinsTasks);
-        return target.IsActive ? [] : CopiesToReplace();
+        IEnumerable<Volume> replaced = [];
+        if (becomesBound) // the target takes over the tasks of all copies
+            replaced = active.Where(PinsTasks);
+        else if (!target.IsActive) // the target takes over the replicas that a plain reset would start empty
+            replaced = CopiesToReset();
+        var onSameNode = active.Where(copy => copy.NodeId == target.NodeId); // a node has only one active copy
+        return [.. replaced.Union(onSameNode).Where(copy => copy.Key != target.Key)];
     }
 
     /// <returns>the chosen copy, or else the best complete one, among those that exist on the node</returns>
     private Volume RequireTarget(Node node, string chosen)
     {
-        var target = _changeSet.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
+        var target = AllCopies.Where(copy => copy.NodeId == node.Id)
             .Append(NewRecordFor(node, chosen)).Where(copy => Exists(node, copy.EngineName))
             .Where(copy => chosen.Length > 0 ? copy.EngineName == chosen : !IsRecordedAsIncomplete(copy))
-            // First choice: an active copy that is marked as missing but exists, because a user has just restored it.
+            // First choice: an active copy that counts as missing (lost) but exists, because a user has restored it.
             .MaxBy(copy => (copy.IsActive && _users.IsMissing(copy), copy.EngineName == name, copy.IsActive));
         if (target is null && chosen.Length > 0)
             throw StorageException.Missing(
@@ -127,8 +138,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         return target;
     }
 
-    private bool IsRecordedAsIncomplete(Volume copy) =>
-        _changeSet.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete);
+    private bool IsRecordedAsIncomplete(Volume copy) => AllCopies.Any(old => old.Key == copy.Key && old.IsIncomplete);
 
     /// <summary>Version 0.2 and earlier report no inventory, so the volume is assumed to exist.</summary>
     private static bool Exists(Node node, string engineName) =>
@@ -146,9 +156,9 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
 
     /// <summary>Normally all active copies. If some are unavailable, only those and the unused ones are replaced, so
     /// that healthy replicas keep their data.</summary>
-    private Volume[] CopiesToReplace()
+    private Volume[] CopiesToReset()
     {
-        var active = _changeSet.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
+        var active = AllCopies.Where(copy => copy.IsActive).ToArray();
         var unavailable = active.Where(copy => _users.IsMissing(copy)
             || (PinsTasks(copy) && VolumeFailover.IsLost(state.Node(copy.NodeId)))).ToArray();
         return unavailable.Length == 0
@@ -170,14 +180,12 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
             _changeSet.Put(copy with { IsStale = true, Slots = [] });
     }
 
-    /// <summary>
-    /// Evicts the tasks that use these copies, so that they stop even if their node is down and returns later. The
-    /// version checks on the down nodes cause a retry of the request if one returns before the commit.
-    /// </summary>
+    /// <summary>Evicts the tasks that use these copies, so that they stop even if their node is down and returns later.
+    /// The preconditions make the request retry if a down node returns before the commit.</summary>
     private IEnumerable<Change> Evictions(Volume[] copies)
     {
         var users = copies.SelectMany(_users.UsersOf).Where(task => task.Status.State.HoldsResources()).ToList();
-        var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now);
+        var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now); // ignores disruption budgets
         var down = users.Select(task => task.NodeId).Distinct().Select(id => state.Node(id!.Value))
             .OfType<Node>().Where(node => node.IsDown);
         return users.Select(task => Change.Update(permit.Evict(task, $"volume {_displayName} was reset")))

@@ -6,7 +6,7 @@ public enum FlagKind
 
     Switch,
 
-    /// <summary>Repeatable. The values are joined with commas and replace the label.</summary>
+    /// <summary>Repeatable. The values are joined with commas and replace the option's previous value.</summary>
     List,
 
     /// <summary>Repeatable. An update edits single items with <c>--FLAG-add</c> and <c>--FLAG-rm</c>.</summary>
@@ -19,7 +19,7 @@ public readonly record struct ParsedValue<T>(T Value, string? Expected = null)
     public T ValueOrThrow() => Expected is null ? Value : throw new FormatException($"expected {Expected}");
 }
 
-/// <summary>The syntax of an option's value.</summary>
+/// <summary>The syntax of an option's value. An option is set with a CLI flag, and stored as a label.</summary>
 /// <param name="Name">the placeholder for the value in help</param>
 public abstract record OptionType(string Name)
 {
@@ -45,6 +45,6 @@ public sealed record OptionType<T>(string Name, Func<string, ParsedValue<T>> Par
     /// <summary>The value of an absent option that declares no default.</summary>
     public T Empty { get; init; } = default!;
 
-    /// <summary>An invalid stored text means the value that the parser returns, instead of the default.</summary>
+    /// <summary>If a stored label is invalid, use the parser's fallback value instead of the default.</summary>
     public bool IsLenient { get; init; }
 }

@@ -37,10 +37,10 @@ internal sealed class LeaderLoops
 {
     private readonly Leadership _leadership;
     private readonly StateStore _store;
-    private readonly RaftNode _node;
+    private readonly RaftNode _raft;
     private readonly HistoryStore _history;
     private readonly FencedProposer _fenced;
-    private readonly FormatGuard _proposer;
+    private readonly FormatGuard _proposer; // also rejects changes that a manager of an older version cannot read
     private readonly HostContext _context;
     private volatile ControllerLoop? _autoscaler;
 
@@ -50,7 +50,7 @@ internal sealed class LeaderLoops
     public LeaderLoops(
         Leadership leadership, StateStore store, RaftNode node, HistoryStore history, HostContext context)
     {
-        (_leadership, _store, _node, _history, _context) = (leadership, store, node, history, context);
+        (_leadership, _store, _raft, _history, _context) = (leadership, store, node, history, context);
         _fenced = new FencedProposer(node, leadership);
         _proposer = new FormatGuard(store, _fenced);
         var localProbe = new DataPathProbe(context.Time);
@@ -72,7 +72,7 @@ internal sealed class LeaderLoops
                 Self = node.Status.Membership.Find(node.Status.Self)?.Node ?? "",
                 ProbeDataPaths = async (nodes, ct) =>
                     await localProbe.RunAsync(nodes, ct) ?? await _remoteProbe!.RunAsync(store.Current, nodes, ct),
-                Activate = service => _autoscaler?.Request(service.Value),
+                Activate = service => _autoscaler?.Request(service.Value), // scales the service up from zero
                 IsMember = id => ManagerRecognition.IsMember(node.Status, id),
             },
             context.Logging.For("Dispatching.Dispatcher"));
@@ -125,53 +125,49 @@ internal sealed class LeaderLoops
 
     private void StartClusterLoops(LoopGroup loops, NodeStreams streams)
     {
-        _remoteProbe = new RemoteDataPathProbe(streams, _context.Time);
+        var (time, logs) = (_context.Time, _context.Logging);
+        _remoteProbe = new RemoteDataPathProbe(streams, time);
         loops.Start("dispatcher", Dispatcher.RunAsync);
-        loops.Start("managers", new ManagerLoop(
-            _node, _store, _proposer, _context.Logging.For("Managers.ManagerLoop")).RunAsync);
+        loops.Start("managers", new ManagerLoop(_raft, _store, _proposer, logs.For("Managers.ManagerLoop")).RunAsync);
         loops.Start("level", CreateFormatUpgradeLoop().RunAsync);
-        loops.Start("ca", new CaRotationLoop(
-            _store, _proposer, _context.Time, _context.Logging.For("Managers.CaRotationLoop")).RunAsync);
+        loops.Start("ca", new CaRotationLoop(_store, _proposer, time, logs.For("Managers.CaRotationLoop")).RunAsync);
         loops.Start("ca expiry", new CaExpiryLoop(
-            _store, _proposer, _context.Time, _context.Ids, _context.Logging.For("Managers.CaExpiryLoop")).RunAsync);
+            _store, _proposer, time, _context.Ids, logs.For("Managers.CaExpiryLoop")).RunAsync);
         loops.Start("canaries", new CanaryLoop(
-            _store, _proposer, streams, _context.Time, _context.Logging.For("Leader.Traffic.CanaryLoop")).RunAsync);
-        var self = new NodeId(_node.Status.Membership.Find(_node.Status.Self)?.Node ?? "");
-        var backups = new BackupContext(_store, _proposer, streams, _context.Time, _context.Ids, self);
-        loops.Start("backups", new BackupLoop(backups, _context.Logging.For("Leader.Backups.BackupLoop")).RunAsync);
+            _store, _proposer, streams, time, logs.For("Leader.Traffic.CanaryLoop")).RunAsync);
+        var self = new NodeId(_raft.Status.Membership.Find(_raft.Status.Self)?.Node ?? "");
+        var backups = new BackupContext(_store, _proposer, streams, time, _context.Ids, self);
+        loops.Start("backups", new BackupLoop(backups, logs.For("Leader.Backups.BackupLoop")).RunAsync);
         loops.Start("repository checks", new RepositoryCheckLoop(
-            backups, _context.Logging.For("Leader.Backups.RepositoryCheckLoop")).RunAsync);
-        loops.Start("history", new RecordingLoop(_history, _store, () => Dispatcher.Usage, _context.Time).RunAsync);
-        loops.Start("addresses", WatchMembersAsync);
-        loops.Start("news", AnnounceLeaderAsync);
+            backups, logs.For("Leader.Backups.RepositoryCheckLoop")).RunAsync);
+        loops.Start("history", new RecordingLoop(_history, _store, () => Dispatcher.Usage, time).RunAsync);
+        loops.Start("addresses", SendManagerAddressesAsync);
+        loops.Start("news", RecordLeaderChangeAsync);
         loops.Start("hooks", DeliverWebhooksAsync);
-        loops.Start("problems", new ProblemLoop(
-            _store, _proposer, new LocalManagerGroup(_node, _store), _context.Time,
-            _context.Logging.For("Problems.ProblemLoop")).RunAsync);
+        var raftMembers = new LocalManagerGroup(_raft, _store);
+        loops.Start("problems", new ProblemLoop( // raises alerts
+            _store, _proposer, raftMembers, time, logs.For("Problems.ProblemLoop")).RunAsync);
         loops.Start("certificates", CreateCertificateLoop().RunAsync);
-        loops.Start("volume moves", new VolumeMoveLoop(_store, _proposer, streams, _context.Time, _context.Ids)
+        loops.Start("volume moves", new VolumeMoveLoop(_store, _proposer, streams, time, _context.Ids)
         {
-            Logger = _context.Logging.For("Leader.Volumes.VolumeMoveLoop"),
+            Logger = logs.For("Leader.Volumes.VolumeMoveLoop"),
         }.RunAsync);
         loops.Start("images", new ImageLoop(
-            _store, _fenced, streams, _context.Time, _context.Logging.For("Leader.Images.ImageLoop"))
-        {
-            Self = self,
-        }.RunAsync);
+            _store, _fenced, streams, time, logs.For("Leader.Images.ImageLoop")) { Self = self }.RunAsync);
     }
 
-    private async Task WatchMembersAsync(CancellationToken ct)
+    private async Task SendManagerAddressesAsync(CancellationToken ct)
     {
-        await foreach (var _ in _node.WatchAsync(ct))
+        await foreach (var _ in _raft.WatchAsync(ct))
             Dispatcher.ManagersChanged();
         // Raft has shut down, and its own loop logs the cause.
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
     }
 
     /// <summary>Records the leader change once, so that it appears in the cluster's events.</summary>
-    private async Task AnnounceLeaderAsync(CancellationToken ct)
+    private async Task RecordLeaderChangeAsync(CancellationToken ct)
     {
-        var status = _node.Status;
+        var status = _raft.Status;
         try
         {
             // The first leader of a cluster has no node row yet. Its event is the creation of that node.
@@ -188,7 +184,7 @@ internal sealed class LeaderLoops
 
     private async Task DeliverWebhooksAsync(CancellationToken ct)
     {
-        using var sender = WebhookSender.ForGroup(_node, _context.Time);
+        using var sender = WebhookSender.ForGroup(_raft, _context.Time); // knows the Raft members' addresses
         var context = new WebhookContext(_store, _proposer, sender, _context.Time) { Plugins = _context.Plugins };
         var logger = _context.Logging.For("Leader.Webhooks.HookLoop");
         await using var heartbeats = new LoopGroup(_context, logger);
@@ -205,8 +201,9 @@ internal sealed class LeaderLoops
         },
         _context.Logging.For("Certificates.CertificateLoop"));
 
+    /// <summary>Raises the state's schema version, logged as "level", once all managers are upgraded.</summary>
     private FormatUpgradeLoop CreateFormatUpgradeLoop() => new(
-        _node, _store, _fenced,
+        _raft, _store, _fenced,
         (state, format) => FormatMigration.To(format, state, new NetworkId(_context.Ids.Next()), _context.Now),
         _context.Logging.For("Managers.LevelLoop"));
 }

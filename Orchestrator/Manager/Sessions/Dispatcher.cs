@@ -6,35 +6,33 @@ using Orchestrator.Manager.Sessions.Networks;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>
-/// The manager side of the agent protocol, like SwarmKit's dispatcher. Each agent has a session, which sends pending
-/// changes when it is woken. Create one for each leadership term. It serves agents only during its single run.
-/// </summary>
+/// <summary>The manager side of the agent protocol, like SwarmKit's dispatcher. Each agent has a session, which sends
+/// pending changes when it is woken. An instance runs once, and serves agents for one leadership term.</summary>
 public sealed class Dispatcher
 {
     /// <summary>A node takes about 50 ms to apply a change, however small it is.</summary>
     private static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(50);
 
     private readonly DispatchingContext _context;
-    private readonly SessionsContext _shared;
+    private readonly SessionsContext _shared; // the state that all sessions share
     private readonly LivenessLoop _liveness;
     private readonly DataPathMonitor _dataPaths;
-    private readonly AssignmentPacer _pacer;
+    private readonly AssignmentPacer _rateLimiter;
     private readonly ILogger _logger;
     private readonly Signal _routesChanged;
-    private readonly Signal _domainMoving;
+    private readonly Signal _cutoverInProgress; // a domain is moving from one service to another
     private readonly Lock _publishing = new();
 
     public Dispatcher(DispatchingContext context, ILogger logger)
     {
         _context = context;
         _logger = logger;
-        _pacer = new AssignmentPacer(context.Time);
+        _rateLimiter = new AssignmentPacer(context.Time);
         _routesChanged = new Signal(context.Time);
-        _domainMoving = new Signal(context.Time);
+        _cutoverInProgress = new Signal(context.Time);
         var sessions = new SessionTable(context.Time);
-        _shared = new SessionsContext(
-            context, sessions, new StatusIntake(context, logger), new NodeWriter(context));
+        var statusBatcher = new StatusIntake(context, logger);
+        _shared = new SessionsContext(context, sessions, statusBatcher, new NodeWriter(context));
         StandaloneAddresses = new StandaloneAddresses(context, logger);
         Clones = new CloneGuard(_shared);
         _liveness = new LivenessLoop(context, sessions, _shared.Nodes, logger)
@@ -50,9 +48,10 @@ public sealed class Dispatcher
 
     internal Admission Enrollment { get; }
 
+    /// <summary>Allocates the IP addresses of containers that are started with <c>docker run</c>.</summary>
     internal StandaloneAddresses StandaloneAddresses { get; }
 
-    /// <summary>Refuses a second host that connects with a node's identity.</summary>
+    /// <summary>Rejects a second host that connects with a node's identity.</summary>
     internal CloneGuard Clones { get; }
 
     /// <summary>Cancelled while <see cref="RunAsync"/> is not running.</summary>
@@ -65,15 +64,15 @@ public sealed class Dispatcher
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var first = RouteTable.Of(_context.Store.Current);
-        _shared.DelayedStops.Begin(before: null, first);
+        _shared.DelayedStops.Begin(before: null, first); // a task stops only after the nodes stop routing to it
         _shared.Table = first;
         Lifetime = stop.Token;
         Task[] loops =
         [
             WatchAsync(first, stop.Token), BroadcastAsync(first.Routes, stop.Token),
             _shared.DelayedStops.RunAsync(stop.Token), _shared.StatusWriter.RunAsync(stop.Token),
-            _liveness.RunAsync(stop.Token), ExpireDomainMovesAsync(stop.Token), _dataPaths.RunAsync(stop.Token),
-            _shared.Usage.RunAsync(stop.Token), _pacer.RunAsync(_shared.Sessions, stop.Token),
+            _liveness.RunAsync(stop.Token), ExpireCutoversAsync(stop.Token), _dataPaths.RunAsync(stop.Token),
+            _shared.Usage.RunAsync(stop.Token), _rateLimiter.RunAsync(_shared.Sessions, stop.Token),
         ];
         try
         {
@@ -91,7 +90,6 @@ public sealed class Dispatcher
     /// <summary>Sends the changed <see cref="DispatchingContext.ManagerAddresses"/> to the agents.</summary>
     public void ManagersChanged() => _shared.Sessions.Wake(_shared.Sessions.Nodes);
 
-    /// <summary>Serves a node's session until it ends.</summary>
     /// <param name="address">IP address the agent connects from</param>
     /// <returns>true if all messages were sent, false if the streams were abandoned</returns>
     internal async Task<bool> ServeAsync(NodeId node, string address, DuplexStreams streams, CancellationToken ct)
@@ -138,7 +136,7 @@ public sealed class Dispatcher
                 _dataPaths.NodesChanged();
             }
             await _shared.Sessions.WakeInBatchesAsync(
-                AffectedNodes.Of(before.State, change, _pacer.Add) ?? _shared.Sessions.Nodes);
+                AffectedNodes.Of(before.State, change, _rateLimiter.Add) ?? _shared.Sessions.Nodes);
             before = next;
         }
     }
@@ -156,17 +154,17 @@ public sealed class Dispatcher
             if (next.Version != before.Version)
                 _routesChanged.Set();
             if (!next.Cutovers.IsEmpty)
-                _domainMoving.Set();
+                _cutoverInProgress.Set();
             return next;
         }
     }
 
-    /// <summary>Rebuilds the route table periodically while a domain changes service, to detect a timeout.</summary>
-    private async Task ExpireDomainMovesAsync(CancellationToken ct)
+    /// <summary>Rebuilds the route table periodically during a domain's cutover, to detect its timeout.</summary>
+    private async Task ExpireCutoversAsync(CancellationToken ct)
     {
         while (true)
         {
-            await _domainMoving.WaitAsync(ct);
+            await _cutoverInProgress.WaitAsync(ct);
             await Task.Delay(BatchDelay, _context.Time, ct);
             Publish(state: null);
         }

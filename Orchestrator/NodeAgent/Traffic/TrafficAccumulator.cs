@@ -1,13 +1,11 @@
 namespace Orchestrator.NodeAgent.Traffic;
 
-/// <summary>
-/// Sums the counters of a node's proxy processes, so that totals do not fall when a proxy is replaced. Requests between
-/// a proxy's last reading and its exit are lost. The class keeps Prometheus series (per service and caller), a sliding
-/// window of recent requests, and counts of first attempts (not retries) per service revision. Not thread-safe.
-/// </summary>
-/// <param name="firstReadingIsBaseline">
-/// set if the proxies ran before the daemon restarted; Prometheus would read their earlier counts as an increase
-/// </param>
+/// <summary>Sums the counters of a node's proxy processes, so that totals do not fall when a proxy is replaced.
+/// Requests between a proxy's last reading and its exit are lost. Each increase feeds three aggregates: Prometheus
+/// series (<see cref="Totals"/>), a sliding window (<see cref="Recent"/>), and first attempts, without retries, per
+/// service revision (<see cref="Attempts"/>). Not thread-safe.</summary>
+/// <param name="firstReadingIsBaseline">set if the proxies ran before the daemon restarted; Prometheus would read their
+/// earlier counts as an increase</param>
 internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
 {
     public static readonly TimeSpan MaxWindow = TimeSpan.FromSeconds(30);
@@ -15,13 +13,13 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
     /// <summary>The minimum length of the sliding window's intervals, which bounds their number.</summary>
     private static readonly TimeSpan Resolution = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long idle counters are kept. A missing proxy's are kept too, as it may report again.</summary>
+    /// <summary>How long idle counters are kept, and the last report of a missing proxy, which may return.</summary>
     private static readonly TimeSpan Retention = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<string, Timestamped<ProxyReport>> _proxies = new(StringComparer.Ordinal);
     private readonly Dictionary<TrafficSeries, Timestamped<RequestCounters>> _series = [];
-    private readonly Dictionary<(ServiceId, ulong), Timestamped<AttemptCounters>> _attempts = [];
-    private readonly List<Timestamped<Dictionary<(ServiceId, string), RequestCounters>>> _intervals = [];
+    private readonly Dictionary<(ServiceId, ulong Revision), Timestamped<AttemptCounters>> _attempts = [];
+    private readonly List<Interval> _intervals = [];
     private ImmutableArray<ProxyReport> _latestReports = [];
     private ImmutableArray<ProxyService> _services = [];
     private TimeSpan? _lastReadingAt;
@@ -60,13 +58,14 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
         Expire(_series, now, names.Exists);
     }
 
-    public ImmutableArray<RequestCounters> Recent() =>
-    [
-        .. _latestReports.SelectMany(report => report.Requests)
-            .Select(counters => new RequestCounters { Service = counters.Service, Caller = counters.Caller })
-            .Concat(_intervals.SelectMany(interval => interval.Value.Values))
-            .GroupBy(counters => (counters.Service, counters.Caller), (_, group) => group.Aggregate(RequestSums.Plus)),
-    ];
+    /// <summary>Sums the window's requests by service and caller. An idle pair is listed with zero counts.</summary>
+    public ImmutableArray<RequestCounters> Recent()
+    {
+        var zeros = _latestReports.SelectMany(report => report.Requests)
+            .Select(counters => new RequestCounters { Service = counters.Service, Caller = counters.Caller });
+        var all = zeros.Concat(_intervals.SelectMany(interval => interval.Requests.Values));
+        return [.. all.GroupBy(item => (item.Service, item.Caller), (_, group) => group.Aggregate(RequestSums.Plus))];
+    }
 
     /// <returns>null if the node has no proxy and no recent requests</returns>
     public TrafficTotals? Totals()
@@ -74,12 +73,10 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
         if (!HasProxy && _series.Count == 0)
             return null;
         var ejected = Ejected.ToHashSet();
+        var ejectedCounts = _services.DistinctBy(service => (service.Namespace, service.Name))
+            .Select(service => KeyValuePair.Create(service, service.Tasks.Count(task => ejected.Contains(task.Id))));
         return new TrafficTotals(
-            [.. _series.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Value))],
-            [
-                .. _services.DistinctBy(service => (service.Namespace, service.Name)).Select(service =>
-                    KeyValuePair.Create(service, service.Tasks.Count(task => ejected.Contains(task.Id)))),
-            ],
+            [.. _series.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Value))], [.. ejectedCounts],
             _latestReports.Sum(report => report.Connections), _unroutedRequests);
     }
 
@@ -90,9 +87,9 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
         {
             var key = (counters.Service, counters.Caller);
             var increase = counters.Since(earlier[key].FirstOrDefault());
-            var isIdle = increase is { Retries: 0, Limited: 0, Seconds: 0 } && increase.Total() == 0
-                && increase.Buckets.Sum() == 0;
-            if (!isIdle && _intervals is [.., { Value: var newest }])
+            var isIdle = increase is { Retries: 0, Limited: 0, Seconds: 0 } // Limited counts rate-limited requests
+                && increase.Total() == 0 && increase.Buckets.Sum() == 0;
+            if (!isIdle && _intervals is [.., { Requests: var newest }])
                 newest[key] = increase.Plus(newest.GetValueOrDefault(key));
             if (names.Of(counters) is not { } series)
                 continue;
@@ -125,6 +122,8 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
     }
 
     private sealed record Timestamped<T>(T Value, TimeSpan At);
+
+    private sealed record Interval(Dictionary<(ServiceId, string Caller), RequestCounters> Requests, TimeSpan At);
 
     private sealed class SeriesNames(ProxyConfig config)
     {

@@ -9,11 +9,13 @@ using Orchestrator.Client.Specs;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>Moves services from Docker Swarm (<c>import.Old</c>) to swarmnet. Each step covers all services before the
-/// next begins. The command locks each Swarm service through a label; see <see cref="CutoverLock"/>.</summary>
+/// <summary>Moves services from Docker Swarm to swarmnet. Each step covers all services before the next begins. The
+/// command locks each Swarm service (<c>move.Old</c>) through a label; see <see cref="CutoverLock"/>.</summary>
 internal sealed class StackCutover(ImportRun import, NewCluster cluster, CutoverPlan plan)
 {
     private Invocation Cli => import.Cli;
+
+    private OldSwarmClient Swarm => import.Old;
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -23,18 +25,18 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             credentials[move.Old.Name] = Cli.IsOn(ImageFlags.WithAuth)
                 ? await ImagePinning.CredentialsAsync(Cli, move.Spec.TaskTemplate!.ContainerSpec!.Image, ct)
                 : null;
-        await import.RunWithRecoveryAdviceAsync(plan.Units, async () =>
+        await import.RunWithRecoveryAdviceAsync(plan.Units, async () => // a unit is a stack, or a single service
         {
             await StopAsync(ct);
             foreach (var (name, node, host) in plan.Bindings)
             {
                 import.Log($"Binding volume {name} to node {host}");
-                await Cli.Api.ResetVolumeAsync(name, node, copy: name, ct);
+                await Cli.Api.ResetVolumeAsync(name, node, copy: name, ct); // adopts the node's existing Docker volume
             }
             await StorePhaseAsync(CutoverPhase.Switching, ct);
             foreach (var move in plan.Services.Where(move => cluster.Service(move.Old.Name) is null))
                 await CreateAsync(move, credentials[move.Old.Name], ct);
-            await WatchAsync(ct);
+            await WaitForConvergenceAsync(ct);
             await StorePhaseAsync(CutoverPhase.Moved, ct);
         });
     }
@@ -46,20 +48,20 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             if (!move.Old.HasLeftSwarm)
                 import.Log($"Stopping Swarm service {move.Old.Name}");
             // Locks the service, and adds a constraint that no node meets, so that Swarm stops the tasks.
-            await import.Old.LockAsync(
-                move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.StopConstraint]), ct);
+            await Swarm.LockAsync(move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.StopConstraint]), ct);
         }
         await import.WaitAsync("Swarm's containers to end", async token =>
         {
-            await import.Old.RequireLocksAsync(plan.Services.Select(move => move.Old), token);
+            await Swarm.RequireLocksAsync(plan.Services.Select(move => move.Old), token);
             // Reads the tasks before the containers: a container cannot start after its task has ended.
-            var old = await import.Old.ReadTasksAsync(token);
-            return plan.LingeringTasks(old, (await Cli.Api.ReadClusterTasksAsync(token)).Engines).Select(x => x.Text);
+            var swarmTasks = await Swarm.ReadTasksAsync(token);
+            var containers = (await Cli.Api.ReadClusterTasksAsync(token)).Engines;
+            return plan.LingeringTasks(swarmTasks, containers).Select(task => task.Text);
         }, ct);
         // Resumes the nodes that a rollback paused, only if a service has per-replica data. Otherwise the nodes may be
         // paused for another stack.
         if (plan.Services.Exists(move => TaskStorage.Of(move.Old, cluster).Any(storage => storage.IsPerSlot)))
-            await import.Old.PauseOnlyAsync([], ct);
+            await Swarm.PauseOnlyAsync(ids: [], ct); // with no node to keep paused, all are resumed
     }
 
     /// <summary>Checks the lock before and after the creation. A concurrent rollback takes the lock before it lists
@@ -68,9 +70,9 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     {
         import.Log($"Creating service {move.Old.Name}");
         await BindPathsAsync(move, ct);
-        await import.Old.RequireLocksAsync([move.Old], ct);
+        await Swarm.RequireLocksAsync([move.Old], ct);
         var id = await ServiceUpdateCalls.CreateAsync(Cli, ManagerCheck.WithIds(move.Spec, cluster), credentials, ct);
-        if (await import.Old.HoldsLockAsync(move.Old, CancellationToken.None))
+        if (await Swarm.HoldsLockAsync(move.Old, CancellationToken.None))
             return;
         import.Log($"Removing service {move.Old.Name} from swarmnet");
         await Cli.Api.RemoveServiceAsync(id, CancellationToken.None);
@@ -101,11 +103,11 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     private async Task StorePhaseAsync(CutoverPhase phase, CancellationToken ct)
     {
         foreach (var move in plan.Services)
-            await import.Old.ChangeLockedAsync(move.Old, (move.Record with { Phase = phase }).Store, ct);
+            await Swarm.ChangeLockedAsync(move.Old, (move.Record with { Phase = phase }).Store, ct);
     }
 
     /// <summary>Waits until the services that ran in Swarm have converged and published their ports.</summary>
-    private async Task WatchAsync(CancellationToken ct)
+    private async Task WaitForConvergenceAsync(CancellationToken ct)
     {
         var running = plan.Services.Where(move => move.Record.Running > 0).Select(move => move.Old).ToList();
         // A global service without tasks counts as converged. These had tasks in Swarm, so wait until they get one.

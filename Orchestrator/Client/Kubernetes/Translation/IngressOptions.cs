@@ -2,10 +2,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>
-/// Translates the annotations of the Ingress routes to one workload. A value that all routes share becomes a label of
-/// the service. A value that differs becomes a per-route override, or is reported if the option has no overrides.
-/// </summary>
+/// <summary>Translates the annotations of the Ingress routes to one workload. A value that all routes share becomes a
+/// service label. A value that differs becomes a route override, or is reported if the option allows none.</summary>
 internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> allRoutesByHost)
 {
     public void Apply(Workload workload, IngressRoute[] routes)
@@ -24,7 +22,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> al
             annotation.Error("would replace the options of the Ingress routes: move it to an Ingress");
     }
 
-    /// <returns>the label as per-route overrides; empty if it was set on the service, or had a problem</returns>
+    /// <returns>the label as route overrides; empty if it was set on the service, or had a problem</returns>
     private static IEnumerable<string> ApplyLabel(
         Workload workload, IngressRoute[] routes, string label, Func<IngressRoute, string?> valueOf)
     {
@@ -43,10 +41,8 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> al
         return [];
     }
 
-    /// <summary>
-    /// Emits the option for each route that differs from its parent path. The gateway inherits options from a shorter
-    /// path and an Ingress does not, so an inherited value is reset where needed.
-    /// </summary>
+    /// <summary>Emits the option for each route that differs from its parent path. The gateway inherits options from a
+    /// shorter path and an Ingress does not, so an inherited value is reset where needed.</summary>
     private static IEnumerable<RouteOverride> OverridesOf(
         ServiceOption option, IngressRoute[] routes, Func<IngressRoute, string?> valueOf)
     {
@@ -61,20 +57,22 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> al
             if (restrictsAccess && inherited is not null && route.Field["pathType"].Text == "Exact")
                 route.Field.Error($"the paths below this one would lose the restriction of {parent!.Name}, because "
                     + "Exact is served as a prefix: use the type Prefix if that is intended");
-            // A null value resets the inherited option. A list with one item per line is reset even if it has a new
-            // value, because the inherited items would otherwise stay.
-            var hasItemPerLine = option.Type.AllowsCommas;
-            if (inherited is not null && (value is null || hasItemPerLine))
+            // If items may contain commas, each needs its own override. Such overrides add to the inherited items, so
+            // these are reset first. An override with a null value resets the option.
+            var hasOverridePerItem = option.Type.AllowsCommas;
+            if (inherited is not null && (value is null || hasOverridePerItem))
                 yield return new RouteOverride(route.Host, route.Path, option, null);
-            var texts = OptionTypes.SplitItems(value ?? "", allowsCommas: true);
-            foreach (var text in hasItemPerLine || value is null ? texts : [string.Join(',', texts)])
+            if (value is null)
+                continue;
+            var items = OptionTypes.SplitItems(value, allowsCommas: true);
+            foreach (var text in hasOverridePerItem ? items : [string.Join(',', items)])
                 yield return new RouteOverride(route.Host, route.Path, option, text);
         }
     }
 
     private static IngressRoute? ParentOf(IngressRoute route, IngressRoute[] routes) => routes
         .Where(other => other.Name != route.Name && RouteOverrides.IsUnder(route.Name, other.Name))
-        .MaxBy(other => other.Name.Length);
+        .MaxBy(other => other.Name.Length); // a route's name is its host followed by its path
 
     private Dictionary<string, string> LabelsOf(IngressRoute route, bool allStripPrefix)
     {
@@ -104,8 +102,8 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> al
         // An application must not be its own auth server: if it returns 200 for every path, it approves every request.
         var authRoute = allRoutesByHost[host].Where(other => RouteOverrides.IsUnder(authPath.Split('?')[0], other.Path))
             .MaxBy(other => other.Path.Length);
-        if (authRoute is null || authRoute.Name == route.Host
-            || (authRoute.Backend, authRoute.Port) == (route.Backend, route.Port))
+        var isRootRoute = authRoute?.Name == route.Host; // the name has no path after the host
+        if (authRoute is null || isRootRoute || (authRoute.Backend, authRoute.Port) == (route.Backend, route.Port))
             return null;
         if (authRoute.StripsPrefix)
             authPath = $"/{authPath[authRoute.Path.Length..].TrimStart('/')}";

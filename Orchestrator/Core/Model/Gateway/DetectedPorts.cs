@@ -2,14 +2,14 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The TCP ports that a node has found for a task, from which the port of its domains is inferred.</summary>
+/// <summary>A task's TCP ports, from which the gateway infers the backend port for the service's domains.</summary>
 [MessagePackObject]
 public sealed record DetectedPorts
 {
     /// <summary>Limits the size of a task's status. Two ports are already ambiguous.</summary>
     public const int MaxListening = 8;
 
-    /// <summary>The port that the image determines; 0 if it determines none.</summary>
+    /// <summary>The image's only EXPOSE port, or 80 if that is one of several; otherwise 0.</summary>
     [Key(0)] public int Exposed { get; init; }
 
     /// <summary>Ascending, without ports that are bound only to a loopback address.</summary>
@@ -39,11 +39,12 @@ public enum PortDetection
 {
     None = 0,
 
+    /// <summary>The service declares no backend port, so the gateway uses the detected one.</summary>
     Reported = 1,
 
-    /// <summary>The task is part of an update, and does not count as running before its port is clear.</summary>
+    /// <summary>Like Reported, but the task is part of an update, and stays Starting until its port is known.</summary>
     Required = 2,
 
-    /// <summary>The service declares its ports. Detection only serves to diagnose a wrong one.</summary>
+    /// <summary>The backend port is already known. Detection only serves to diagnose a wrong one.</summary>
     Observed = 3,
 }

@@ -3,7 +3,7 @@ using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Audit;
 
-/// <summary>Names the stored objects that a request acts on. Pure.</summary>
+/// <summary>Names the stored objects that a request acts on, for its audit log entry. Pure.</summary>
 internal static class AuditNames
 {
     /// <summary>More would exceed the length of an entry's target.</summary>
@@ -12,10 +12,8 @@ internal static class AuditNames
     private static readonly Dictionary<string, Table[]> TablesByKind = StoredKinds.All.ToDictionary(
         kind => kind.Name.Replace(' ', '-'), kind => new[] { kind.Table }, StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>
-    /// Names the changed objects of the permission's kind, with their added and removed grants and limits. Omits
-    /// objects that change only as a side effect, such as the services of a rotated secret.
-    /// </summary>
+    /// <summary>Names the changed objects of the permission's kind, with their added and removed role bindings,
+    /// permissions and quotas. Omits side effects, such as changes to the services of a rotated secret.</summary>
     /// <returns>null if there are none</returns>
     public static string? OfChanges(Permission permission, StateSnapshot state, ImmutableArray<Change> changes)
     {
@@ -41,7 +39,7 @@ internal static class AuditNames
     {
         Service service => service.Spec.Name,
         SwarmNetwork network => network.Spec.Name,
-        ServiceNameRecord name => name.Spec.Name,
+        ServiceNameRecord name => name.Spec.Name, // like a Kubernetes Service
         SecretOrConfig file => file.Name,
         Volume volume => EngineNames.DisplayName(volume.Name),
         VolumeMove move => string.Join(", ", move.Volumes.Select(EngineNames.DisplayName)),
@@ -55,7 +53,7 @@ internal static class AuditNames
     private static Table[] TablesOf(Permission permission) => permission.Kind switch
     {
         "access-settings" => [Table.AccessSettings],
-        "container" => [Table.Standalones],
+        "container" => [Table.Standalones], // containers of docker run
         "event-webhook" => [Table.Hooks],
         "placement" => [Table.Tasks],
         _ => TablesByKind.GetValueOrDefault(permission.Kind, []),
@@ -63,30 +61,27 @@ internal static class AuditNames
 
     private static string Describe(StateSnapshot state, Change change)
     {
-        if (change.Value is Service service) // the most frequent change has no grants or limits
+        if (change.Value is Service service) // the most frequent change has no access rules or quotas
             return NameIn(state, service)!;
         var old = StoredKinds.Of(change.Table).Find(state, change.Key);
-        var (before, after) = (GrantsAndLimitsOf(old), GrantsAndLimitsOf(change.Value ?? old));
-        string?[] parts =
-        [
-            NameIn(state, change.Value ?? old),
-            .. after.Except(before).Select(added => $"+{added}"),
-            .. before.Except(after).Select(removed => $"-{removed}"),
-        ];
+        var (before, after) = (RulesAndQuotasOf(old), RulesAndQuotasOf(change.Value ?? old));
+        var additions = after.Except(before).Select(added => $"+{added}");
+        var removals = before.Except(after).Select(removed => $"-{removed}");
+        string?[] parts = [NameIn(state, change.Value ?? old), .. additions, .. removals];
         return string.Join(' ', parts.OfType<string>());
     }
 
-    /// <summary>The entry of a cluster-wide request has no namespace, so its names are qualified.</summary>
+    /// <summary>A cluster-wide request (null scope) is logged without a namespace, so names are qualified.</summary>
     private static string? NameIn(StateSnapshot state, IStoreObject? value) => value switch
     {
         ServiceTask task => NameIn(state, state.Service(task.ServiceId)),
-        DeployWebhook webhook when state.Service(webhook.ServiceId) is { } service => $"{webhook.Key} of {service.Spec.Name}",
+        DeployWebhook hook when state.Service(hook.ServiceId) is { } service => $"{hook.Key} of {service.Spec.Name}",
         INamespaced namespaced when state.Scope is null && NameOf(value) is { } name =>
             Namespaces.Qualify(namespaced.Namespace, name),
         _ => NameOf(value),
     };
 
-    private static IEnumerable<string> GrantsAndLimitsOf(IStoreObject? value) => value switch
+    private static IEnumerable<string> RulesAndQuotasOf(IStoreObject? value) => value switch
     {
         IRoleHolder holder => holder.RoleBindings.Select(binding => binding.ToString()),
         CustomRole role => role.Permissions.Select(permission => permission.Replace(' ', ':')),

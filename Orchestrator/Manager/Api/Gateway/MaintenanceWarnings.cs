@@ -3,7 +3,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Gateway;
 
-/// <summary>Warns how an update that replaces the whole service spec affects its maintenance pages. Pure.</summary>
+/// <summary>Warns how an update that replaces the whole service spec affects its maintenance pages. A page's scope is
+/// one route (host and path), or empty for the whole service. Pure.</summary>
 internal static class MaintenanceWarnings
 {
     public static IEnumerable<string> Of(Service old, Service? next)

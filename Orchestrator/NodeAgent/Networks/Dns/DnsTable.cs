@@ -3,22 +3,20 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>
-/// The DNS names of a node's networks. The daemon writes the table to a JSON file, which the DNS server reloads.
-/// A client is a container that sends queries. The JSON field names also call it an "asker" or a "caller".
-/// </summary>
+/// <summary>The DNS records of a node's networks. The daemon writes the table to a JSON file, which the DNS server
+/// reloads. The property names are part of that file's format. A client is a container that sends queries.</summary>
 public sealed record DnsTable
 {
-    /// <summary>By client address: the numbers of the client's networks, in search order.</summary>
+    /// <summary>The search list of each client IP address: the numbers of its networks, in search order.</summary>
     public Dictionary<string, int[]> Askers { get; init; } = [];
 
-    /// <summary>By client address: the upstream settings of clients that do not use the host's name servers.</summary>
+    /// <summary>The upstream DNS servers of each client IP address that does not use the host's servers.</summary>
     public Dictionary<string, DnsClient> Clients { get; set; } = [];
 
-    /// <summary>By client address: the data for names whose records depend on the querying task.</summary>
+    /// <summary>The task behind each client IP address, for records that depend on the querying task.</summary>
     public Dictionary<string, DnsCaller> Callers { get; set; } = [];
 
-    /// <summary>By network number.</summary>
+    /// <summary>The DNS zone of each network, by network number.</summary>
     public Dictionary<int, NamedNetwork> Networks { get; init; } = [];
 
     /// <exception cref="FormatException">the file is not a valid table</exception>
@@ -38,7 +36,7 @@ public sealed record DnsTable
 /// <summary>Where a client's queries for names outside the cluster are sent.</summary>
 /// <param name="Servers">the service's <c>--dns</c> addresses</param>
 /// <param name="AsksEngine">query Docker's embedded DNS server first, which knows the engine's own networks</param>
-/// <param name="IsGuest">the client is a standalone container, not a task; the JSON file keeps this name</param>
+/// <param name="IsGuest">the client is a standalone container, not a task</param>
 public sealed record DnsClient(string[] Servers, bool AsksEngine = false, bool IsGuest = false);
 
 public sealed record NamedNetwork
@@ -55,7 +53,7 @@ public sealed record NamedNetwork
     /// <summary>The namespace of the unqualified names, as users write it; null if there are none.</summary>
     public string? Namespace { get; init; }
 
-    /// <summary>By <c>DNSNAME.NAMESPACE</c>, in the order of preference; null if the node has none.</summary>
+    /// <summary>Kubernetes Services by <c>DNSNAME.NAMESPACE</c>, in order of preference; null if none.</summary>
     public Dictionary<string, DnsServiceName[]>? ServiceNames { get; init; }
 }
 
@@ -72,19 +70,20 @@ public sealed record DnsOwnService(string Id, Dictionary<string, NamedAddresses>
 /// <param name="Name"><c>HOST.SUBDOMAIN.NAMESPACE</c></param>
 public sealed record DnsSelf(string Name, NamedAddresses Addresses);
 
-/// <summary>The DNS records of a service name object, swarmnet's equivalent of a Kubernetes Service.</summary>
+/// <summary>The DNS records of a Kubernetes Service.</summary>
 /// <param name="Hosts">its tasks, by host name</param>
 /// <param name="ExternalName">the target of its CNAME record; empty if it has none</param>
 public sealed record DnsServiceName(
     string Stack, NamedAddresses Addresses, Dictionary<string, DnsHost> Hosts, DnsPort[] Ports, string ExternalName);
 
 /// <param name="IsListed">whether the task has SRV records</param>
-/// <param name="HasSubdomain">whether the service name is the task's subdomain, so reverse lookups prefer it</param>
+/// <param name="HasSubdomain">whether the Service is the task's subdomain, so reverse lookups prefer it</param>
 public sealed record DnsHost(NamedAddresses Addresses, bool IsListed, bool HasSubdomain);
 
 /// <param name="Label"><c>_NAME._PROTOCOL</c></param>
 public sealed record DnsPort(string Label, int Number);
 
+/// <summary>The A and AAAA records of one name.</summary>
 /// <param name="IsVirtual">a virtual IP, which is stable for the service's lifetime</param>
 /// <param name="IsTask">the name of one task, which reverse lookups return</param>
 /// <param name="IsService">the name or an alias of a service, which also resolves with its namespace</param>

@@ -6,10 +6,9 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>Builds the nftables chain for one virtual IP of a service name, as kube-proxy does for a ClusterIP. On each
-/// port, the service mesh proxy gets the share of connections that belongs to the tasks in the mesh. DNAT sends the
-/// rest to the other tasks. A connection that matches no rule is refused, as for a service with no tasks. Pure.
-/// </summary>
+/// <summary>Builds the nftables chain for one virtual IP of a Kubernetes Service (<see cref="RoutedName"/>), like
+/// kube-proxy. On each port, the service mesh proxy gets the share of connections that belongs to the tasks in the
+/// mesh. DNAT sends the rest to the other tasks. A connection that matches no rule is refused. Pure.</summary>
 internal static class NameChain
 {
     /// <param name="node">selects the first round-robin target, so that nodes start with different tasks</param>
@@ -17,27 +16,28 @@ internal static class NameChain
         RoutedName name, IPAddress address, NameBackends backends, MeshRedirect mesh, string node)
     {
         var (ip, family) = address.AddressFamily == AddressFamily.InterNetwork ? ("ip", "ipv4") : ("ip6", "ipv6");
-        var tasks = backends.TasksOf(name).Where(task => task.IsPublished && AddressOf(task).Length > 0).ToArray();
+        var ready = backends.TasksOf(name).Where(task => task.IsPublished && AddressOf(task).Length > 0).ToArray();
+        var hasClientIpAffinity = name.Spec.BySource;
         var meshServicesByPort = MeshedServices(name, address, backends, mesh);
         var rules = new StringBuilder();
         var forwardsAllPorts = name.Spec.Ports.IsEmpty; // then only the mesh's ports need rules of their own
         foreach (var port in forwardsAllPorts ? meshServicesByPort.Select(services => services.Key) : name.Spec.Ports)
         {
-            var unmeshed = Array.FindAll(tasks, task => !meshServicesByPort[port].Contains(task.Service.Id));
-            var meshedCount = tasks.Length - unmeshed.Length;
-            // The proxy also gets the connections while the name has no tasks at all.
-            var usesProxy = meshServicesByPort.Contains(port) && (meshedCount > 0 || tasks.Length == 0);
+            var unmeshed = Array.FindAll(ready, task => !meshServicesByPort[port].Contains(task.Service.Id));
+            var meshedCount = ready.Length - unmeshed.Length;
+            // The proxy also gets the connections while no task is ready.
+            var usesProxy = meshServicesByPort.Contains(port) && (meshedCount > 0 || ready.Length == 0);
             if (usesProxy)
                 rules.Append(MatchFraction(port, meshedCount))
                     .Append(ProxyRules.MeshRules(port.Port, ip, mesh.HasSocketMatch));
 
-            // Tasks in the mesh get direct connections only while the proxy is down.
-            var direct = unmeshed.Length > 0 ? unmeshed : tasks;
+            // This rule gets the remaining connections, and also the proxy's share while the proxy is down.
+            var direct = unmeshed.Length > 0 ? unmeshed : ready;
             if (direct.Length > 0)
                 rules.Append(DirectRule(port, direct)).Append('\n');
         }
-        if (forwardsAllPorts && tasks.Length > 0)
-            rules.Append(RouterState.Dnat("", ip, BalancingExpression(tasks, "")));
+        if (forwardsAllPorts && ready.Length > 0)
+            rules.Append(RouterState.Dnat("", ip, BalancingExpression(ready, "")));
         return rules.ToString();
 
         string DirectRule(MappedPort port, NameBackend[] targets)
@@ -49,14 +49,14 @@ internal static class NameChain
 
         string AddressOf(NameBackend task) => ip == "ip" ? task.Address.Address : task.Address.Address6;
 
-        string BalancingExpression(NameBackend[] targets, string suffix) => name.Spec.BySource
+        string BalancingExpression(NameBackend[] targets, string suffix) => hasClientIpAffinity
             ? Balancing.BySource([.. targets.Select(AddressOf)], ip, suffix)
             : Balancing.RoundRobin([.. targets.Select(task => AddressOf(task) + suffix)], node);
 
-        // Matches part/tasks.Length of the connections. The port is tested first, so other ports advance no counter.
-        string MatchFraction(MappedPort port, int part) => part == tasks.Length ? ""
+        // Matches part/ready.Length of the connections. The port is tested first, so other ports advance no counter.
+        string MatchFraction(MappedPort port, int part) => part == ready.Length ? ""
             : $"meta nfproto {family} tcp dport {port.Port} "
-                + Balancing.Share(part, tasks.Length, name.Spec.BySource, ip);
+                + Balancing.Share(part, ready.Length, hasClientIpAffinity, ip);
     }
 
     /// <summary>By port, the services that the proxy serves at this address.</summary>

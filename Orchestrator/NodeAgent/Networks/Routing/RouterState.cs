@@ -7,11 +7,9 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// The desired nftables rules and routes of the router: the node's network namespace that connects its tasks to the
-/// VXLAN overlay and, like kube-proxy, balances virtual IPs and published ports. Rules and routes are kept as text, so
-/// that states can be diffed. <see cref="RouterRules"/> has the fixed chains, and explains the packet marks.
-/// </summary>
+/// <summary>The desired nftables rules and routes of the router: the node's network namespace that connects its tasks
+/// to the VXLAN overlay and, like kube-proxy, balances virtual IPs and published ports. Rules and routes are kept as
+/// text, so that states can be diffed. <see cref="RouterRules"/> has the fixed chains.</summary>
 /// <param name="Chains">rules by the name of their chain in the table <c>inet sn</c>, one per line</param>
 /// <param name="Elements">the elements of <see cref="RouterRules.Sets"/></param>
 /// <param name="Routes">for <c>ip -batch</c>: routes, neighbours, gateways</param>
@@ -22,6 +20,7 @@ internal sealed record RouterState(
     SortedDictionary<string, KernelEntry> Routes,
     SortedDictionary<string, KernelEntry> Forwarding)
 {
+    /// <param name="view">the cluster's nodes, services and tasks, as the leader has sent them</param>
     /// <param name="networks">the networks of this node's tasks</param>
     /// <param name="published">host ports that are forwarded to this node's tasks</param>
     /// <param name="mesh">null if no connection goes through the service mesh</param>
@@ -29,9 +28,8 @@ internal sealed record RouterState(
         NetworkView view, IEnumerable<RoutedNetwork> networks, ImmutableArray<LocalPort> published, bool hasIpv6,
         MeshRedirect? mesh = null)
     {
-        var state = new RouterState(
-            new(StringComparer.Ordinal), new(RuleElement.Order), new(StringComparer.Ordinal),
-            new(StringComparer.Ordinal));
+        var ordinal = StringComparer.Ordinal;
+        var state = new RouterState(new(ordinal), new(RuleElement.Order), new(ordinal), new(ordinal));
         foreach (var node in view.Nodes.Values)
             state.AddNode(node, view);
         var overlays = networks.Where(network => network.EngineDriver.Length == 0).ToDictionary(network => network.Id);
@@ -41,7 +39,7 @@ internal sealed record RouterState(
             state.AddTaskRoutes(task);
         var ready = view.Tasks.Values.Where(task => task.IsReady).ToLookup(task => task.Service);
         state.AddLoadBalancing(view, ready, overlays, mesh ?? MeshRedirect.None);
-        state.AddStaleAddressRedirects(view, ready);
+        state.AddFormerAddressRedirects(view, ready);
         foreach (var port in published)
             state.AddHostPort(port);
         foreach (var routeKey in state.Routes.Keys.Where(key => !hasIpv6 && key.Contains(':')).ToArray())
@@ -49,10 +47,8 @@ internal sealed record RouterState(
         return state;
     }
 
-    /// <summary>
-    /// Keeps the routes to removed tasks whose node still runs other tasks. That node redirects the clients of a
-    /// stopping task to another task, but the redirected connections keep using the old task's address.
-    /// </summary>
+    /// <summary>Keeps the routes to removed tasks whose node still runs other tasks. That node redirects the clients of
+    /// a stopping task to another task, but the redirected connections keep using the old task's address.</summary>
     /// <returns>the addresses of the kept routes</returns>
     internal HashSet<IPAddress> KeepRoutesToRemovedTasks(SortedDictionary<string, KernelEntry> before)
     {
@@ -68,20 +64,20 @@ internal sealed record RouterState(
     internal string RemoveRoutes(IEnumerable<IPAddress> addresses) => string.Concat(
         addresses.Select(address => Routes.Remove($"route {address}", out var route) ? route.Delete + "\n" : ""));
 
-    /// <summary>Order matters: AddSynDrops appends to the services' chains, and AddGateway skips used ports.</summary>
+    /// <summary>Order matters: AddSynDrops appends to the services' chains; AddHttpIngress skips used ports.</summary>
     private void AddLoadBalancing(
-        NetworkView view, ILookup<ServiceId, RoutedTask> ready, Dictionary<NetworkId, RoutedNetwork> local,
+        NetworkView view, ILookup<ServiceId, RoutedTask> ready, Dictionary<NetworkId, RoutedNetwork> overlays,
         MeshRedirect mesh)
     {
         foreach (var service in view.Services.Values)
-            AddService(service, ready[service.Id], view, local, mesh);
-        foreach (var route in PrimaryRoutes.Of(view).Where(route => local.ContainsKey(route.Network)))
+            AddService(service, ready[service.Id], view, overlays, mesh);
+        foreach (var route in PrimaryRoutes.Of(view).Where(route => overlays.ContainsKey(route.Network)))
             AddVip(route.Address, route.Target is null ? "" : Dnat("", IpKeyword(route.Address), $"{route.Target}"));
         AddSynDrops(view);
         if (!view.Names.IsEmpty) // Kubernetes Services, which have their own virtual IPs
-            AddServiceNames(view, local, mesh);
+            AddKubernetesVips(view, overlays, mesh);
         foreach (var port in ProxyRules.GatewayPorts(view))
-            AddGateway(port, view);
+            AddHttpIngress(port, view);
     }
 
     private void AddNode(RoutedNode node, NetworkView view)
@@ -91,11 +87,13 @@ internal sealed record RouterState(
         Elements.Add(new RuleElement($"inet sn nodes{Family(address)}", $"{address}"));
         if (node.Number == view.Self)
             return;
-        // A frame's source MAC selects the connection mark, which sends the replies back through the same node.
+        // Replies must return through the node that forwarded the request. The request's source MAC identifies that
+        // node, and "node_of" maps it to a connection mark. "mac_of" maps a reply's mark to the destination MAC.
         var (number, mac) = (node.Number, OverlayAddresses.Mac(node.Number));
-        Elements.Add(new RuleElement("inet sn node_of", OverlayAddresses.ClientMac(number), $"{number}"));
-        Elements.Add(new RuleElement(
-            "inet sn node_of", OverlayAddresses.CallerMac(number), $"{RouterRules.CallerMark + number}"));
+        var macForExternalClients = OverlayAddresses.ClientMac(number);
+        var macForTasks = OverlayAddresses.CallerMac(number); // used when that node's tasks call a published port
+        Elements.Add(new RuleElement("inet sn node_of", macForExternalClients, $"{number}"));
+        Elements.Add(new RuleElement("inet sn node_of", macForTasks, $"{RouterRules.CallerMark + number}"));
         Elements.Add(new RuleElement($"{MacRewriter.Table} mac_of", $"{number}", mac));
         foreach (var hop in new[] { OverlayAddresses.NextHop4(number), OverlayAddresses.NextHop6(number) })
             Routes[$"neigh {hop}"] = new KernelEntry(
@@ -114,7 +112,7 @@ internal sealed record RouterState(
                 rules.Add($"{IpKeyword(subnet.BaseAddress)} daddr {subnet} accept");
 
         // Other destinations are external, even if another network uses that address. This isolates the networks
-        // without shadowing external addresses.
+        // without shadowing external addresses. The packet mark 0x20000 routes a packet out through the host.
         rules.Add(network.Internal
             ? "reject with icmpx admin-prohibited"
             : $"ct mark set 0x{RouterRules.OutboundMark:x} meta mark set 0x20000 accept");
@@ -128,9 +126,9 @@ internal sealed record RouterState(
     {
         foreach (var address in task.Addresses.SelectMany(IpsOf))
         {
-            var hop =
-                Family(address) == 4 ? OverlayAddresses.NextHop4(task.Node) : OverlayAddresses.NextHop6(task.Node);
-            var route = $"{address}/{(Family(address) == 4 ? 32 : 128)} via {hop} dev vx0";
+            var isIpv4 = Family(address) == 4;
+            var hop = isIpv4 ? OverlayAddresses.NextHop4(task.Node) : OverlayAddresses.NextHop6(task.Node);
+            var route = $"{address}/{(isIpv4 ? 32 : 128)} via {hop} dev vx0";
 
             // The delete names the next hop, because a local interface may have the address by then.
             Routes[$"route {address}"] = new KernelEntry($"route replace {route} onlink", $"route del {route}", hop);
@@ -139,11 +137,11 @@ internal sealed record RouterState(
 
     private void AddService(
         RoutedService service, IEnumerable<RoutedTask> ready, NetworkView view,
-        Dictionary<NetworkId, RoutedNetwork> local, MeshRedirect mesh)
+        Dictionary<NetworkId, RoutedNetwork> overlays, MeshRedirect mesh)
     {
         var starting = view.Tasks.GetValueOrDefault(service.Starting?.Value ?? "");
         var backends = starting is null ? ready : ready.DefaultIfEmpty(starting); // the fallback if none is ready
-        foreach (var endpoint in service.Endpoints.Where(endpoint => local.ContainsKey(endpoint.Network)))
+        foreach (var endpoint in service.Endpoints.Where(endpoint => overlays.ContainsKey(endpoint.Network)))
             AddVipChains(service, endpoint, backends, view.Self, mesh);
         foreach (var port in service.Ports.Where(port => port.Published > 0))
             AddPublished(service, port, ready, view.Self);
@@ -152,7 +150,8 @@ internal sealed record RouterState(
     private void AddVipChains(
         RoutedService service, RoutedEndpoint endpoint, IEnumerable<RoutedTask> ready, int self, MeshRedirect mesh)
     {
-        var targets = Targets(ready, endpoint.Network);
+        var targets = ready.SelectMany(task => task.Addresses).Where(address => address.Network == endpoint.Network)
+            .SelectMany(IpsOf).ToArray();
         foreach (var text in new[] { endpoint.Address, endpoint.Address6 })
         {
             if (Ip(text) is not { } address)
@@ -163,7 +162,7 @@ internal sealed record RouterState(
                 .Where(port => mesh.Targets.Contains(new MeshTarget(text, port)))
                 .Select(port => ProxyRules.MeshRules(port, IpKeyword(address), mesh.HasSocketMatch)));
             if (backends.Length > 0)
-                rules += Dnat("", IpKeyword(address), service.BySource
+                rules += Dnat("", IpKeyword(address), service.BySource // client IP affinity
                     ? Balancing.BySource(backends, IpKeyword(address))
                     : Balancing.RoundRobin(backends, $"{self} {chain}"));
             AddVip(address, rules);
@@ -175,7 +174,7 @@ internal sealed record RouterState(
     private void AddSynDrops(NetworkView view)
     {
         ILookup<ServiceId, RoutedTask>? tasks = null;
-        foreach (var service in view.Services.Values.Where(service => service.HoldsConnections))
+        foreach (var service in view.Services.Values.Where(service => service.HoldsConnections)) // no task is ready yet
         {
             tasks ??= view.Tasks.Values.Where(task => task.Node == view.Self).ToLookup(task => task.Service);
             var own = string.Concat(tasks[service.Id].SelectMany(task => task.Addresses).SelectMany(IpsOf)
@@ -195,11 +194,11 @@ internal sealed record RouterState(
 
     private static string VipChain(IPAddress address) => $"vip_{address}".Replace(':', '-');
 
-    private void AddServiceNames(NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, MeshRedirect mesh)
+    private void AddKubernetesVips(NetworkView view, Dictionary<NetworkId, RoutedNetwork> overlays, MeshRedirect mesh)
     {
         var backends = new NameBackends(view);
         foreach (var name in view.Names.Values)
-            if (name.Address is { } vip && local.TryGetValue(vip.Network, out var network))
+            if (name.Address is { } vip && overlays.TryGetValue(vip.Network, out var network))
                 foreach (var address in IpsOf(vip).Where(address => Family(address) == 4 || !network.HidesIpv6))
                 {
                     var seed = $"{view.Self} {VipChain(address)}";
@@ -208,7 +207,7 @@ internal sealed record RouterState(
     }
 
     /// <summary>Skips a port that a service publishes: a duplicate map key would fail the whole ruleset.</summary>
-    private void AddGateway(uint port, NetworkView view)
+    private void AddHttpIngress(uint port, NetworkView view)
     {
         var chain = $"pub_tcp_{port}";
         if (Chains.TryAdd(chain, ProxyRules.GatewayRules(port, view)))
@@ -238,15 +237,15 @@ internal sealed record RouterState(
     }
 
     /// <summary>Other nodes may still send clients to a removed or unready task: redirect to a ready one.</summary>
-    private void AddStaleAddressRedirects(NetworkView view, ILookup<ServiceId, RoutedTask> ready)
+    private void AddFormerAddressRedirects(NetworkView view, ILookup<ServiceId, RoutedTask> ready)
     {
-        foreach (var stale in StaleIngressIps(view).ToLookup(pair => pair.Value, pair => pair.Key))
-            if (view.Services.GetValueOrDefault(stale.Key.Value) is { } owner && CanRedirect(owner))
-                AddRedirects(stale, ready[stale.Key].Where(task => task.Node == view.Self), view.Self);
+        foreach (var former in FormerIngressIps(view).ToLookup(pair => pair.Value, pair => pair.Key))
+            if (view.Services.GetValueOrDefault(former.Key.Value) is { } owner && CanRedirect(owner))
+                AddRedirects(former, ready[former.Key].Where(task => task.Node == view.Self), view.Self);
     }
 
-    /// <summary>Maps the ingress addresses of removed or unready local tasks to the services that had them.</summary>
-    private static Dictionary<IPAddress, ServiceId> StaleIngressIps(NetworkView view)
+    /// <summary>Maps the former ingress addresses, of removed or unready local tasks, to their services.</summary>
+    private static Dictionary<IPAddress, ServiceId> FormerIngressIps(NetworkView view)
     {
         var former = new Dictionary<IPAddress, ServiceId>();
         foreach (var task in view.RemovedTasks)
@@ -277,15 +276,18 @@ internal sealed record RouterState(
         }
     }
 
+    /// <summary>The host forwards a host-mode port to the router, whose "here" map sends it to the task.</summary>
     private void AddHostPort(LocalPort port)
     {
-        foreach (var (entry, target) in port.Mappings())
+        foreach (var (routerIp, taskIp) in port.Mappings())
         {
-            var family = Family(entry);
+            var family = Family(routerIp);
             var protocol = ProtocolName.Of(port.Key.Protocol);
-            var chain = $"here_{protocol}_{port.Key.Number}_{entry}".Replace(':', '-');
-            Chains[chain] = PortDnat([$"{target} . {port.Target}"], family, protocol, bySource: false, "");
-            foreach (var address in new[] { entry, UplinkRange.FallbackOf(entry).Translate(entry) })
+            var chain = $"here_{protocol}_{port.Key.Number}_{routerIp}".Replace(':', '-');
+            Chains[chain] = PortDnat([$"{taskIp} . {port.Target}"], family, protocol, bySource: false, "");
+            // The host-to-router link uses a fallback subnet if the host routes or blocks the default one.
+            var fallbackRouterIp = UplinkRange.FallbackOf(routerIp).Translate(routerIp);
+            foreach (var address in new[] { routerIp, fallbackRouterIp })
                 Elements.Add(new RuleElement(
                     $"inet sn here{family}", $"{address} . {protocol} . {port.Key.Number}", $"goto {chain}"));
         }
@@ -307,9 +309,6 @@ internal sealed record RouterState(
     /// <summary>A task from before a service update may listen on another port, or not at all.</summary>
     private static uint TargetOf(RoutedTask task, PortConfig port) => (task.Ports.FirstOrDefault(
         own => own.Protocol == port.Protocol && own.Published == port.Published) ?? port).Target;
-
-    private static IPAddress[] Targets(IEnumerable<RoutedTask> tasks, NetworkId network) =>
-        [.. tasks.SelectMany(task => task.Addresses).Where(address => address.Network == network).SelectMany(IpsOf)];
 
     /// <summary>The addresses at which the task receives traffic from published ports.</summary>
     private static IEnumerable<IPAddress> IngressIpsOf(RoutedTask task) => task.Addresses.Take(1).SelectMany(IpsOf);

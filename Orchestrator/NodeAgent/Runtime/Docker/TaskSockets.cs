@@ -11,7 +11,8 @@ public sealed record TaskSockets(string ApiSocket, string Engine)
     /// <summary>The kernel's limit for the path of a socket.</summary>
     private const int MaxPathBytes = 107;
 
-    /// <summary>Accessible only to the daemon's user, because the sockets have the engine socket's mode.</summary>
+    /// <summary>Private to the daemon's user. The sockets in it get the engine socket's group and mode, so the host's
+    /// docker group could otherwise use them.</summary>
     public string Folder => ApiSocket + ".d";
 
     public string Full => Path.Combine(Folder, "rw");
@@ -23,7 +24,7 @@ public sealed record TaskSockets(string ApiSocket, string Engine)
 
     public bool IsEngine(string path) => Normalize(path) == Normalize(Engine) || Normalize(path) == "/run/docker.sock";
 
-    /// <returns>the daemon's socket with this path; null for any other path</returns>
+    /// <returns>the swarmnet socket that has this path; null for any other path</returns>
     public string? FindServed(string path) => new[] { ApiSocket, Full, ReadOnly }.FirstOrDefault(
         socket => Normalize(socket) == Normalize(path));
 
@@ -41,17 +42,12 @@ public sealed record TaskSockets(string ApiSocket, string Engine)
                 $"the socket for tasks needs a shorter path than {Full}: start the daemon with a shorter --socket");
         CopyPermissions();
         var source = mode == DockerSocketMode.ReadOnly ? ReadOnly : Full;
-        return container with
-        {
-            Mounts =
-            [
-                .. container.Mounts.Select(mount =>
-                    mount.Type == MountType.Bind && IsEngine(mount.Source) ? mount with { Source = source } : mount),
-            ],
-        };
+        var mounts = container.Mounts.Select(mount =>
+            mount.Type == MountType.Bind && IsEngine(mount.Source) ? mount with { Source = source } : mount);
+        return container with { Mounts = [.. mounts] };
     }
 
-    /// <summary>Tasks that run without root rely on the group of the engine's socket.</summary>
+    /// <summary>Copies the engine socket's group and mode, which tasks that run without root rely on.</summary>
     /// <exception cref="RuntimeException">Unavailable: the engine's socket is missing</exception>
     public void CopyPermissions()
     {
@@ -59,7 +55,7 @@ public sealed record TaskSockets(string ApiSocket, string Engine)
         if (LibC.statx(LibC.AT_FDCWD, Engine, 0, ModeAndOwner, out var status) != 0)
             throw new RuntimeException(RuntimeFailure.Unavailable, $"{Engine}: {new Win32Exception().Message}");
         foreach (var path in new[] { Full, ReadOnly }.Where(File.Exists))
-            // Without root, the daemon keeps its own group and the narrow mode.
+            // chown fails if the daemon is not root. The socket then keeps its group and its restrictive mode.
             if (LibC.chown(path, uint.MaxValue, status.Group) == 0)
                 File.SetUnixFileMode(path, File.GetUnixFileMode(Engine));
     }

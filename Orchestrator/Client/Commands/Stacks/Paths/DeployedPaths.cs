@@ -7,7 +7,8 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>Describes how a deployed stack mounts its project paths: mount sources that are relative to the Compose
 /// file, such as <c>./data</c>. Each is deployed as a volume, as an upload (a secret that contains the local files), or
-/// as a bind mount. <see cref="Bindings"/> records which node has each bind-mounted path.</summary>
+/// as a bind mount. <see cref="Bindings"/> records which node has each bind-mounted path. <see cref="PathNames"/>
+/// derives the volume or secret name from the path. Single files and empty folders have separate names.</summary>
 internal sealed class DeployedPaths(
     string stack, BoundPathsDto bindings, List<ServiceSpecDto> services, IEnumerable<string> volumes)
 {
@@ -40,11 +41,10 @@ internal sealed class DeployedPaths(
         var bindings = await cli.Api.ListPathsAsync(ct);
         var services = await cli.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
         // A custom role may lack permission to list volumes. Then only the volumes that the services mount are known.
-        var listed = bindings.AcceptsUploads
+        var volumes = bindings.AcceptsUploads
             ? await OptionalCall.TryAsync(() => cli.Api.ListVolumesAsync(null, ct), e => e.Status == 403)
             : null;
-        var volumes = listed ?? [];
-        return new(stack, bindings, [.. services.Select(item => item.Spec)], volumes.Select(volume => volume.Name));
+        return new(stack, bindings, [.. services.Select(item => item.Spec)], volumes?.Select(item => item.Name) ?? []);
     }
 
     public static bool IsUpload(SecretReferenceDto secret) =>
@@ -75,15 +75,13 @@ internal sealed class DeployedPaths(
     public IEnumerable<string?> NamesOfServicesWriting(string volume) => services
         .Where(spec => spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly)).Select(spec => spec.Name);
 
-    /// <summary>The targets at which services mount the upload of a path.</summary>
     /// <param name="service">null for all services</param>
     public IEnumerable<FileTargetDto> UploadsOf(string path, string? service = null) =>
         _uploadsBySecret[PathNames.VolumeOrSecretOf(stack, path)]
             .Where(upload => service is null || upload.Service == service).Select(upload => upload.Target);
 
     public bool IsInUse(string path) => UploadsOf(path).Any()
-        || _mountSources.Contains(PathNames.VolumeOrSecretOf(stack, path))
-        || _mountSources.Contains(PathNames.FileVolumeOf(stack, path))
+        || IsMounted(PathNames.VolumeOrSecretOf(stack, path)) || IsMounted(PathNames.FileVolumeOf(stack, path))
         || _uploadsBySecret.Contains(PathNames.EmptyFolderOf(stack, path));
 
     /// <summary>The project paths that have a volume, and equal, contain or lie inside one of the given ones.</summary>
@@ -114,26 +112,30 @@ internal sealed class DeployedPaths(
     }
 
     /// <summary>Finds the project path of a deployed bind mount; null if none matches. Releases before 0.4 and Docker's
-    /// client store only the absolute path, so it is matched by suffix. A path with the same target wins.</summary>
+    /// client store only the absolute path, so it is matched by suffix: <c>./data</c> matches <c>/app/data</c>. A path
+    /// that is planned at the same mount target wins, and then the longest suffix.</summary>
     private static string? MatchBySuffix(StackPlan plan, string? service, MountDto deployed) => (
-        from planned in plan.ProjectPaths // maps a mount source to its project path
-        let targets = PlannedTargets(plan, service, source: planned.Key)
-        from candidate in CandidatePaths(planned.Value, targets, deployed.Target!)
-        let suffix = SuffixOf(candidate)
-        let isSameMount = candidate == planned.Value && targets.Contains(deployed.Target!)
+        from candidate in CandidatePaths(plan, service, deployed.Target!)
+        let suffix = SuffixOf(candidate.Path)
         where deployed.Source!.TrimEnd('/').EndsWith(suffix, StringComparison.Ordinal)
-        where isSameMount || suffix.Length > 0 // an empty suffix would match every path
-        orderby isSameMount descending, suffix.Length descending
-        select candidate).FirstOrDefault();
+        where candidate.HasSameTarget || suffix.Length > 0 // an empty suffix would match every path
+        orderby candidate.HasSameTarget descending, suffix.Length descending
+        select candidate.Path).FirstOrDefault();
 
-    private static List<string> PlannedTargets(StackPlan plan, string? service, string source) =>
-        [.. plan.Services.Where(item => item.Spec.Name == service).SelectMany(item => item.Spec.Mounts())
-            .Where(mount => mount.Source == source).Select(mount => mount.Target!)];
-
-    /// <summary>The deployed mount may be the planned path, one of its parents, or one of its subfolders.</summary>
-    private static IEnumerable<string> CandidatePaths(string path, List<string> targets, string deployedTarget) =>
-        PathNames.WithParents(path).Union(targets.Select(target => PathNames.RelativePath(target, deployedTarget))
-            .OfType<string>().Select(subfolder => Path.Join(path, subfolder)));
+    /// <summary>A deployed mount may be a planned path, one of its parents, or one of its subfolders.</summary>
+    private static IEnumerable<(string Path, bool HasSameTarget)> CandidatePaths(
+        StackPlan plan, string? service, string deployedTarget)
+    {
+        foreach (var (source, planned) in plan.ProjectPaths)
+        {
+            var targets = plan.Services.Where(item => item.Spec.Name == service).SelectMany(item => item.Spec.Mounts())
+                .Where(mount => mount.Source == source).Select(mount => mount.Target!).ToList();
+            var subfolders = targets.Select(target => PathNames.RelativePath(target, deployedTarget))
+                .OfType<string>().Select(subfolder => Path.Join(planned, subfolder));
+            foreach (var path in PathNames.WithParents(planned).Union(subfolders))
+                yield return (path, path == planned && targets.Contains(deployedTarget));
+        }
+    }
 
     /// <summary><c>./../app/data</c> becomes <c>/app/data</c>.</summary>
     private static string SuffixOf(string path) =>

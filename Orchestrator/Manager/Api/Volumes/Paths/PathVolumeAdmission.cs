@@ -37,7 +37,7 @@ internal static class PathVolumeAdmission
                 .Concat(template.AllMounts().Select(mount => mount.Source))).ToHashSet();
         foreach (var bind in newBinds)
         {
-            var uploadTarget = UploadNames.Target + bind.Target.TrimEnd('/');
+            var uploadTarget = UploadNames.Target + bind.Target.TrimEnd('/'); // a fixed prefix marks an upload
             var upload = old?.Template.AllSecrets().FirstOrDefault(secret => secret.Target == uploadTarget);
             var hidden = upload?.Name ?? CandidateNames(stack, bind.Source).FirstOrDefault(IsStored);
             if (hidden is not null)
@@ -45,6 +45,7 @@ internal static class PathVolumeAdmission
                     + $"keeps in {hidden}: deploy with swarmnet 0.4 or later");
         }
 
+        // The name is referenced by a service, or is a volume that has data on some node.
         bool IsStored(string name) => namesInUse.Contains(name) || CurrentCopies.Of(state, name).Length > 0;
     }
 
@@ -58,8 +59,8 @@ internal static class PathVolumeAdmission
             suffix = $"/{part}{suffix}";
             foreach (var prefix in (string[])[".", "./..", "~"])
             {
-                yield return PathNames.VolumeOrSecretOf(stack, prefix + suffix);
-                yield return PathNames.FileVolumeOf(stack, prefix + suffix);
+                yield return PathNames.VolumeOrSecretOf(stack, prefix + suffix); // a folder's volume, or an upload
+                yield return PathNames.FileVolumeOf(stack, prefix + suffix); // a single file's volume
             }
         }
     }

@@ -17,31 +17,30 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
-    /// <summary>The grace period in an outage for a response of unknown length, which may be a normal page.</summary>
+    /// <summary>How long a response of unknown length may continue once the service's last task is about to stop. It is
+    /// not ended at once, because it may be a normal page.</summary>
     private static readonly TimeSpan StreamGrace = TimeSpan.FromSeconds(5);
 
-    private CancellationToken _outage; // cancelled when the service's last task is about to stop, with requests queued
+    private CancellationToken _lastTaskStopping; // cancelled by a planned stop, during which new requests are queued
     private TimedRequestBody? _body;
     private List<Backend>? _tried;
     private long _startedAt;
+    private bool _isRepeatable; // the request is idempotent and has no body
     private bool _isSticky;
     private ulong? _stickyHash;
     private HttpRequestMessage? _message;
     private bool _isHalfOpen; // the task's circuit breaker had ejected it, so this attempt tests it (half-open)
-    private bool? _countedAsFailed;
+    private bool? _countedAsFailed; // null until the attempt has been counted
 
     public RequestDeadline Deadline { get; } = new(limits.BodyIdleTimeout, exchange.Time);
 
     public bool IsGrpc { get; private set; }
 
-    /// <summary>The request is idempotent and has no body.</summary>
-    private bool IsRepeatable { get; set; }
-
     /// <summary>Part of the request body has been consumed, so the request cannot be sent again.</summary>
     public bool HasReadBody => _body?.WasRead == true;
 
     /// <summary>The task may have received this attempt, even if it ended with a failed connection.</summary>
-    public bool WasSent => IsRepeatable && _message is not null && SentRequests.Contains(_message);
+    public bool WasSent => _isRepeatable && _message is not null && SentRequests.Contains(_message);
 
     /// <summary>The number of tasks that this request may have crashed or hung.</summary>
     public int SuspectedCrashes { get; private set; }
@@ -64,10 +63,11 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     /// Retries are not counted, so that requests which failed on one revision do not affect another's counts.</summary>
     public void CountOutcome(bool hasFailed)
     {
-        if (exchange.Attempts > 1 || _countedAsFailed == true || _countedAsFailed == hasFailed)
+        var isNew = _countedAsFailed is null;
+        var successBecameFailure = _countedAsFailed == false && hasFailed;
+        if (exchange.Attempts > 1 || !(isNew || successBecameFailure))
             return;
-        exchange.Upstream!.Counters.CountAttempt(
-            exchange.Backend!.Spec.Revision, isNew: _countedAsFailed is null, hasFailed);
+        exchange.Upstream!.Counters.CountAttempt(exchange.Backend!.Spec.Revision, isNew, hasFailed);
         _countedAsFailed = hasFailed;
     }
 
@@ -79,7 +79,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         var hasBody = exchange.Http.Features.GetRequiredFeature<IHttpRequestBodyDetectionFeature>().CanHaveBody;
         var isIdempotent = HttpMethods.IsGet(method) || HttpMethods.IsHead(method) || HttpMethods.IsOptions(method)
             || HttpMethods.IsPut(method) || HttpMethods.IsDelete(method);
-        (_body, IsRepeatable, SuspectedCrashes) = (null, isIdempotent && !hasBody, 0);
+        (_body, _isRepeatable, SuspectedCrashes) = (null, isIdempotent && !hasBody, 0);
         _stickyHash = StickyCookies.Read(exchange);
         IsGrpc = hasBody && HttpProtocol.IsHttp2(request.Protocol) && IsGrpcType(request.ContentType);
         ForwardingHeaders.RemoveForged(exchange);
@@ -110,7 +110,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         _startedAt = isImmediate ? exchange.BeganAt : exchange.Time.GetTimestamp();
         (_message, _isHalfOpen) = (null, backend.Breaker.IsEjected);
         backend.Breaker.OnChosen(_startedAt);
-        _outage = exchange.Upstream!.Outage;
+        _lastTaskStopping = exchange.Upstream!.Outage;
     }
 
     /// <summary>Whether there is a task that this request has not tried.</summary>
@@ -134,7 +134,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         // A request that seems to crash tasks is retried only once, and only if a healthy task would remain.
         var isExhausted = exchange.Attempts > upstream.Service.Http.Policy.Retries || SuspectedCrashes > 1;
         // A sticky session stays on its task after an error, because no other task has the session's state.
-        var cannotResend = HasReadBody || (wasSent && (!IsRepeatable || _isSticky));
+        var cannotResend = HasReadBody || (wasSent && (!_isRepeatable || _isSticky));
         if (isExhausted || cannotResend)
             return null;
         (_tried ??= []).Add(exchange.Backend!);
@@ -192,7 +192,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             return false; // YARP must not copy the task's response body
         }
         var isStream = IsGrpc ? !ReadGrpcStatus(proxyResponse.Headers) : HasBodyOfUnknownLength(response);
-        LimitStreamInOutage(response, status, isStream);
+        EndStreamWhenLastTaskStops(response, status, isStream);
 
         // Close the circuit breaker as soon as headers arrive, because the trial request may stream for hours.
         if (!HasServerError && exchange.Backend!.Breaker.IsEjected)
@@ -221,12 +221,12 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         StickyCookies.Update(exchange, exchange.Backend!);
     }
 
-    private void LimitStreamInOutage(HttpResponse response, int status, bool isStream)
+    private void EndStreamWhenLastTaskStops(HttpResponse response, int status, bool isStream)
     {
         if (status == StatusCodes.Status101SwitchingProtocols || (isStream && IsEventStream(response)))
-            Deadline.BeginStream(TimeSpan.Zero, _outage);
+            Deadline.BeginStream(TimeSpan.Zero, _lastTaskStopping);
         else if (isStream)
-            Deadline.BeginStream(StreamGrace, _outage);
+            Deadline.BeginStream(StreamGrace, _lastTaskStopping);
     }
 
     /// <summary>False for gRPC-Web, which is ordinary HTTP.</summary>
@@ -256,9 +256,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         if (!headers.NonValidated.TryGetValues(GrpcStatus, out var values))
             return false;
 
-        // UNKNOWN, INTERNAL, UNAVAILABLE and DATA_LOSS
         var code = values.ToString();
-        if (code is "2" or "13" or "14" or "15")
+        if (code is "2" or "13" or "14" or "15") // UNKNOWN, INTERNAL, UNAVAILABLE and DATA_LOSS
         {
             HasServerError = true;
             exchange.Fail(StatusCodes.Status500InternalServerError, $"gRPC status {code}");
@@ -268,9 +267,10 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     private BackendQuery BackendQueryAt(long now)
     {
-        // Like sessionAffinity: ClientIP in Kubernetes.
-        var bySource = exchange.Upstream!.Service.BySource || exchange.Alias is { BySource: true };
-        var affinity = bySource ? StableHash.Of(exchange.Client.Text) : _stickyHash;
-        return new BackendQuery(exchange.Port == 0, _tried, affinity, now) { HasSession = bySource && _tried is null };
+        // Like sessionAffinity: ClientIP. The alias is the Kubernetes Service that the client dialled, if any.
+        var byClientIp = exchange.Upstream!.Service.BySource || exchange.Alias is { BySource: true };
+        var affinity = byClientIp ? StableHash.Of(exchange.Client.Text) : _stickyHash;
+        var needsInferredPort = exchange.Port == 0; // the route names no port
+        return new BackendQuery(needsInferredPort, _tried, affinity, now) { HasSession = byClientIp && _tried is null };
     }
 }
