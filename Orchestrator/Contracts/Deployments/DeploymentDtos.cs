@@ -16,13 +16,12 @@ public sealed record DeploymentDto
     /// <summary>Also report where the tasks of new services would run.</summary>
     public bool Placement { get; set; }
 
-    /// <summary>The name of the stack. A submission requires it.</summary>
+    /// <summary>Required in a submission.</summary>
     public string? Stack { get; set; }
 
-    /// <summary>
-    /// For optimistic concurrency: the <see cref="FeaturesDto.Index"/> from before the client read the stack. The
-    /// requests are refused with <c>deployment_outdated</c> if another deployment has changed the stack since.
-    /// </summary>
+    /// <summary>The base index for optimistic concurrency: the Raft index (<see cref="FeaturesDto.Index"/>) from before
+    /// the client read the stack. The requests are rejected with <c>deployment_outdated</c> if another deployment has
+    /// changed the stack since.</summary>
     public ulong? Basis { get; set; }
 
     /// <summary>The images that were built for this deployment, as the specs name them.</summary>
@@ -51,13 +50,14 @@ public sealed record DeploymentRequestDto
     /// <summary>The indexes of earlier changes that must precede this one.</summary>
     public IReadOnlyList<int>? After { get; set; }
 
-    /// <summary>A refusal is reported, and the deployment continues.</summary>
+    /// <summary>If the request is rejected, the error is reported and the deployment continues.</summary>
     public bool Optional { get; set; }
 
     /// <summary>Update the service even if its spec is unchanged.</summary>
     public bool Force { get; set; }
 
-    /// <summary>Validation found no change, so there is no body. The service must still be as at the basis.</summary>
+    /// <summary>Validation found no change, so there is no body. Fails if the service has changed since the
+    /// deployment's base index, <see cref="DeploymentDto.Basis"/>.</summary>
     public bool Unchanged { get; set; }
 
     /// <summary>The value of the route's header <c>X-Registry-Auth</c>.</summary>
@@ -83,7 +83,7 @@ public sealed record DeploymentPlanDto
     /// <summary>One for each request.</summary>
     public IReadOnlyList<DeploymentResultDto> Results { get; set; } = [];
 
-    /// <summary>After a submission: the numbers of the stack's revisions to follow, by namespace.</summary>
+    /// <summary>After a submission: for each namespace, the stack revision whose rollout the client watches.</summary>
     public IReadOnlyDictionary<string, ulong>? Revisions { get; set; }
 
     /// <summary>After a submission: the warnings that concern no single request.</summary>
@@ -110,7 +110,7 @@ public sealed record DeploymentStatusDto
     public IReadOnlyList<string>? Warnings { get; set; }
 }
 
-/// <summary>The image that a service keeps in a deployment without a build.</summary>
+/// <summary>A service's last deployed image, which the client reuses when it redeploys without building.</summary>
 public sealed record DeployedImageDto
 {
     public string Service { get; set; } = "";
@@ -124,13 +124,13 @@ public sealed record DeployedImageDto
 
     public bool Built { get; set; }
 
-    /// <summary>The number of the last successful revision; absent if the service has the image now.</summary>
+    /// <summary>The last successful stack revision, if the service now has another image; otherwise null.</summary>
     public ulong? Revision { get; set; }
 }
 
 public sealed record DeploymentResultDto
 {
-    /// <summary>The HTTP status of a refusal.</summary>
+    /// <summary>The HTTP status, if the request was rejected.</summary>
     public int? Status { get; set; }
 
     public ErrorDto? Error { get; set; }

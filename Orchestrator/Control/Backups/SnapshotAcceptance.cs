@@ -6,10 +6,10 @@ namespace Orchestrator.Control.Backups;
 /// Keeps backups of an accidentally replaced volume, such as an empty one, from superseding its good backups. Pure.
 /// </summary>
 /// <remarks>
-/// Each snapshot is tagged with the volume's data ID, which changes when the volume is replaced. Snapshots with a new
-/// data ID are marked as replaced until a user accepts that data, with <c>--accept</c> or by restoring one of them.
-/// Snapshots from before version 0.4 are untagged, so their status is inferred from past backup runs and from the
-/// node's copy of the volume.
+/// Each snapshot is tagged with the volume's lineage ID, which changes when the volume is replaced. From then on,
+/// backups produce suspect snapshots, whose <c>replaces=</c> tag holds the lineage ID of the good data. That ends when
+/// a user accepts the new data, with <c>--accept</c> or by restoring a suspect snapshot. All other snapshots are good.
+/// A legacy snapshot, from before 0.4, has neither tag. Its own ID is its lineage ID, and its status is inferred.
 /// </remarks>
 public sealed class SnapshotAcceptance
 {
@@ -17,7 +17,7 @@ public sealed class SnapshotAcceptance
     private readonly Volume? _copy;
     private readonly BackupRun[] _succeededRuns;
     private readonly ImmutableArray<ResticSnapshot> _snapshots;
-    private readonly HashSet<string> _replaced;
+    private readonly HashSet<string> _suspect;
     private readonly HashSet<string> _emptied = [];
 
     /// <param name="snapshots">oldest first</param>
@@ -33,11 +33,8 @@ public sealed class SnapshotAcceptance
                 .Where(run => run is { Phase: BackupPhase.Succeeded, LineageId.Length: > 0 })
                 .OrderBy(run => run.PhaseStartedAt),
         ];
-        _replaced =
-        [
-            .. snapshots.Where(s => SnapshotNames.ReplacedLineageIdOf(s) is not null).Concat(InferUntaggedReplaced())
-                .Select(s => s.Id),
-        ];
+        var taggedSuspect = snapshots.Where(s => GoodLineageIdIn(s) is not null);
+        _suspect = [.. taggedSuspect.Concat(InferSuspectLegacy()).Select(s => s.Id)];
         MarkEmptied();
     }
 
@@ -46,7 +43,7 @@ public sealed class SnapshotAcceptance
     {
         var (hadFiles, hasOwnSnapshots) = (false, _snapshots.Any(IsFromOwnCluster));
         // An acceptance by an unrelated cluster, such as a restore rehearsal, does not apply to this cluster's data.
-        foreach (var snapshot in _snapshots.Where(s => !IsReplaced(s)))
+        foreach (var snapshot in GoodSnapshots)
         {
             if (!SnapshotNames.IsEmpty(snapshot))
                 hadFiles = true;
@@ -57,72 +54,76 @@ public sealed class SnapshotAcceptance
         }
     }
 
-    /// <summary>The newest accepted snapshot. This cluster's take precedence over those of its ancestors.</summary>
-    private ResticSnapshot? LastAccepted =>
-        _snapshots.Where(s => !IsReplaced(s)).OrderBy(_owners.RankOf).LastOrDefault();
+    private IEnumerable<ResticSnapshot> GoodSnapshots => _snapshots.Where(s => !IsReplaced(s));
 
-    public bool IsReplaced(ResticSnapshot snapshot) => _replaced.Contains(snapshot.Id);
+    /// <summary>This cluster's snapshots take precedence over its ancestors', which have a lower rank.</summary>
+    private ResticSnapshot? LastGood => GoodSnapshots.OrderBy(_owners.RankOf).LastOrDefault();
 
-    /// <summary>Whether the volume kept its data ID but lost all its files, and no user has accepted that.</summary>
+    /// <summary>Whether the snapshot is suspect: it was taken after the volume was replaced.</summary>
+    public bool IsReplaced(ResticSnapshot snapshot) => _suspect.Contains(snapshot.Id);
+
+    /// <summary>Whether the volume kept its lineage ID but lost all its files, and no user has accepted that.</summary>
     public bool IsEmptied(ResticSnapshot snapshot) => _emptied.Contains(snapshot.Id);
 
-    /// <summary>Restoring a replaced snapshot accepts its data ID, unless it was taken just before a restore.</summary>
+    /// <summary>Restoring a suspect snapshot accepts its lineage ID, unless it is a pre-restore safety copy.</summary>
     public string LineageIdAfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.LineageIdOf(
-        IsReplaced(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot) ? snapshot : LastAccepted ?? snapshot);
+        IsReplaced(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot) ? snapshot : LastGood ?? snapshot);
 
-    /// <summary>The ID of the accepted data. If the copy has another data ID, the volume was replaced.</summary>
+    /// <summary>The lineage ID of the good data. If the node's copy has another one, the volume was replaced.</summary>
     public string AcceptedLineageId(Volume copy, BackupRepository repository)
     {
-        var last = LastAccepted;
+        var last = LastGood;
         if (last is not null && SnapshotNames.HasLineageId(last))
             return SnapshotNames.LineageIdOf(last);
         if (last is not null)
             return StillContainsDataOf(copy, last) ? copy.LineageId : SnapshotNames.LineageIdOf(last);
-        // No snapshot is accepted. After a failover, a repository in a local folder lacks the earlier snapshots.
-        return _snapshots.Select(SnapshotNames.ReplacedLineageIdOf).LastOrDefault(lineageId => lineageId is not null)
+        // There is no good snapshot. After a failover, a repository in a local folder lacks the earlier snapshots.
+        return _snapshots.Select(GoodLineageIdIn).LastOrDefault(lineageId => lineageId is not null)
             ?? _succeededRuns.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.LineageId
             ?? copy.LineageId;
     }
 
     /// <summary>Whether this cluster took it, or an ancestor: a cluster that this one was restored from.</summary>
-    private bool IsFromOwnCluster(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
+    private bool IsFromOwnCluster(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0; // 0 is an unrelated cluster
 
-    /// <summary>Whether the copy still contains the data of an untagged snapshot. The last successful run's data ID
+    private static string? GoodLineageIdIn(ResticSnapshot suspect) => SnapshotNames.ReplacedLineageIdOf(suspect);
+
+    /// <summary>Whether the copy still contains the data of a legacy snapshot. The last successful run's lineage ID
     /// decides. Without such a run, the copy must not be newer than the snapshot.</summary>
-    private bool StillContainsDataOf(Volume copy, ResticSnapshot untagged)
+    private bool StillContainsDataOf(Volume copy, ResticSnapshot legacy)
     {
-        if (!IsFromOwnCluster(untagged)
+        if (!IsFromOwnCluster(legacy)
             || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageIdOf(s) == copy.LineageId))
             return false;
-        return _succeededRuns is [.., var run] ? run.LineageId == copy.LineageId : copy.Meta.CreatedAt <= untagged.Time;
+        return _succeededRuns is [.., var run] ? run.LineageId == copy.LineageId : copy.Meta.CreatedAt <= legacy.Time;
     }
 
-    private IEnumerable<ResticSnapshot> InferUntaggedReplaced()
+    private IEnumerable<ResticSnapshot> InferSuspectLegacy()
     {
-        var reported = Untagged.Where(WasReportedAsReplaced).ToList();
-        return reported.Concat(reported.Count > 0 ? UntaggedSinceReplacement() : []).Concat(UntaggedAfterAccepted());
+        // 1. The backup run that took the snapshot warned that the volume was replaced.
+        var reported = LegacySnapshots.Where(WasReportedAsReplaced).ToList();
+        // 2. Other such runs may have been pruned from the history, so add all snapshots of the unaccepted copy.
+        var ofUnacceptedCopy = reported.Count > 0 ? LegacyOfUnacceptedCopy() : [];
+        // 3. A replaces= tag names the last good snapshot at its time, so the snapshots in between were not good.
+        var skippedByTag = _snapshots.DistinctBy(GoodLineageIdIn)
+            .SelectMany(tagged => LegacyBetween(GoodLineageIdIn(tagged), tagged.Time));
+        // 4. Likewise, a restored copy's lineage ID names the last good snapshot at the time of the restore.
+        var skippedByRestore = _copy is null ? [] : LegacyBetween(_copy.LineageId, _copy.Meta.CreatedAt);
+        return reported.Concat(ofUnacceptedCopy).Concat(skippedByTag).Concat(skippedByRestore);
     }
 
-    private IEnumerable<ResticSnapshot> Untagged => _snapshots.Where(s => !SnapshotNames.HasLineageId(s));
+    private IEnumerable<ResticSnapshot> LegacySnapshots => _snapshots.Where(s => !SnapshotNames.HasLineageId(s));
 
     private bool WasReportedAsReplaced(ResticSnapshot snapshot) => _succeededRuns.Any(run =>
         !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run) && LegacyMessages.FoundReplacedVolume(run));
 
-    /// <summary>If the volume still contains unaccepted data, returns every untagged snapshot since its creation. The
-    /// runs that reported those snapshots as replaced may have been deleted from the history.</summary>
-    private IEnumerable<ResticSnapshot> UntaggedSinceReplacement() =>
+    /// <summary>A copy is unaccepted if it did not inherit a lineage ID (<c>StoredDataId</c>) from a move or a restore,
+    /// and the last successful run recorded another lineage ID as the good one.</summary>
+    private IEnumerable<ResticSnapshot> LegacyOfUnacceptedCopy() =>
         _copy is { StoredDataId: "" } copy && _succeededRuns[^1].LineageId != copy.LineageId
-            ? Untagged.Where(s => IsFromOwnCluster(s) && s.Time > copy.Meta.CreatedAt)
+            ? LegacySnapshots.Where(s => IsFromOwnCluster(s) && s.Time > copy.Meta.CreatedAt)
             : [];
 
-    /// <summary>A snapshot's "replaces" tag, or a restored volume's data ID, identifies an accepted snapshot. Returns
-    /// the untagged snapshots after the accepted one, up to the tagged snapshot or the restore.</summary>
-    private IEnumerable<ResticSnapshot> UntaggedAfterAccepted() => _snapshots
-        .DistinctBy(SnapshotNames.ReplacedLineageIdOf)
-        .SelectMany(later => UntaggedBetween(SnapshotNames.ReplacedLineageIdOf(later), later.Time))
-        .Concat(_copy is null ? [] : UntaggedBetween(_copy.LineageId, _copy.Meta.CreatedAt));
-
-    /// <param name="lineageId">identifies the snapshot to start after: each untagged one has a unique data ID</param>
-    private IEnumerable<ResticSnapshot> UntaggedBetween(string? lineageId, DateTimeOffset end) =>
-        Untagged.SkipWhile(s => SnapshotNames.LineageIdOf(s) != lineageId).Skip(1).Where(s => s.Time < end);
+    private IEnumerable<ResticSnapshot> LegacyBetween(string? afterLineageId, DateTimeOffset end) => LegacySnapshots
+        .SkipWhile(s => SnapshotNames.LineageIdOf(s) != afterLineageId).Skip(1).Where(s => s.Time < end);
 }

@@ -1,15 +1,12 @@
 namespace Orchestrator.Control.Queues;
 
 /// <summary>A namespace's queue under weighted dominant resource fairness (DRF), as in Kueue. It includes the tasks
-/// admitted in this scheduling pass. A queue above its guarantee (nominal quota) is borrowing. A <c>Level</c> is the
-/// weighted share amount / (capacity × weight), computed in one division so that equal fractions compare as
-/// equal.</summary>
+/// admitted in this scheduling cycle. A queue above its guarantee (nominal quota) is borrowing.</summary>
 /// <param name="ns">the namespace in its stored form</param>
 internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDictionary<string, long> capacity)
 {
     private readonly Dictionary<string, double> _allocated = new(StringComparer.Ordinal);
-    /// <summary>The allocation without tasks that are stopping or evicted.</summary>
-    private readonly Dictionary<string, double> _retained = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, double> _allocatedAfterStops = new(StringComparer.Ordinal);
     private readonly Dictionary<string, double> _guaranteed = new(StringComparer.Ordinal);
 
     public string Name => Namespaces.FromStored(ns);
@@ -34,10 +31,10 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
     public void Guarantee(string resource, long amount) => _guaranteed[resource] = amount;
 
     /// <summary>Sets the initial allocation. Call it once per resource, before any other use.</summary>
-    public void Load(string resource, double held, double stopping)
+    public void Load(string resource, double allocated, double stopping)
     {
-        (_allocated[resource], _retained[resource]) = (held, held - stopping);
-        WeightedShare = Math.Max(WeightedShare, ShareOf(resource, held));
+        (_allocated[resource], _allocatedAfterStops[resource]) = (allocated, allocated - stopping);
+        WeightedShare = Math.Max(WeightedShare, ShareOf(resource, allocated));
         IsActive = true;
     }
 
@@ -52,7 +49,7 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
     public void Evict(ImmutableArray<ResourceAmount> requested)
     {
         foreach (var (resource, amount) in requested)
-            _retained[resource] = _retained.GetValueOrDefault(resource) - amount;
+            _allocatedAfterStops[resource] = _allocatedAfterStops.GetValueOrDefault(resource) - amount;
     }
 
     public double WeightedShareWith(ImmutableArray<ResourceAmount> requested, int tasks)
@@ -79,32 +76,34 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
             : new(IsBorrowing: true, WeightedShareWith(requested, earlier));
     }
 
-    /// <summary>One more such task stays within the guarantee.</summary>
     public bool FitsGuarantee(ImmutableArray<ResourceAmount> requested) =>
         requested.All(need => Allocated(need.Resource) + need.Amount <= Guaranteed(need.Resource));
 
     /// <summary>Whether other queues may preempt its tasks: for some resource, it exceeds both its guarantee and the
     /// given weighted share.</summary>
     public bool HasSurplus(double share) => !settings.IsProtected
-        && _retained.Any(pair => pair.Value > Guaranteed(pair.Key) && ShareOf(pair.Key, pair.Value) > share);
+        && _allocatedAfterStops.Any(pair => pair.Value > Guaranteed(pair.Key) && ShareOf(pair.Key, pair.Value) > share);
 
     /// <summary>Whether the queue keeps its guarantee and the given weighted share after losing the amount.</summary>
     public bool CanSpare(string resource, double amount, double share)
     {
-        var remaining = _retained.GetValueOrDefault(resource) - amount;
+        var remaining = _allocatedAfterStops.GetValueOrDefault(resource) - amount;
         return remaining >= Guaranteed(resource) && ShareOf(resource, remaining) >= share;
     }
 
-    public double RetainedShare() => _retained.Select(pair => ShareOf(pair.Key, pair.Value)).DefaultIfEmpty().Max();
+    /// <summary>The dominant share without the tasks that are stopping or evicted.</summary>
+    public double RetainedShare() =>
+        _allocatedAfterStops.Select(pair => ShareOf(pair.Key, pair.Value)).DefaultIfEmpty().Max();
 
+    /// <summary>The weighted share of one resource. One division, so that equal fractions compare as equal.</summary>
     private double ShareOf(string resource, double amount) =>
         capacity.TryGetValue(resource, out var total) && total > 0 ? amount / ((double)total * Weight) : 0;
 }
 
-/// <summary>The queue with the lowest rank admits a task next.</summary>
-/// <param name="WeightedShare">if borrowing, the dominant share; else the fraction of the guarantee that is used</param>
+/// <summary>The queue with the lowest rank admits a task next. Queues within their guarantee come first, ordered by the
+/// used fraction of it, which they store in <c>WeightedShare</c>. Borrowing queues follow, by dominant share.</summary>
 internal readonly record struct QueueRank(bool IsBorrowing, double WeightedShare) : IComparable<QueueRank>
 {
     public int CompareTo(QueueRank other) =>
-        IsBorrowing != other.IsBorrowing ? IsBorrowing.CompareTo(other.IsBorrowing) : WeightedShare.CompareTo(other.WeightedShare);
+        (IsBorrowing, WeightedShare).CompareTo((other.IsBorrowing, other.WeightedShare));
 }

@@ -4,7 +4,8 @@ namespace Orchestrator.Control.Scheduling;
 /// A topology domain in the tree of spread preferences: the nodes that share one label value, such as a zone. Only
 /// leaves hold nodes. The tree is reused for each group, which is a batch of identical pending tasks.
 /// </summary>
-internal sealed class TopologyDomain(int[] positions)
+/// <param name="heapIndexes">each node's position in its leaf's heap; the whole tree shares this array</param>
+internal sealed class TopologyDomain(int[] heapIndexes)
 {
     private readonly Dictionary<string, TopologyDomain> _children = new(StringComparer.Ordinal);
     private long _group;
@@ -13,13 +14,14 @@ internal sealed class TopologyDomain(int[] positions)
 
     public bool IsLeaf => _children.Count == 0;
 
-    /// <summary>A leaf's nodes with free capacity, in an order that does not depend on the group.</summary>
-    public RankedNodes Nodes { get; } = new(positions);
+    /// <summary>A heap of the leaf's nodes with free capacity, by the cached rank that all groups share.</summary>
+    public RankedNodes Nodes { get; } = new(heapIndexes);
 
-    /// <summary>A leaf's nodes whose rank depends on the group. A node is enqueued again when that changes.</summary>
+    /// <summary>The leaf's nodes on which the group's service has tasks, failures, affinities or dependencies. Their
+    /// rank here overrides any in <see cref="Nodes"/>. A node is enqueued again when its rank changes.</summary>
     public PriorityQueue<Candidate, GroupRank> GroupRanked { get; } = new();
 
-    /// <summary>Tasks of the current group's service on nodes of this branch.</summary>
+    /// <summary>Tasks of the current group's service on nodes of this domain.</summary>
     public int Tasks { get; set; }
 
     public TopologyDomain? BestChild { get; set; }
@@ -27,7 +29,7 @@ internal sealed class TopologyDomain(int[] positions)
     public TopologyDomain Child(string value)
     {
         if (!_children.TryGetValue(value, out var child))
-            _children.Add(value, child = new TopologyDomain(positions));
+            _children.Add(value, child = new TopologyDomain(heapIndexes));
         return child;
     }
 

@@ -12,9 +12,10 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Services;
 
 /// <summary>Maintains a service's revision history. Every change of the spec adds a revision. The template revision is
-/// the one that up-to-date tasks run, like a Deployment's current ReplicaSet. A manual rollback returns to
-/// <see cref="Service.PreviousRevision"/>, and the rollback of a failed update to <see cref="UpdateStatus.From"/>.
-/// Checks of <see cref="Formats"/> leave a field unset until all managers are new enough to store it.</summary>
+/// the one that up-to-date tasks run, like a Deployment's current ReplicaSet.</summary>
+/// <remarks>There are two rollback targets. A manual rollback returns to <see cref="Service.PreviousRevision"/>. The
+/// automatic rollback of a failed update returns to <see cref="UpdateStatus.From"/>. Each check of
+/// <see cref="Formats"/> is a legacy branch: it leaves a field unset until all managers can store it.</remarks>
 public static class Revisions
 {
     public const string InProgress = "update in progress";
@@ -29,10 +30,7 @@ public static class Revisions
         return
         [
             Change.Create(service with { Job = JobRuns.InitialStatus(service) }),
-            Change.Create(new ServiceRevision
-            {
-                ServiceId = service.Id, Meta = service.Meta, Number = service.Revision, Spec = service.Spec,
-            }),
+            Change.Create(NewRevision(service.Id, service.Revision, service.Spec, service.Meta)),
             .. RequireReferences(state, service.Spec),
         ];
     }
@@ -44,19 +42,14 @@ public static class Revisions
         StateSnapshot state, Service old, Service next, UpdateState updateState, string message, DateTimeOffset now,
         bool isDeployment = false)
     {
-        next = next with
-        {
-            Spec = AutoscaledReplicas.ToStore(state, old, next.Spec, updateState == UpdateState.RollbackStarted),
-        };
-        var revision = new ServiceRevision
-        {
-            ServiceId = old.Id, Meta = ObjectMeta.New(now), Number = old.Revision + 1, Spec = next.Spec,
-        };
+        var isRollback = updateState == UpdateState.RollbackStarted;
+        next = next with { Spec = AutoscaledReplicas.ToStore(state, old, next.Spec, isRollback) };
+        var revision = NewRevision(old.Id, old.Revision + 1, next.Spec, ObjectMeta.New(now));
         var equivalent = TemplateIdentity.Find(state, old.Id, next.Spec); // a revision with the same task template
         var template = equivalent?.Number ?? revision.Number;
         var continuesUpdate = ContinuesUpdate(old, next, template, isDeployment);
         var continuedStatus = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
-        var keepsPreviousRevision = continuesUpdate || KeepsRollbackTarget(state, old, template, updateState);
+        var keepsPreviousRevision = continuesUpdate || KeepsManualTarget(state, old, template, updateState);
         var previousAuth = keepsPreviousRevision ? old.PreviousRegistryAuth : old.RegistryAuth;
         yield return Change.Update(next with
         {
@@ -66,13 +59,15 @@ public static class Revisions
             PreviousRevision = keepsPreviousRevision ? old.PreviousRevision : old.Revision,
             PreviousRegistryAuth = state.Format < Formats.Images ? "" : previousAuth,
             Job = JobRuns.AfterUpdate(old, next.Spec, template, now),
+            // The tasks, such as a migration, that the update waits for. A new template discards them.
             AwaitedTasks = template == old.TemplateRevision ? old.AwaitedTasks : [],
+            // The routes whose maintenance page a user turned on, as opposed to a deployment or a rollback.
             ManualMaintenance = state.Format < Formats.Version05
                 ? []
                 : MaintenancePages.ManualAfter(old, next.Spec, updateState == UpdateState.Updating && !isDeployment),
             UpdateStatus = continuesUpdate
                 ? continuedStatus
-                : StatusAfter(state, old, next, template, updateState, message, now),
+                : StatusOfNewUpdate(state, old, next, template, updateState, message, now),
         });
         yield return Change.Create(revision);
         if (equivalent is not null)
@@ -81,12 +76,18 @@ public static class Revisions
             yield return requirement;
     }
 
-    /// <summary>Whether the service's task template was rolled back because its update failed or was aborted.</summary>
-    public static bool WasRolledBack(Service service) => service is
+    /// <summary>Whether an unfinished update keeps its status and rollback targets, as it does when scaled.</summary>
+    private static bool ContinuesUpdate(Service old, Service next, ulong template, bool isDeployment)
     {
-        PreviousRevision: null,
-        UpdateStatus.State: UpdateState.RollbackStarted or UpdateState.RollbackPaused or UpdateState.RollbackCompleted,
-    };
+        var isUnfinished = old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsInProgress: true });
+        if (!isUnfinished || template != old.TemplateRevision)
+            return false;
+        if (isDeployment || CanaryAnalysis.Applies(old)) // a new update would promote the canary
+            return true;
+        // Resubmitting the unchanged spec starts a new update, which is how users get a paused one going again.
+        // Restrictions are derived from the caller's permissions, so they do not count as a change.
+        return !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions });
+    }
 
     /// <summary>Resumes a failed update and resets its failures. A canary stage restarts its analysis.</summary>
     private static UpdateStatus? Resumed(UpdateStatus? status, DateTimeOffset now) => status switch
@@ -96,7 +97,7 @@ public static class Revisions
         _ => status,
     };
 
-    private static UpdateStatus? StatusAfter(
+    private static UpdateStatus? StatusOfNewUpdate(
         StateSnapshot state, Service old, Service next, ulong template, UpdateState updateState, string message,
         DateTimeOffset now)
     {
@@ -108,8 +109,60 @@ public static class Revisions
             return initial;
         if (template != old.TemplateRevision)
             return initial with { Canary = ServiceOptions.UpdateCanary.Of(next.Spec) };
-        return initial.Slots > 0 ? initial : null; // as in Docker, scaling is not an update
+        var hasOutdatedReplicas = initial.Slots > 0;
+        return hasOutdatedReplicas ? initial : null; // as in Docker, scaling is not an update
     }
+
+    /// <summary>The status with which the service starts an update or a rollback to the template revision.</summary>
+    public static UpdateStatus InitialStatus(
+        StateSnapshot state, Service service, ulong template, UpdateState updateState, string message,
+        DateTimeOffset now, UpdateReason reason)
+    {
+        var status = FormatRules.ToStore(
+            new UpdateStatus { State = updateState, StartedAt = now }.WithMessage(message, reason), state.Format);
+        if (state.Format < Formats.Lifecycle)
+            return status;
+        // An unfinished update's template is unproven, so it does not become the automatic rollback target.
+        var isUnfinished = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
+        var repeatsRollback = template == service.TemplateRevision
+            && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackPaused };
+        var keepsAutomaticTarget = updateState == UpdateState.Updating ? isUnfinished : repeatsRollback;
+        return status with
+        {
+            From = (keepsAutomaticTarget ? service.UpdateStatus!.From : null) ?? service.TemplateRevision,
+            Slots = CountOutdatedSlots(state, service, template),
+        };
+    }
+
+    /// <summary>Also counts replicas with no task yet: a concurrent write may give them the old template.</summary>
+    private static int CountOutdatedSlots(StateSnapshot state, Service service, ulong template)
+    {
+        var slots = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete)
+            .ToLookup(task => task.SlotKey);
+        var outdated = slots.Count(slot => slot.Any(task => task.Revision != template));
+        if (service.Spec.Mode.Kind != ModeKind.Replicated || template == service.TemplateRevision)
+            return outdated;
+        return outdated + Math.Max(0, int.CreateSaturating(state.ReplicasOf(service)) - slots.Count);
+    }
+
+    /// <summary>A paused update, or a change that replaces no task, keeps the manual rollback target.</summary>
+    private static bool KeepsManualTarget(StateSnapshot state, Service old, ulong template, UpdateState updateState)
+    {
+        var wasPaused = old.UpdateStatus is { State: UpdateState.Paused, From: not null };
+        var replacesNoTask = updateState == UpdateState.Updating && template == old.TemplateRevision;
+        return wasPaused || (replacesNoTask && WouldRollBackTasks(state, old));
+    }
+
+    private static bool WouldRollBackTasks(StateSnapshot state, Service service) =>
+        service.PreviousRevision is { } number && state.Revision(service.Id, number) is { } before
+        && TemplateIdentity.Find(state, service.Id, before.Spec)?.Number != service.TemplateRevision;
+
+    /// <summary>Whether the service's task template was rolled back because its update failed or was aborted.</summary>
+    public static bool WasRolledBack(Service service) => service is
+    {
+        PreviousRevision: null,
+        UpdateStatus.State: UpdateState.RollbackStarted or UpdateState.RollbackPaused or UpdateState.RollbackCompleted,
+    };
 
     /// <summary>Deletes revisions that are not recent, not a rollback target, and not used by a task.</summary>
     public static IEnumerable<Change> PruneHistory(ReconcileContext context, Service service)
@@ -139,7 +192,7 @@ public static class Revisions
         if (service.UpdateStatus?.From is not { } number || number == service.TemplateRevision
             || state.Revision(service.Id, number) is not { } before)
             return [];
-        var spec = DomainRollback.Adjust(state, before, WithTaskSettings(before.Spec, service.Spec));
+        var spec = WithTaskSettingsOf(state, before, service.Spec);
         var desired = service with
         {
             Meta = service.Meta.Touched(now),
@@ -155,10 +208,7 @@ public static class Revisions
         return
         [
             Change.Update(allocated),
-            Change.Create(new ServiceRevision
-            {
-                ServiceId = service.Id, Meta = ObjectMeta.New(now), Number = allocated.Revision, Spec = spec,
-            }),
+            Change.Create(NewRevision(service.Id, allocated.Revision, spec, ObjectMeta.New(now))),
             .. state.NetworksOf(spec).Select(Change.Precondition),
             .. ServiceFiles.Of(state, spec).Select(Change.Precondition),
         ];
@@ -171,31 +221,19 @@ public static class Revisions
     {
         if (service.PreviousRevision is not { } number || state.Revision(service.Id, number) is not { } before)
             return null;
-        return number + 1 == service.Revision
-            ? before.Spec
-            : DomainRollback.Adjust(state, before, WithTaskSettings(before.Spec, service.Spec));
+        return number + 1 == service.Revision ? before.Spec : WithTaskSettingsOf(state, before, service.Spec);
     }
 
-    /// <summary>Neither a paused update nor a change that replaces no task may overwrite the rollback target.</summary>
-    private static bool KeepsRollbackTarget(StateSnapshot state, Service old, ulong template, UpdateState updateState)
-    {
-        var wasPaused = old.UpdateStatus is { State: UpdateState.Paused, From: not null };
-        var replacesNoTask = updateState == UpdateState.Updating && template == old.TemplateRevision;
-        return wasPaused || (replacesNoTask && WouldRollBackTasks(state, old));
-    }
-
-    private static bool WouldRollBackTasks(StateSnapshot state, Service service) =>
-        service.PreviousRevision is { } number && state.Revision(service.Id, number) is { } before
-        && TemplateIdentity.Find(state, service.Id, before.Spec)?.Number != service.TemplateRevision;
-
-    private static ServiceSpec WithTaskSettings(ServiceSpec earlier, ServiceSpec current) => current with
-    {
-        Template = earlier.Template,
-        Endpoint = earlier.Endpoint,
-        Labels = current.Labels.Where(label => !TemplateIdentity.IsTaskLabel(label.Key))
-            .Concat(earlier.Labels.Where(label => TemplateIdentity.IsTaskLabel(label.Key)))
-            .ToImmutableSortedDictionary(StringComparer.Ordinal).SetItems(PullSecretsOf(current, earlier)),
-    };
+    /// <summary>Restores a revision's task settings, and adjusts the ingress options to suit those tasks.</summary>
+    private static ServiceSpec WithTaskSettingsOf(StateSnapshot state, ServiceRevision earlier, ServiceSpec current) =>
+        DomainRollback.Adjust(state, earlier, current with
+        {
+            Template = earlier.Spec.Template,
+            Endpoint = earlier.Spec.Endpoint,
+            Labels = current.Labels.Where(label => !TemplateIdentity.IsTaskLabel(label.Key))
+                .Concat(earlier.Spec.Labels.Where(label => TemplateIdentity.IsTaskLabel(label.Key)))
+                .ToImmutableSortedDictionary(StringComparer.Ordinal).SetItems(PullSecretsOf(current, earlier.Spec)),
+        });
 
     /// <summary>Merges both specs' pull secrets, newer first: the earlier images may need the earlier ones.</summary>
     private static KeyValuePair<string, string>[] PullSecretsOf(ServiceSpec newer, ServiceSpec earlier)
@@ -214,51 +252,8 @@ public static class Revisions
     public static UpdateStatus Promoted(UpdateStatus status) =>
         status with { State = UpdateState.Updating, Canary = 0, HasFailed = false };
 
-    /// <param name="service">the service before the change</param>
-    /// <param name="template">the target template revision</param>
-    public static UpdateStatus InitialStatus(
-        StateSnapshot state, Service service, ulong template, UpdateState updateState, string message,
-        DateTimeOffset now, UpdateReason reason)
-    {
-        var status = FormatRules.ToStore(
-            new UpdateStatus { State = updateState, StartedAt = now }.WithMessage(message, reason), state.Format);
-        if (state.Format < Formats.Lifecycle)
-            return status;
-        // An unfinished update's template is unproven, so it does not become the rollback target.
-        var isUnfinished = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
-        var repeatsRollback = template == service.TemplateRevision
-            && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackPaused };
-        var keepsRollbackTarget = updateState == UpdateState.Updating ? isUnfinished : repeatsRollback;
-        return status with
-        {
-            From = (keepsRollbackTarget ? service.UpdateStatus!.From : null) ?? service.TemplateRevision,
-            Slots = CountOutdatedSlots(state, service, template),
-        };
-    }
-
-    /// <summary>Also counts replicas with no task yet: a concurrent write may give them the old template.</summary>
-    private static int CountOutdatedSlots(StateSnapshot state, Service service, ulong template)
-    {
-        var slots = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete)
-            .ToLookup(task => task.SlotKey);
-        var outdated = slots.Count(slot => slot.Any(task => task.Revision != template));
-        if (service.Spec.Mode.Kind != ModeKind.Replicated || template == service.TemplateRevision)
-            return outdated;
-        return outdated + Math.Max(0, int.CreateSaturating(state.ReplicasOf(service)) - slots.Count);
-    }
-
-    /// <summary>
-    /// Scaling or relabelling neither ends an update nor changes its rollback target. Users resume a paused update by
-    /// resubmitting the unchanged spec, but that must not promote a canary that is under analysis.
-    /// </summary>
-    private static bool ContinuesUpdate(Service old, Service next, ulong template, bool isDeployment)
-    {
-        var isUnfinished = old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsInProgress: true });
-        if (!isUnfinished || template != old.TemplateRevision)
-            return false;
-        return isDeployment || CanaryAnalysis.Applies(old)
-            || !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions });
-    }
+    private static ServiceRevision NewRevision(ServiceId service, ulong number, ServiceSpec spec, ObjectMeta meta) =>
+        new() { ServiceId = service, Meta = meta, Number = number, Spec = spec };
 
     /// <summary>Preconditions: the spec's networks, secrets and configs are unchanged at the commit.</summary>
     private static IEnumerable<Change> RequireReferences(StateSnapshot state, ServiceSpec spec)

@@ -8,12 +8,11 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>
 /// Detects update deadlocks: a new task cannot be placed because an old task of the same service still holds a port or
-/// a reservation. It simulates the scheduler with the old tasks stopped, so every placement rule is covered. In the
-/// parameters, <c>leaving</c> are the old tasks to be replaced, and <c>successors</c> the new tasks in their slots.
+/// a reservation. It simulates the scheduler with the old tasks stopped, so every placement rule is covered.
 /// </summary>
 internal static class UpdateDeadlocks
 {
-    /// <summary>The old tasks to stop early, because their successors can be placed once they have stopped.</summary>
+    /// <summary>The old tasks to stop early, because their replacements can be placed once they have stopped.</summary>
     public static IReadOnlyList<ServiceTask> BlockingTasks(
         TaskPlan plan, UpdateProgress progress, ServiceTask[] toReplace, Dictionary<TaskSlot, ServiceTask> replacements)
     {
@@ -22,15 +21,16 @@ internal static class UpdateDeadlocks
         // A start-first update stops an old task early only as a last resort.
         if (blocking.Exists(old => !progress.StopsFirst(old)) && MayResolveByItself())
             blocking.RemoveAll(old => !progress.StopsFirst(old));
-        // Keep only the tasks whose stop lets their successor be placed. Repeat the simulation until the set is stable.
+        // Keep only the tasks whose stop lets their replacement be placed. Simulate until the set is stable.
         while (blocking.Count > 0)
         {
-            var placeable = Placeable(plan, BlockedReplacements(), stopped: blocking);
+            var placeable = Placeable(plan.State, plan.Now, BlockedReplacements(), stopped: blocking);
             if (blocking.RemoveAll(old => !placeable.Contains(old.SlotKey)) == 0)
                 break;
         }
         return blocking;
 
+        // progress.SlotOf is the task's SlotKey, except that a canary beside an old task gets a slot of its own.
         ServiceTask? ReplacementOf(ServiceTask old) => replacements.GetValueOrDefault(progress.SlotOf(old));
 
         bool IsReplacementUnschedulable(ServiceTask old) =>
@@ -38,24 +38,26 @@ internal static class UpdateDeadlocks
 
         ServiceTask[] BlockedReplacements() => [.. blocking.Select(old => replacements[progress.SlotOf(old)])];
 
-        // Another replica's replacement may be about to free enough resources, or a successor already fits.
+        // Another replica's replacement may be about to free enough resources, or a blocked one already fits.
         bool MayResolveByItself() => IsAnyStopping(plan) || toReplace.Any(old => IsPlaced(ReplacementOf(old)))
-            || Placeable(plan, BlockedReplacements(), stopped: []).Count > 0;
+            || Placeable(plan.State, plan.Now, BlockedReplacements(), stopped: []).Count > 0;
     }
 
-    /// <summary>
-    /// Finds slots (replicas) that are unschedulable because the service's own tasks use the capacity, such as a third
-    /// replica with a host port on two nodes. They were empty before the update, so its parallelism ignores them.
-    /// </summary>
-    public static IEnumerable<TaskSlot> UnschedulableSlots(TaskPlan plan, UpdateProgress progress, ServiceTask[] toReplace)
+    /// <summary>Finds slots (replicas) that are unschedulable because the service's own tasks use the capacity, such as
+    /// a third replica with a host port on two nodes. These slots had no running task before the update, so they must
+    /// not count against the update's parallelism limit.</summary>
+    public static IEnumerable<TaskSlot> UnschedulableSlots(
+        TaskPlan plan, UpdateProgress progress, ServiceTask[] toReplace)
     {
         var occupied = toReplace.Select(task => task.SlotKey).ToHashSet();
-        ServiceTask[] waiting =
+        ServiceTask[] pending =
             [.. plan.Active.Where(task => IsUnschedulable(task) && !occupied.Contains(task.SlotKey))];
-        if (waiting.Length == 0 || IsAnyStopping(plan) || Placeable(plan, waiting, stopped: []).Count > 0)
+        if (pending.Length == 0 || IsAnyStopping(plan) || AnyFitsAfterStopping([]))
             return [];
-        var fitsWithoutOldTasks = Placeable(plan, waiting, stopped: toReplace.Where(progress.IsOutdated)).Count > 0;
-        return fitsWithoutOldTasks ? waiting.Select(task => task.SlotKey) : [];
+        return AnyFitsAfterStopping(toReplace.Where(progress.IsOutdated)) ? pending.Select(task => task.SlotKey) : [];
+
+        bool AnyFitsAfterStopping(IEnumerable<ServiceTask> tasks) =>
+            Placeable(plan.State, plan.Now, pending, tasks).Count > 0;
     }
 
     public static bool IsUnschedulable(ServiceTask task) =>
@@ -71,20 +73,16 @@ internal static class UpdateDeadlocks
     private static bool IsAnyStopping(TaskPlan plan) =>
         plan.Tasks.Any(task => RollingUpdate.IsStopping(plan.State, task));
 
-    private static HashSet<TaskSlot> Placeable(
-        TaskPlan plan, ServiceTask[] waiting, IEnumerable<ServiceTask> stopped) =>
-        Placeable(plan.State, plan.Now, waiting, stopped);
-
     /// <summary>Simulates scheduling, with other services competing. Returns the slots that get a node.</summary>
-    /// <param name="waiting">pending tasks of one service</param>
+    /// <param name="pending">unscheduled tasks of one service</param>
     public static HashSet<TaskSlot> Placeable(
-        StateSnapshot state, DateTimeOffset now, ServiceTask[] waiting, IEnumerable<ServiceTask> stopped)
+        StateSnapshot state, DateTimeOffset now, ServiceTask[] pending, IEnumerable<ServiceTask> stopped)
     {
-        var ids = waiting.Select(task => task.Id).ToHashSet();
+        var ids = pending.Select(task => task.Id).ToHashSet();
         // A task that uses the network or volumes of a stopped task stops with it.
         var withDependents = stopped.Select(task => state.Task(task.Id)).OfType<ServiceTask>()
             .SelectMany(task => SharedTasks.AllDependentsOf(task, state).Append(task));
-        var otherPendingOfService = state.TasksOf(waiting[0].ServiceId).Values
+        var otherPendingOfService = state.TasksOf(pending[0].ServiceId).Values
             .Where(task => TaskTable.IsUnscheduled(task) && !ids.Contains(task.Id));
         var shutdowns = withDependents.Concat(otherPendingOfService)
             .Where(task => !task.Status.State.IsTerminal()).DistinctBy(task => task.Id)

@@ -37,22 +37,24 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     private ImmutableDictionary<NodeId, NodeTotals> Totals { get; init; } =
         ImmutableDictionary<NodeId, NodeTotals>.Empty;
 
+    /// <summary>Adds the attempts since the previous poll.</summary>
     /// <param name="poll">one report for each node that is not down</param>
-    /// <param name="at">the start of the poll</param>
     public CanaryEvidence With(
-        StateSnapshot state, Service service, IReadOnlyDictionary<NodeId, NodeTraffic> poll, DateTimeOffset at)
+        StateSnapshot state, Service service, IReadOnlyDictionary<NodeId, NodeTraffic> poll, DateTimeOffset pollStart)
     {
-        var (tasks, revision) = (CanaryAnalysis.TasksOf(state, service), service.TemplateRevision);
-        var canaries = tasks.FindAll(task => task.Revision == revision);
-        var (oldRevision, countsFrom) = (BaselineRevision(service, tasks), StartOfCounting(canaries, at));
-        var (canary, old, totals) = (default(AttemptTally), default(AttemptTally), Totals.ToBuilder());
+        var tasks = CanaryAnalysis.TasksOf(state, service);
+        var canaries = tasks.FindAll(task => task.Revision == service.TemplateRevision);
+        var oldRevision = BaselineRevision(service, tasks);
+        var countsFrom = StartOfCounting(canaries, pollStart);
+        var totals = Totals.ToBuilder();
+        AttemptTally canary = default, old = default;
         foreach (var (node, traffic) in poll.Where(report => report.Value.Error.Length == 0))
         {
             var latest = totals[node] =
-                new NodeTotals(at, traffic.Epoch, [.. traffic.Attempts.Where(row => row.Service == service.Id)]);
+                new NodeTotals(pollStart, traffic.Epoch, [.. traffic.Attempts.Where(row => row.Service == service.Id)]);
             if (!Totals.TryGetValue(node, out var previous) || previous.At < countsFrom)
                 continue;
-            canary = canary.Plus(latest.Since(previous, revision));
+            canary = canary.Plus(latest.Since(previous, service.TemplateRevision));
             old = old.Plus(latest.Since(previous, oldRevision));
         }
         return this with
@@ -67,7 +69,7 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
         };
     }
 
-    /// <summary>The latest of the previous start, each canary's warm-up end and, if none is ready, this poll.</summary>
+    /// <summary>Postpones the counting until every canary task has warmed up, and while none is ready.</summary>
     private DateTimeOffset StartOfCounting(List<ServiceTask> canaries, DateTimeOffset pollStart) => canaries
         .Select(task => task.RunningSince + WarmUp).Append(CountsFrom)
         .Append(canaries.Exists(task => task.Status.IsServing) ? null : pollStart).Max()!.Value;
@@ -82,8 +84,8 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     }
 
     /// <summary>Whether the task replaces one that crashed. The failure count alone is no proof, because a moved task
-    /// inherits it. A predecessor that was pruned before this task ran is assumed to have crashed, because the
-    /// predecessor of a moved task is usually pruned later.</summary>
+    /// inherits it. A moved task usually runs before its predecessor is pruned from the history. So if the predecessor
+    /// is gone and the task has not run yet, a crash is assumed.</summary>
     private static bool FollowsCrash(StateSnapshot state, ServiceTask task) =>
         task.Restart is { Failures: > 0 } restart
         && (state.Task(restart.Replaces) is { } predecessor

@@ -3,7 +3,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Creates records for the volumes that were in use before the cluster tracked volumes. Each record describes
-/// one node's copy of a volume. Pure.</summary>
+/// one node's copy of a volume. A copy is either bound, so that every task that mounts the volume must run on its node,
+/// or one of several independent per-node copies. Pure.</summary>
 public static class VolumeAdoption
 {
     /// <summary>Each replica keeps the copy on the node where it last ran. Copies on its earlier nodes are recorded as
@@ -28,6 +29,7 @@ public static class VolumeAdoption
             if (copies.Any(copy => copy.IsBound) && copies.All(copy => copy.NodeId != node.Id))
                 changeSet.Put(changeSet.New(mount.Name, node, task.Key) with { IsCreated = true, IsStale = true });
         }
+        // Also record where each replica last ran, to locate data outside volumes, such as bind mounts.
         var newestFirst = state.Tasks.Values.OrderByDescending(task => task.Meta.CreatedAt);
         return changeSet.Changes.Concat(PlacementRecords.AfterStatuses(state, newestFirst, now));
     }

@@ -8,8 +8,8 @@ namespace Orchestrator.Core.Transport;
 /// <remarks>
 /// To abort a call, first end the body normally, then dispose the response. Doing both at once, or failing the body
 /// on a broken connection, can deadlock the HTTP/2 client (seen on .NET 10.0.12), so that disposing the response hangs:
-/// see <see cref="CallWatchdog"/>. The body must also end as soon as the server stops reading it. If the response
-/// completes before it is read, the client waits for the body and ignores the call's cancellation token.
+/// see <see cref="CallWatchdog"/>. The body must also end as soon as the server stops reading it. Otherwise, if the
+/// response is already complete, the client waits for the request body and ignores the call's cancellation token.
 /// </remarks>
 public sealed class PushContent(Func<Stream, CancellationToken, Task> write) : HttpContent
 {
@@ -23,23 +23,22 @@ public sealed class PushContent(Func<Stream, CancellationToken, Task> write) : H
         Stream stream, TransportContext? context, CancellationToken cancellationToken) =>
         await write(stream, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    /// <summary>Writes the body, and cancels the reading of the response only after the body has ended.</summary>
-    /// <param name="write">writes the body until its token is cancelled</param>
-    /// <param name="reading">stops the response reader; cancelled if the writer fails, if <paramref name="ct"/> is
-    /// cancelled, or <see cref="ResponseTimeout"/> after <paramref name="bodyClosed"/></param>
+    /// <summary>Writes the request body until <paramref name="ct"/> or <paramref name="bodyClosed"/> is cancelled. Only
+    /// then does it stop the response reader: at once if the writer has failed or <paramref name="ct"/> is cancelled,
+    /// and after <see cref="ResponseTimeout"/> if the server has stopped reading.</summary>
+    /// <param name="reading">this method cancels it to stop the response reader</param>
     /// <param name="bodyClosed">cancelled when the server stops reading the body</param>
-    /// <param name="ct">ends the writer</param>
     public static async Task WriteBodyAsync(
         Func<CancellationToken, Task> write, CancellationTokenSource reading, CancellationToken bodyClosed,
         CancellationToken ct)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var stopWriter = CancellationTokenSource.CreateLinkedTokenSource(ct);
         // Cancel on another thread: the signalling thread is the HTTP/2 client's reader.
         await using var registration = bodyClosed.UnsafeRegister(
-            static source => ((CancellationTokenSource)source!).CancelSoon(), ended);
+            static source => ((CancellationTokenSource)source!).CancelSoon(), stopWriter);
         try
         {
-            await write(ended.Token);
+            await write(stopWriter.Token);
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested || bodyClosed.IsCancellationRequested)
         {

@@ -21,30 +21,31 @@ internal sealed record HeartbeatLog(IReadOnlyDictionary<string, LastHeartbeat> L
     /// <summary>The nodes that existed at the start. Their stored times are from another manager's clock.</summary>
     public IReadOnlySet<string> InitialNodes { get; init; } = ImmutableHashSet<string>.Empty;
 
-    /// <summary>All timeouts restart at this time, so that a stall of this manager counts against no node.</summary>
+    /// <summary>All timeouts restart at this time. It is set whenever missing heartbeats may not be the nodes' fault:
+    /// after this manager was stalled or partitioned, or the timeouts were shortened.</summary>
     public DateTimeOffset ResumedAt { get; init; }
 
-    /// <summary>Several nodes timed out and at most one responds, so this manager is probably partitioned.</summary>
+    /// <summary>Several nodes are late and at most one is on time, so this manager may be partitioned.</summary>
     public bool MayBeIsolated { get; init; }
 
     /// <summary>Empty when unknown.</summary>
     public string LocalNodeId { get; init; } = "";
 }
 
-/// <summary>The failure detector: decides which nodes are suspect and which are down. Pure.</summary>
+/// <summary>The failure detector. A node without heartbeats first becomes suspect, then lost, which marks it as down,
+/// and finally fenced. Pure.</summary>
 internal static class NodeLiveness
 {
     /// <summary>Extends the timeout after this manager starts or resumes: a node must first find the leader.</summary>
     private const int FirstContactFactor = 2;
 
-    /// <summary>Heartbeat periods after which a node counts as unresponsive.</summary>
-    private const double OverduePeriods = 1.5;
+    /// <summary>Heartbeat periods after which a node is late. Used only to detect this manager's faults.</summary>
+    private const double LateAfterPeriods = 1.5;
 
-    /// <summary>
-    /// Added to the timeout while this manager may be partitioned. An unplugged cable or a rebooting switch usually
-    /// recovers by then. If the other nodes are really down, this manager's host must still take over their tasks.
-    /// </summary>
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(30);
+    /// <summary>How long missing heartbeats are excused while this manager is newly elected, slow or partitioned. An
+    /// unplugged cable or a rebooting switch usually recovers by then. The time is limited, because this manager's host
+    /// must still take over the tasks of nodes that are really down.</summary>
+    private static readonly TimeSpan ManagerFaultGrace = TimeSpan.FromSeconds(30);
 
     /// <summary>Extends the timeout of this manager's own node. Its host is evidently up, so only a lasting
     /// agent failure should mark it as down.</summary>
@@ -53,37 +54,36 @@ internal static class NodeLiveness
     /// <summary>Restarts or extends the timeouts if missing heartbeats may be this manager's fault.</summary>
     public static HeartbeatLog ExtendTimeouts(StateSnapshot state, HeartbeatLog heartbeats, DateTimeOffset now)
     {
-        var timeout = state.HeartbeatTimeouts.Heartbeat * OverduePeriods;
+        var timeout = state.HeartbeatTimeouts.Heartbeat * LateAfterPeriods;
         // A new leader may be too busy to receive any heartbeat at first.
-        var awaitsFirstHeartbeat = heartbeats.LastSeen.Count == 0 && now < heartbeats.StartedAt + Grace;
+        var awaitsFirstHeartbeat = heartbeats.LastSeen.Count == 0 && now < heartbeats.StartedAt + ManagerFaultGrace;
         // The local agent's heartbeats cross no network. If they are late, this process itself is too slow.
         var isSlow = heartbeats.LastSeen.TryGetValue(heartbeats.LocalNodeId, out var own)
-            && own.At + timeout <= now && now < own.At + Grace;
+            && own.At + timeout <= now && now < own.At + ManagerFaultGrace;
         return awaitsFirstHeartbeat || isSlow
             ? heartbeats with { ResumedAt = now }
             : DetectPartition(state, heartbeats, timeout, now);
     }
 
-    /// <summary>
-    /// Assumes a partition when several nodes time out together and at most one responds. This matters only with one
-    /// manager, as a partitioned leader otherwise steps down. When a second node responds again, all timeouts restart.
-    /// </summary>
+    /// <summary>Assumes a partition when several nodes are late and at most one is on time. This matters only with one
+    /// manager, as a partitioned leader otherwise steps down. When it ends, all timeouts restart.</summary>
     private static HeartbeatLog DetectPartition(
         StateSnapshot state, HeartbeatLog heartbeats, TimeSpan timeout, DateTimeOffset now)
     {
-        var (responsive, overdue) = (0, 0);
+        var (onTime, late) = (0, 0);
         foreach (var node in state.Nodes.Values.Where(node => !node.IsDown))
         {
-            if (heartbeats.LastSeen.GetValueOrDefault(node.Key).HasClosed || !IsOverdue(timeout, node, heartbeats, now))
-                responsive++;
+            var hasClosed = heartbeats.LastSeen.GetValueOrDefault(node.Key).HasClosed;
+            if (hasClosed || !HasTimedOut(timeout, node, heartbeats, now))
+                onTime++;
             else
-                overdue++;
-            if (responsive > 1)
+                late++;
+            if (onTime > 1)
                 return heartbeats.MayBeIsolated
                     ? heartbeats with { MayBeIsolated = false, ResumedAt = now }
                     : heartbeats;
         }
-        return heartbeats with { MayBeIsolated = heartbeats.MayBeIsolated || overdue > 1 };
+        return heartbeats with { MayBeIsolated = heartbeats.MayBeIsolated || late > 1 };
     }
 
     public static LivenessResult Evaluate(StateSnapshot state, HeartbeatLog heartbeats, DateTimeOffset now)
@@ -108,6 +108,7 @@ internal static class NodeLiveness
     /// </summary>
     public static bool IsFenced(StateSnapshot state, Node node, HeartbeatLog heartbeats, DateTimeOffset now)
     {
+        // A host whose daemon has exited cannot stop its tasks, so it never counts as fenced.
         if (node.Status is not { State: NodeState.Down, IsFenced: false, HasNoDaemon: false }
             || !node.Description.Capabilities.HasFlag(AgentCapabilities.ProbesAndFencing))
             return false;
@@ -134,13 +135,13 @@ internal static class NodeLiveness
         var time = mayRestart ? Defaults.DaemonRestart : timeouts.Down;
         if (node.Key == heartbeats.LocalNodeId)
             time += LocalNodeGrace;
-        return IsOverdue(heartbeats.MayBeIsolated ? time + Grace : time, node, heartbeats, now);
+        return HasTimedOut(heartbeats.MayBeIsolated ? time + ManagerFaultGrace : time, node, heartbeats, now);
     }
 
     public static bool IsSuspect(Node node, HeartbeatLog heartbeats, HeartbeatTimeouts timeouts, DateTimeOffset now) =>
-        node.IsReady && IsOverdue(timeouts.Suspect, node, heartbeats, now);
+        node.IsReady && HasTimedOut(timeouts.Suspect, node, heartbeats, now);
 
-    private static bool IsOverdue(TimeSpan time, Node node, HeartbeatLog heartbeats, DateTimeOffset now)
+    private static bool HasTimedOut(TimeSpan time, Node node, HeartbeatLog heartbeats, DateTimeOffset now)
     {
         if (heartbeats.LastSeen.TryGetValue(node.Key, out var last))
             return last.At >= heartbeats.ResumedAt
@@ -166,7 +167,7 @@ internal sealed partial class LivenessLoop(
     private static readonly TimeSpan SingleNodePause = TimeSpan.FromSeconds(10);
 
     private readonly Signal _nodesChanged = new(context.Time);
-    private (object? Nodes, int Count) _lastChecked;
+    private (object? Nodes, int Count) _lastScan;
 
     /// <summary>Further cleanup for lost nodes. Called after each check.</summary>
     public Func<CancellationToken, Task> AfterCheck { get; init; } = static _ => Task.CompletedTask;
@@ -207,13 +208,13 @@ internal sealed partial class LivenessLoop(
             await _nodesChanged.WaitAsync(pause, ct);
         else
             await Task.Delay(pause, context.Time, ct);
-        // The long wait ends early when a second node joins, so the lag below would not reveal a stall since that join.
+        // A join ends the long wait early. A stall after the join would not show as lag, so assume that there was one.
         if (wasSingleNode && !IsSingleNode)
             heartbeats = heartbeats with { ResumedAt = sessions.Now };
         var (due, wokeAt) = (lastCheck + pause, sessions.Now);
         var checkAt = wokeAt < due ? wokeAt : due;
         var lag = wokeAt - checkAt;
-        sessions.DiscountStall(lag); // every check runs a little late, more so on a busy host
+        sessions.DiscountStall(lag); // excludes the lag from all timeouts; every check runs a little late
         if (lag < Timeouts.Suspect)
             return (heartbeats, checkAt);
         LogStalled(logger, lag.TotalSeconds);
@@ -228,14 +229,14 @@ internal sealed partial class LivenessLoop(
 
     private void ForgetRemoved(StateSnapshot state)
     {
-        // Only this method removes entries, so an equal count means the same nodes.
+        // Skip the scan if no node has changed or appeared. LastSeen shrinks only here, so its count reveals new nodes.
         var count = sessions.LastSeen.Count;
-        if (ReferenceEquals(_lastChecked.Nodes, state.Nodes) && _lastChecked.Count == count)
+        if (ReferenceEquals(_lastScan.Nodes, state.Nodes) && _lastScan.Count == count)
             return;
         var removed = sessions.LastSeen.Select(pair => pair.Key).Where(key => !state.Nodes.ContainsKey(key)).ToArray();
         foreach (var node in removed)
             sessions.Forget(new NodeId(node));
-        _lastChecked = removed.Length == 0 ? (state.Nodes, count) : default;
+        _lastScan = removed.Length == 0 ? (state.Nodes, count) : default;
     }
 
     private async Task SuspectAsync(NodeId id, HeartbeatLog heartbeats, CancellationToken ct)
@@ -255,15 +256,11 @@ internal sealed partial class LivenessLoop(
             LogDown(logger, id);
     }
 
-    /// <param name="mark">takes the node, whether it closed its session, and the current time</param>
     private Task<bool> TryMarkAsync(
-        NodeId id, Func<Node, bool> isOverdue, Func<Node, bool, DateTimeOffset, Node?> mark, CancellationToken ct) =>
-        TryChangeAsync(
-            id,
-            node => isOverdue(node)
-                ? mark(node, sessions.LastSeen.GetValueOrDefault(id.Value).HasClosed, context.Now)
-                : null,
-            ct);
+        NodeId id, Func<Node, bool> hasTimedOut, Func<Node, bool, DateTimeOffset, Node?> mark, CancellationToken ct) =>
+        TryChangeAsync(id, node => hasTimedOut(node) ? mark(node, HasClosedSession(id), context.Now) : null, ct);
+
+    private bool HasClosedSession(NodeId id) => sessions.LastSeen.GetValueOrDefault(id.Value).HasClosed;
 
     private Task<bool> FenceAsync(NodeId id, HeartbeatLog heartbeats, CancellationToken ct) => TryChangeAsync(
         id,

@@ -7,7 +7,7 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Logs;
 
-/// <summary>Uploads task logs to version 0.2 managers, which request them in the session, not by a stream.</summary>
+/// <summary>Opens an upload for each log request that a version 0.2 manager sends in the agent's session.</summary>
 internal sealed partial class LogStreams(AgentContext agent, RunnerTable runners)
 {
     /// <summary>Requests above MaxStreams get an error. Above MaxStreams times this factor, they are ignored.</summary>
@@ -97,36 +97,34 @@ internal sealed class LogCall(
     /// <summary>Runs until the logs end or the manager ends the call.</summary>
     public async Task RunAsync(DateTimeOffset now, CancellationToken ct)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        using var reading = new CancellationTokenSource();
+        using var stopUpload = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var stopResponse = new CancellationTokenSource(); // WriteBodyAsync cancels it only after the upload ends
         var path = $"{ClusterPaths.Logs}/{Uri.EscapeDataString(request.RequestId)}";
-        var writing = Task.CompletedTask;
+        var upload = Task.CompletedTask;
         try
         {
-            using var response = await connection.OpenAsync(
-                path,
-                (stream, unread) => writing = PushContent.WriteBodyAsync(
-                    until => WriteAsync(stream, until), reading, unread, ended.Token),
-                EndAsync,
-                ct);
+            using var response = await connection.OpenAsync(path, StartUpload, EndAsync, ct);
             // The response headers may arrive early. The manager has read everything only when its response ends.
-            await using var body = await response.Content.ReadAsStreamAsync(reading.Token);
-            await body.CopyToAsync(Stream.Null, reading.Token);
+            await using var body = await response.Content.ReadAsStreamAsync(stopResponse.Token);
+            await body.CopyToAsync(Stream.Null, stopResponse.Token);
         }
         finally
         {
             await EndAsync();
         }
 
+        Task StartUpload(Stream stream, CancellationToken closedByManager) => upload = PushContent.WriteBodyAsync(
+            token => WriteAsync(stream, token), stopResponse, closedByManager, stopUpload.Token);
+
         async Task EndAsync()
         {
-            await ended.CancelAsync();
-            await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stopUpload.CancelAsync();
+            await upload.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        Task WriteAsync(Stream stream, CancellationToken until) => LogSender.SendAsync(
+        Task WriteAsync(Stream stream, CancellationToken stopWriting) => LogSender.SendAsync(
             stream, new LogStreamRequest { Tasks = request.Tasks, Options = request.Options },
-            (task, lines, token) => ReadAsync(task, lines, now, token), clock, until);
+            (task, lines, token) => ReadAsync(task, lines, now, token), clock, stopWriting);
     }
 
     private async Task ReadAsync(TaskId task, ChannelWriter<LogLine> lines, DateTimeOffset now, CancellationToken ct)

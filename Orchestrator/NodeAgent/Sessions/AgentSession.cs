@@ -24,7 +24,7 @@ internal sealed class AgentSession(
     private readonly Signal _sendSignal = new(agent.Clock);
     private readonly TaskCompletionSource<ulong> _term = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // The versions of the last applied assignment set and network set; 0 for none.
+    // The versions of the last applied assignment set and network update; 0 for none.
     private ulong _assignmentVersion;
     private ulong _networkVersion;
 
@@ -38,25 +38,21 @@ internal sealed class AgentSession(
 
     /// <summary>Returns when the managers remove this node. Any other end of the session throws.</summary>
     /// <param name="watchdog">detects an HTTP/2 call that hangs after the send loop has ended</param>
-    /// <exception cref="SessionException">the manager refused, ended the session or lost a frame</exception>
+    /// <exception cref="SessionException">the manager rejected or ended the session, or a frame was lost</exception>
     public async Task RunAsync(ManagerConnection connection, CallWatchdog watchdog, CancellationToken ct)
     {
         using var session = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var timeout = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
         using var handshake = CancellationTokenSource.CreateLinkedTokenSource(session.Token, timeout.Token);
-        using var receiving = new CancellationTokenSource(); // stops the receive loop, as when the send loop fails
+        using var receiving = new CancellationTokenSource(); // WriteBodyAsync cancels it only after the send loop ends
         var sending = Task.CompletedTask;
         context.Outbox.Restart();
         context.Lease.Restart();
         context.Volumes.Apply(new VolumeRemovalSet()); // each session sends the pending removals again
         try
         {
-            using var response = await connection.OpenAsync(
-                ClusterPaths.Session,
-                (stream, unread) => sending = watchdog.WatchBodyAsync(PushContent.WriteBodyAsync(
-                    ended => SendLoopAsync(stream, ended), receiving, unread, session.Token)),
-                EndAsync,
-                handshake.Token);
+            using var response =
+                await connection.OpenAsync(ClusterPaths.Session, StartSending, EndAsync, handshake.Token);
             await using var stream = await response.Content.ReadAsStreamAsync(handshake.Token);
             await HandshakeAsync(stream, handshake.Token);
             timeout.CancelAfter(Timeout.InfiniteTimeSpan);
@@ -77,6 +73,9 @@ internal sealed class AgentSession(
             await logs.CloseAsync();
         }
 
+        Task StartSending(Stream body, CancellationToken closedByManager) => sending = watchdog.WatchBodyAsync(
+            PushContent.WriteBodyAsync(token => SendLoopAsync(body, token), receiving, closedByManager, session.Token));
+
         // Wait for the send loop, because the next session takes over the outbox.
         async Task EndAsync()
         {
@@ -91,7 +90,7 @@ internal sealed class AgentSession(
             throw new SessionException("the manager's first frame does not contain the session settings");
         if (context.Managers.IsStale(settings))
             throw new SessionException($"the manager was leader in term {settings.Term}, but this node knows a leader "
-                + $"in term {context.Managers.Settings.Term}") { Leader = "" };
+                + $"in term {context.Managers.Settings.Term}") { Leader = "" }; // the leader's address is unknown
         context.Managers.RecordSuccess();
         context.Status.Connected();
         Apply(settings);
@@ -108,8 +107,8 @@ internal sealed class AgentSession(
                 case SessionSettings settings:
                     Apply(settings);
                     break;
-                case NetworkUpdate set:
-                    Apply(set);
+                case NetworkUpdate update:
+                    Apply(update);
                     break;
                 case SecretOrConfigSet set:
                     context.Worker.Apply(set);
@@ -131,7 +130,7 @@ internal sealed class AgentSession(
                     if (context.Lease.Acknowledge(ack.Number))
                         context.Fence.StartHeldTasks();
                     break;
-                case DialBackMessage dialBack:
+                case DialBackMessage dialBack: // a manager asks this agent to open a stream to it
                     context.Streams.QueueDialBack(
                         dialBack.Manager.Length > 0 ? dialBack : dialBack with { Manager = connection.Address });
                     break;
@@ -164,15 +163,15 @@ internal sealed class AgentSession(
         _sendSignal.Set();
     }
 
-    private void Apply(NetworkUpdate set)
+    private void Apply(NetworkUpdate update)
     {
         var known = Volatile.Read(ref _networkVersion);
-        if (!set.Complete && (known == 0 || set.AppliesTo != known))
+        if (!update.Complete && (known == 0 || update.AppliesTo != known))
             throw new SessionException(
-                $"missed a network update: received one for version {set.AppliesTo}, have {known}");
-        agent.Network.Receive(set);
-        context.Networks.Apply(set);
-        Volatile.Write(ref _networkVersion, set.ResultsIn);
+                $"missed a network update: received one for version {update.AppliesTo}, have {known}");
+        agent.Network.Receive(update);
+        context.Networks.Apply(update);
+        Volatile.Write(ref _networkVersion, update.ResultsIn);
         _sendSignal.Set();
     }
 
@@ -210,7 +209,7 @@ internal sealed class AgentSession(
                 reported = context.Monitor.Current;
                 await SendAsync(stream, new AgentDescription { Description = reported }, ct);
             }
-            // Until the first network set arrives, the applied version is an earlier session's.
+            // Until the first network update arrives, the applied version is an earlier session's.
             var applied = Volatile.Read(ref _networkVersion) > 0 ? agent.Network.Applied : 0;
             if (applied > acknowledged)
             {

@@ -9,6 +9,8 @@ namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>Owns a <see cref="TaskRunner"/> (control loop) for each task on this node. The containers that the runtime
 /// has listed are kept in <see cref="_containersWithoutRunner"/> until their task gets a runner.</summary>
+/// <remarks>A runner's <c>View</c> is its task and the observed state of the containers. A task's dependencies,
+/// <c>Assignment.Shared</c>, are the tasks whose network or volumes it joins.</remarks>
 internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events) : IDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
@@ -23,7 +25,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private readonly ILogger _log = agent.Loggers.For("Agents.RunnerTable");
     private BackupReads? _backupReads;
     private bool _hasContainerList;
-    private volatile bool _hasSharing; // set once any task shares a network or volumes; avoids needless searches
+    private volatile bool _hasDependents; // set once any task has a dependency; avoids needless searches
 
     /// <summary>Completes once no other host, such as a cloned VM, uses this node's ID. Restarts wait for it.</summary>
     public Task CloneCheck { get; init; } = Task.CompletedTask;
@@ -48,7 +50,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             foreach (var containers in (found ?? []).GroupBy(container => container.TaskId))
                 _containersWithoutRunner[containers.Key] = [.. containers];
             foreach (var task in tasks)
-                Add(task.AfterRestart(), isFresh: true);
+                Add(task.AfterRestart(), isListCurrent: true);
         }
     }
 
@@ -59,7 +61,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         {
             var runner = Find(assigned.TaskId);
             runner?.Assign(assigned);
-            var task = runner?.View.Task ?? Add(TaskRecord.New(assigned), isFresh: false);
+            var task = runner?.View.Task ?? Add(TaskRecord.New(assigned), isListCurrent: false);
             if (assigned is { Desired: TaskState.Ready, StartsAfter: { } predecessor } && Find(predecessor) is not null)
             {
                 _replacementOf[predecessor] = assigned.TaskId;
@@ -77,7 +79,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             _containersWithoutRunner[container.TaskId] = [container];
             var leftover = TaskRecord.ForOrphanedContainer(container.TaskId, isPod ? "" : container.ContainerId);
             if (Find(container.TaskId) is null)
-                Add(isPod ? leftover with { Pod = new PodRecord() } : leftover, isFresh: false);
+                Add(isPod ? leftover with { Pod = new PodRecord() } : leftover, isListCurrent: false);
         }
     }
 
@@ -106,13 +108,12 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     public void Dispose() => _stop.Dispose();
 
-    /// <param name="isFresh">whether <see cref="_containersWithoutRunner"/> is up to date</param>
-    private TaskRecord Add(TaskRecord task, bool isFresh)
+    private TaskRecord Add(TaskRecord task, bool isListCurrent)
     {
         if (task.Boot.Length == 0)
             task = task with { Boot = agent.Uptime().Boot }; // the host's boot ID, which reveals a reboot
-        var view = AdoptContainers(task, isFresh);
-        _hasSharing |= !task.Assignment.Shared.IsEmpty;
+        var view = AdoptContainers(task, isListCurrent);
+        _hasDependents |= !task.Assignment.Shared.IsEmpty;
         var runner = new TaskRunner(view, agent, calls, events with { StatusChanged = StatusChanged })
         {
             ReasonToWait = ReasonToWait, BeforeRestart = BeforeRestartAsync,
@@ -125,17 +126,16 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     }
 
     /// <summary>Pairs the task with its containers. If their state is unknown, the runner inspects them.</summary>
-    private TaskAndContainer AdoptContainers(TaskRecord task, bool isFresh)
+    private TaskAndContainer AdoptContainers(TaskRecord task, bool isListCurrent)
     {
         var isListed = _containersWithoutRunner.Remove(task.TaskId, out var found);
-        var listed = isListed ? found : ImmutableArray<ContainerObservation>.Empty;
-        if (!isListed && !_hasContainerList)
-            return TaskProgress.Initial(task, listed: null, isFresh: false);
+        var containers = isListed ? found : ImmutableArray<ContainerObservation>.Empty;
+        var isUnknown = !isListed && !_hasContainerList;
         // The container list does not show whether a host or engine shutdown removed or stopped a container.
-        if (!listed.Any(task.IsMain) && Interruptions.NeedsCheck(task, null))
+        if (isUnknown || (!containers.Any(task.IsMain) && Interruptions.NeedsCheck(task, container: null)))
             return TaskProgress.Initial(task, listed: null, isFresh: false);
-        var mayBeInterrupted = listed.Any(container => Interruptions.NeedsCheck(task, container));
-        return TaskProgress.Initial(task, listed, isFresh && !mayBeInterrupted);
+        var mayBeInterrupted = containers.Any(container => Interruptions.NeedsCheck(task, container));
+        return TaskProgress.Initial(task, containers, isFresh: isListCurrent && !mayBeInterrupted);
     }
 
     private async Task RunLoopAsync(TaskRunner runner, CancellationToken ct)
@@ -176,7 +176,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             agent.Files.Remove(task);
             StartReplacement(task);
         }
-        if (status.State != TaskState.Running || !_hasSharing)
+        if (status.State != TaskState.Running || !_hasDependents)
             return;
         foreach (var runner in All())
             if (runner.View.Task.Assignment.Shared.Any(shared => shared.TaskId == task))
@@ -191,29 +191,30 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     private string? ReasonToWait(Assignment task)
     {
-        if (StrayTasks.BlockStart(All().Select(runner => runner.View), task))
+        var isBlockedByOldContainer = StrayTasks.BlockStart(All().Select(runner => runner.View), task);
+        if (isBlockedByOldContainer)
             return "waiting for the previous task's container to stop";
-        var stopped = task.Shared.FirstOrDefault(
-            shared => Find(shared.TaskId) is { } owner && InPlaceStepper.IsDown(owner.View.Task));
-        return stopped is null ? null : $"waiting for the task of {stopped.Service} to start again";
+        var restarting = task.Shared.FirstOrDefault(
+            shared => Find(shared.TaskId) is { } dependency && InPlaceStepper.IsDown(dependency.View.Task));
+        return restarting is null ? null : $"waiting for the task of {restarting.Service} to start again";
     }
 
     private async Task BeforeRestartAsync(TaskRecord task, CancellationToken ct)
     {
         await CloneCheck.WaitAsync(ct);
         // Without a pause container, the task gets a new network namespace, so tasks that joined the old one must stop.
-        foreach (var runner in _hasSharing && !task.IsPod ? All() : [])
+        foreach (var runner in _hasDependents && !task.IsPod ? All() : [])
             if (LosesNetwork(runner.View, task.TaskId))
                 runner.Fence($"{task.Assignment.TaskName}, whose network this task shares, has restarted");
         await VolumeReads.CancelAsync(task.Assignment, ct);
     }
 
-    private static bool LosesNetwork(TaskAndContainer view, TaskId owner) =>
-        view.Observed.AnyRunning && SharesNetwork(view.Task.Assignment, owner)
-        && (view.Task.IsPod || !InPlaceStepper.IsDown(view.Task));
+    private static bool LosesNetwork(TaskAndContainer view, TaskId dependency) =>
+        view.Observed.AnyRunning && SharesNetwork(view.Task.Assignment, dependency)
+        && (view.Task.IsPod || !InPlaceStepper.IsDown(view.Task)); // IsDown: awaiting an in-place restart
 
-    private static bool SharesNetwork(Assignment task, TaskId owner) =>
-        RuntimeCalls.SourcesOf(task).Any(source => source.TaskId == owner && source.Dependency.Network);
+    private static bool SharesNetwork(Assignment task, TaskId dependency) =>
+        RuntimeCalls.SourcesOf(task).Any(source => source.TaskId == dependency && source.Dependency.Network);
 
     private void Remove(TaskRunner runner)
     {

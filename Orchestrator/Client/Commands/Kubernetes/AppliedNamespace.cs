@@ -6,26 +6,23 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>The changes of an <c>apply</c> or <c>delete</c> in one namespace, validated but not yet sent. Kubernetes
-/// objects are translated into services, and also stored as configs. An origin is a <c>Kind/name</c>.</summary>
-internal sealed class AppliedNamespace
+/// <summary>The changes of an <c>apply</c> or <c>delete</c> in one namespace, validated but not yet sent.</summary>
+/// <remarks>Kubernetes objects are translated into services, secrets and configs; a Kubernetes Service becomes a
+/// "service name". These are labeled with their origin: the <c>Kind/name</c> of the object that they come from. Each
+/// object's manifest is also stored in a config, for the next command to compare with.</remarks>
+internal sealed class AppliedNamespace(StackState state)
 {
-    private readonly Dictionary<string, StoredObject> _stored;
+    private readonly Dictionary<string, StoredObject> _stored =
+        StoredObject.In(state).ToDictionary(obj => obj.Origin, StringComparer.Ordinal);
 
-    private AppliedNamespace(StackState state)
-    {
-        State = state;
-        _stored = StoredObject.In(state).ToDictionary(obj => obj.Origin, StringComparer.Ordinal);
-    }
-
-    public StackState State { get; }
+    public StackState State { get; } = state;
 
     public required NamespaceDeploy Deploy { get; init; }
 
-    /// <summary>The configs that store the applied objects, by origin.</summary>
+    /// <summary>The configs that store the applied manifests, by <c>Kind/name</c>.</summary>
     public required IReadOnlyDictionary<string, TaskFileSpecDto> Configs { get; init; }
 
-    /// <summary>The origins of the stored objects that are deleted, or whose services are gone.</summary>
+    /// <summary>The <c>Kind/name</c> of each stored object that is being deleted, or whose service is gone.</summary>
     public required IReadOnlySet<string> Removed { get; init; }
 
     /// <summary>Whether a PVC of this namespace depends on a given PersistentVolume.</summary>
@@ -73,8 +70,8 @@ internal sealed class AppliedNamespace
     {
         var isDefined = applied.Any(obj => KubeKind.Of(obj) == KubeKind.Namespace);
         var state = await targets.ReadStateAsync(ns, isDefined, ct);
-        var changes = ComposeFiles.Read(cli, () => new ApplyPlanner(ns, state, applied, []), areManifests: true);
-        ComposeFiles.Warn(cli, changes.NewWarnings(applied.Select(obj => obj.Location.Source)));
+        var planner = ComposeFiles.Read(cli, () => new ApplyPlanner(ns, state, applied, []), areManifests: true);
+        ComposeFiles.Warn(cli, planner.NewWarnings(applied.Select(obj => obj.Location.Source)));
         var configs = new Dictionary<string, TaskFileSpecDto>(StringComparer.Ordinal);
         // A stored Namespace would keep its namespace from being removed.
         foreach (var obj in applied.Where(obj => KubeKind.Of(obj) != KubeKind.Namespace))
@@ -87,8 +84,8 @@ internal sealed class AppliedNamespace
         }
         return new AppliedNamespace(state)
         {
-            Deploy = await CheckAsync(targets, ns, state, changes, ct), Configs = configs, Removed = changes.Orphaned,
-            ClaimsVolume = changes.Uses,
+            Deploy = await CheckAsync(targets, ns, state, planner, ct), Configs = configs, Removed = planner.Orphaned,
+            ClaimsVolume = planner.Uses,
         };
     }
 
@@ -96,24 +93,28 @@ internal sealed class AppliedNamespace
     /// because it sees one namespace at a time.</summary>
     public static void RejectSharedVolumes(IReadOnlyList<AppliedNamespace> namespaces, IEnumerable<Manifest> applied)
     {
-        foreach (var volume in applied
-            .Where(obj => namespaces.Count > 1 && KubeKind.Of(obj) == KubeKind.PersistentVolume))
-            if (namespaces.Where(ns => ns.ClaimsVolume(volume)).Select(ns => ns.Deploy.Name).ToList() is [_, _, ..] users)
+        if (namespaces.Count <= 1)
+            return;
+        foreach (var volume in applied.Where(obj => KubeKind.Of(obj) == KubeKind.PersistentVolume))
+        {
+            var users = namespaces.Where(ns => ns.ClaimsVolume(volume)).Select(ns => ns.Deploy.Name).ToList();
+            if (users.Count > 1)
                 throw new CliException(ExitCode.Conflict,
                     $"claims of the namespaces {string.Join(", ", users)} would share {KubeName.Of(volume)}, so "
                     + "nothing was sent", $"at {volume.Location}",
                     "Give the volume a claimRef with the namespace and name of one claim, and remove its name from "
                     + "the others.");
+        }
     }
 
     public static async Task<AppliedNamespace> PreviewDeleteAsync(
         TargetNamespaces targets, string ns, StackState state, IReadOnlyCollection<string> deletedOrigins,
         CancellationToken ct)
     {
-        ApplyPlanner changes;
+        ApplyPlanner planner;
         try
         {
-            changes = new ApplyPlanner(ns, state, [], deletedOrigins);
+            planner = new ApplyPlanner(ns, state, [], deletedOrigins);
         }
         catch (ComposeException e)
         {
@@ -121,13 +122,13 @@ internal sealed class AppliedNamespace
                 .Select(problem => $"{problem.Location.Source.Name} would become invalid: {problem.Text}"));
         }
         // If no service changes, the warnings would only report objects that have become unused.
-        if (!changes.Plan.Services.IsEmpty)
-            ComposeFiles.Warn(targets.In(ns), changes.NewWarnings([]));
+        if (!planner.Plan.Services.IsEmpty)
+            ComposeFiles.Warn(targets.In(ns), planner.NewWarnings([]));
         return new AppliedNamespace(state)
         {
-            Deploy = await CheckAsync(targets, ns, state, changes, ct),
+            Deploy = await CheckAsync(targets, ns, state, planner, ct),
             Configs = ImmutableDictionary<string, TaskFileSpecDto>.Empty,
-            Removed = changes.Orphaned.Union(deletedOrigins),
+            Removed = planner.Orphaned.Union(deletedOrigins),
         };
     }
 
@@ -138,6 +139,7 @@ internal sealed class AppliedNamespace
         var deployment = new StackDeployment(
             [.. namespaces.Select(ns => ns.Deploy)], TextWriter.Null, namespaces.SelectMany(ns => ns.ConfigRequests()))
         {
+            // The Raft index for optimistic concurrency. ExistingCli avoids a namespace that is yet to be created.
             BaseIndex = isDryRun || namespaces.Count == 0
                 ? null
                 : await namespaces[0].Deploy.ExistingCli.Api.GetDeploymentBaseIndexAsync(ct),
@@ -147,7 +149,7 @@ internal sealed class AppliedNamespace
             await deployment.SendAsync(retrier: null, waits: false, ct);
     }
 
-    /// <summary>Also removes services and service names (Kubernetes Services) that no apply created.</summary>
+    /// <summary>Adds the removal of services and service names that no apply created.</summary>
     public void AlsoRemove(IEnumerable<ServiceDto> services, IEnumerable<ServiceNameDto> names) =>
         Deploy.Changes = Deploy.Changes with
         {
@@ -169,28 +171,29 @@ internal sealed class AppliedNamespace
     private bool HasChanges(KubeName name)
     {
         var changes = Deploy.Changes;
-        var changed = changes.Services.Where(change => change.IsChange).Select(change => change.Desired.Labels)
+        var changedLabels = changes.Services.Where(change => change.IsChange).Select(change => change.Desired.Labels)
             .Concat(changes.Names.Where(change => change.IsChange).Select(change => change.Desired.Labels))
             .Concat(changes.Secrets.Concat(changes.Configs).Where(change => change.Kind != FileChangeKind.None)
                 .Select(change => change.Desired?.Labels));
-        if (changed.Select(StackNames.OriginOf).Contains(name.Origin))
+        if (changedLabels.Select(StackNames.OriginOf).Contains(name.Origin))
             return true;
-        var changesBackup = Deploy.Plan.Backups.Any(
-            backup => backup.Origin == name.Origin && changes.Backups.Any(change => change.Desired == backup.Policy));
+        var changesBackup = Deploy.Plan.Backups.Where(declared => declared.Origin == name.Origin)
+            .Any(declared => changes.Backups.Any(change => change.Desired == declared.Policy));
         return changesBackup || (name.Kind == KubeKind.ResourceQuota && Deploy.Quota is not null);
     }
 
     private static async Task<NamespaceDeploy> CheckAsync(
-        TargetNamespaces targets, string ns, StackState state, ApplyPlanner changes, CancellationToken ct)
+        TargetNamespaces targets, string ns, StackState state, ApplyPlanner planner, CancellationToken ct)
     {
-        if (changes.StorageChanges.ToList() is [_, ..] remounted)
+        if (planner.StorageChanges.ToList() is [_, ..] remounted)
             throw targets.In(ns).Hints.Apply(StackConflicts.StorageChangeError(remounted));
-        if (changes.MissingPolicies.ToList() is [_, ..] policies)
+        // An invalid policy would be missing from the translation, so its workloads would accept every caller.
+        if (planner.MissingPolicies.ToList() is [_, ..] invalidPolicies)
             throw new CliException(
                 ExitCode.Conflict, "an applied NetworkPolicy is invalid, so nothing was sent",
-                string.Join('\n', policies), "Apply a corrected NetworkPolicy, or delete it.");
-        state = await state.CompareSecretsAsync(targets.In(ns), changes.Plan, ct);
-        return await targets.CheckAsync(ns, changes.Quota, changes.Plan, state, changes.Diff(state), ct);
+                string.Join('\n', invalidPolicies), "Apply a corrected NetworkPolicy, or delete it.");
+        state = await state.CompareSecretsAsync(targets.In(ns), planner.Plan, ct);
+        return await targets.CheckAsync(ns, planner.Quota, planner.Plan, state, planner.Diff(state), ct);
     }
 
     private static IEnumerable<string> DeployedOrigins(StackState state) =>

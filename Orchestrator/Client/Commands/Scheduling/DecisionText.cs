@@ -11,9 +11,10 @@ internal static class DecisionText
 
     public static void Write(TextWriter output, PlacementDecisionDto decision)
     {
-        if (decision.Fitting > 0)
-            WriteEligible(output, decision);
-        foreach (var rejected in decision.Refusals)
+        var (eligibleCount, rejectedByFilter) = (decision.Fitting, decision.Refusals);
+        if (eligibleCount > 0)
+            WriteEligible(output, decision, eligibleCount);
+        foreach (var rejected in rejectedByFilter)
             WriteRejected(output, rejected);
     }
 
@@ -25,17 +26,17 @@ internal static class DecisionText
         { Nodes: 0 } => "the cluster has no nodes",
         { Fitting: 0, Nodes: 1 } => "the only node does not fit",
         { Fitting: 0 } => $"none of {decision.Nodes} nodes fits",
-        { Alike: > 1 } => $"would go to any of {decision.Alike} nodes with equal probability", // tied for best score
+        { Alike: > 1 and var tiedNodes } => $"would go to any of {tiedNodes} nodes with equal probability",
         _ => $"would go to {decision.Best[0].Name}",
     };
 
     public static string Percent(double percent) => percent.ToString("0.#", CultureInfo.InvariantCulture) + " %";
 
-    private static void WriteEligible(TextWriter output, PlacementDecisionDto decision)
+    private static void WriteEligible(TextWriter output, PlacementDecisionDto decision, int eligibleCount)
     {
         output.WriteLine();
         output.WriteLine(
-            $"{decision.Fitting} of {Count(decision.Nodes, "node")} fit, best first; strategy {decision.Strategy}, "
+            $"{eligibleCount} of {Count(decision.Nodes, "node")} fit, best first; strategy {decision.Strategy}, "
             + (decision.Strategy == "usage" ? "lowest load wins" : "criteria in order of priority"));
         if (decision.Strategy == "usage")
             output.WriteLine(decision.TaskUsage is { } used
@@ -44,40 +45,34 @@ internal static class DecisionText
                     + $"{Amounts.OfBytes(used.NetworkBytesPerSecond)}/s of network"
                 : "The service has no samples yet: a task counts with its reservations, or as an average task");
         NodeVerdictDto[] shown = [.. decision.Best.Take(MaxShown)];
-        (string Header, Func<NodeVerdictDto, string> Cell)[] columns =
-        [
-            ("NODE", node => node.Name),
-            .. ScoreColumns(decision.SpreadOver ?? [])
-                .Where(part => part.IsAlways || shown.Any(node => part.Value(node.Score!) is not ("" or "0" or "0 %")))
-                .Select(part => (part.Header, Cell(part.Value))),
-        ];
+        var columns = ScoreColumns(decision.SpreadOver ?? []).Where(column => column.IsAlwaysShown
+            || shown.Any(node => column.Value(node.Score!) is not ("" or "0" or "0 %"))).ToList();
         var table = new TextTable();
-        table.Add([.. columns.Select(column => column.Header)]);
+        table.Add(["NODE", .. columns.Select(column => column.Header)]);
         foreach (var node in shown)
-            table.Add([.. columns.Select(column => column.Cell(node))]);
+            table.Add([node.Name, .. columns.Select(column => column.Value(node.Score!))]);
         table.WriteTo(output);
-        WriteMore(output, decision.Fitting - shown.Length);
+        WriteMore(output, eligibleCount - shown.Length);
     }
 
-    private static Func<NodeVerdictDto, string> Cell(Func<NodeScoreDto, string> value) => node => value(node.Score!);
+    private sealed record Column(string Header, Func<NodeScoreDto, string> Value, bool IsAlwaysShown = false);
 
-    /// <summary>A column that is 0 for all nodes is omitted unless IsAlways is set.</summary>
-    private static IEnumerable<(string Header, bool IsAlways, Func<NodeScoreDto, string> Value)> ScoreColumns(
-        IReadOnlyList<string> spreadOver) =>
+    private static IEnumerable<Column> ScoreColumns(IReadOnlyList<string> spreadLabels) =>
     [
-        ("FAILURES", false, score => Text(score.Failures)),
-        ("UNMET WISHES", false, score => Text(score.UnmetWishes)), // soft constraints
-        .. spreadOver.Select((key, level) => (
-            $"TASKS IN {key}", true, (Func<NodeScoreDto, string>)(score => Text(score.TasksInBranches![level])))),
-        ("TASKS OF SERVICE", false, score => Text(score.TasksOfService)),
-        ("RESERVED", false, score => Percent(score.ReservedPercent)),
-        ("LOAD WITH TASK", false, OfLoad(load => Percent(load.Percent) + (load.Estimated ? " (estimated)" : ""))),
-        ("CPU", false, OfLoad(load => Percent(load.CpuPercent))),
-        ("MEMORY", false, OfLoad(load => Percent(load.MemoryPercent))),
-        ("NETWORK", false, OfLoad(load => Percent(load.NetworkPercent))),
-        ("WEIGHT", false, OfLoad(load => load.Weight == 1 ? "" : load.Weight.ToString(CultureInfo.InvariantCulture))),
-        ("REPLICAS", false, OfLoad(load => Text(load.Replicas))),
-        ("TASKS", true, score => Text(score.Tasks)),
+        new("FAILURES", score => Text(score.Failures)),
+        new("UNMET WISHES", score => Text(score.UnmetWishes)), // violated soft constraints
+        // For each spread label, the service's tasks in the node's topology domain, such as its zone.
+        .. spreadLabels.Select((label, index) =>
+            new Column($"TASKS IN {label}", score => Text(score.TasksInBranches![index]), IsAlwaysShown: true)),
+        new("TASKS OF SERVICE", score => Text(score.TasksOfService)),
+        new("RESERVED", score => Percent(score.ReservedPercent)),
+        new("LOAD WITH TASK", OfLoad(load => Percent(load.Percent) + (load.Estimated ? " (estimated)" : ""))),
+        new("CPU", OfLoad(load => Percent(load.CpuPercent))),
+        new("MEMORY", OfLoad(load => Percent(load.MemoryPercent))),
+        new("NETWORK", OfLoad(load => Percent(load.NetworkPercent))),
+        new("WEIGHT", OfLoad(load => load.Weight == 1 ? "" : load.Weight.ToString(CultureInfo.InvariantCulture))),
+        new("REPLICAS", OfLoad(load => Text(load.Replicas))),
+        new("TASKS", score => Text(score.Tasks), IsAlwaysShown: true),
     ];
 
     private static Func<NodeScoreDto, string> OfLoad(Func<LoadScoreDto, string> value) =>
@@ -86,7 +81,8 @@ internal static class DecisionText
     private static void WriteRejected(TextWriter output, FilterRefusalsDto rejected)
     {
         output.WriteLine();
-        output.WriteLine($"{rejected.Summary}; retried when {rejected.Wakes}"); // the events that trigger a retry
+        var requeueEvents = rejected.Wakes;
+        output.WriteLine($"{rejected.Summary}; retried when {requeueEvents}");
         var table = new TextTable();
         table.Add("NODE", "WHY", "WHAT WOULD HELP");
         foreach (var node in rejected.Shown.Take(MaxShown))

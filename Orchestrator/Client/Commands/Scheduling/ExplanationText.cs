@@ -8,8 +8,8 @@ namespace Orchestrator.Client.Commands.Scheduling;
 
 internal static class ExplanationText
 {
-    private const int MaxWaiting = 20;
-    private const int MaxNodesWithClosedPorts = 5;
+    private const int MaxPendingServices = 20;
+    private const int MaxUnreachableNodes = 5;
 
     public static void Service(Invocation cli, ServiceExplanationDto service, IReadOnlyList<FailureReport> causes)
     {
@@ -17,26 +17,27 @@ internal static class ExplanationText
         foreach (var task in service.Failing ?? [])
             WriteFailing(cli, task, service.Name,
                 unprintedCauses.Remove(task.TaskId ?? "", out var found) ? found.Output : new());
-        if (service.FailingTasks > service.Failing?.Count)
-            cli.Out.WriteLine($"and {service.FailingTasks - service.Failing.Count} more");
+        if (service.Failing is { } failing)
+            DecisionText.WriteMore(cli.Out, service.FailingTasks - failing.Count);
         foreach (var task in service.Unready ?? [])
             cli.Out.WriteLine($"{task.Name} gets no new connections: {SanitizedText.Of(task.Err)}");
-        if (service.UnreadyTasks > service.Unready?.Count)
-            cli.Out.WriteLine($"and {service.UnreadyTasks - service.Unready.Count} more");
+        if (service.Unready is { } unready)
+            DecisionText.WriteMore(cli.Out, service.UnreadyTasks - unready.Count);
         foreach (var cause in unprintedCauses.Values)
             cause.WriteTo(cli.Out);
-        var waiting = service.Waiting == 0
+        var (pendingTasks, nextPlacement) = (service.Waiting, service.Next);
+        var subject = pendingTasks == 0
             ? "no pending tasks; an additional task"
-            : $"{DecisionText.Count(service.Waiting, "task")} pending "
+            : $"{DecisionText.Count(pendingTasks, "task")} pending "
                 + $"for {Age(cli, service.WaitingSince)}; next task";
-        cli.Out.WriteLine($"Service {service.Name}: {waiting}: {DecisionText.Summary(service.Next)}");
-        if (service.Err is { } reason && reason != service.Next.Reason)
+        cli.Out.WriteLine($"Service {service.Name}: {subject}: {DecisionText.Summary(nextPlacement)}");
+        if (service.Err is { } reason && reason != nextPlacement.Reason)
             cli.Out.WriteLine($"Last scheduling attempt: {reason}");
         // The placement of an additional task would distract from the failure.
-        if (service.Waiting > 0 || service.FailingTasks == 0)
-            DecisionText.Write(cli.Out, service.Next);
-        if (service.Closed is { Count: > 0 } closed)
-            WriteClosedPorts(cli.Out, closed);
+        if (pendingTasks > 0 || service.FailingTasks == 0)
+            DecisionText.Write(cli.Out, nextPlacement);
+        if (service.Closed is { Count: > 0 } unreachableNodes)
+            WriteUnreachableNodes(cli.Out, unreachableNodes);
         if (service.Domains is { } domains)
             WriteDomains(cli, domains);
         if (service.Autoscaling is { } scaling)
@@ -56,14 +57,15 @@ internal static class ExplanationText
             WriteFailing(cli, failing, task.Name[..task.Name.LastIndexOf('.')], output);
         else
             FailureReport.WriteOutput(cli.Out, output);
-        if (task.Node is { } found && task.Failing is not { Again: null }) // Again is null if no restart follows
-            cli.Out.WriteLine(found.Fits
-                ? $"{found.Name} is still suitable for the task"
-                : $"{found.Name} is no longer suitable for the task: {found.Detail}; {found.Remedy}");
-        if (task.Next is { } next)
+        var willNotRestart = task.Failing is { Again: null };
+        if (task.Node is { } verdict && !willNotRestart)
+            cli.Out.WriteLine(verdict.Fits
+                ? $"{verdict.Name} is still suitable for the task"
+                : $"{verdict.Name} is no longer suitable for the task: {verdict.Detail}; {verdict.Remedy}");
+        if (task.Next is { } placement)
         {
-            cli.Out.WriteLine($"Now: {DecisionText.Summary(next)}");
-            DecisionText.Write(cli.Out, next);
+            cli.Out.WriteLine($"Now: {DecisionText.Summary(placement)}");
+            DecisionText.Write(cli.Out, placement);
         }
     }
 
@@ -75,7 +77,8 @@ internal static class ExplanationText
         if (node.Networks is { } networks)
             WriteNetworks(cli.Out, networks);
         WriteProblems(cli, node.Problems);
-        if (node.Waiting.Count == 0)
+        var (pendingServices, omittedByManager) = (node.Waiting, node.LeftOut);
+        if (pendingServices.Count == 0)
         {
             cli.Out.WriteLine("No service has pending tasks");
             return;
@@ -83,22 +86,23 @@ internal static class ExplanationText
         cli.Out.WriteLine();
         var table = new TextTable();
         table.Add("WAITING SERVICE", "TASKS", "FOR", "VERDICT", "WHAT WOULD HELP");
-        foreach (var waiting in node.Waiting.Take(MaxWaiting))
+        foreach (var service in pendingServices.Take(MaxPendingServices))
             table.Add(
-                waiting.Name, waiting.Tasks.ToString(CultureInfo.InvariantCulture), Age(cli, waiting.Since),
-                waiting.Verdict.Fits ? "fits" : $"{waiting.Verdict.Filter}: {waiting.Verdict.Detail}",
-                waiting.Verdict.Remedy ?? "");
+                service.Name, service.Tasks.ToString(CultureInfo.InvariantCulture), Age(cli, service.Since),
+                service.Verdict.Fits ? "fits" : $"{service.Verdict.Filter}: {service.Verdict.Detail}",
+                service.Verdict.Remedy ?? "");
         table.WriteTo(cli.Out);
-        DecisionText.WriteMore(cli.Out, node.Waiting.Count - MaxWaiting + node.LeftOut);
+        DecisionText.WriteMore(cli.Out, pendingServices.Count - MaxPendingServices + omittedByManager);
     }
 
     private static void WriteFailing(Invocation cli, FailingTaskDto task, string service, LastOutputDto output)
     {
-        var times = task.Times == 1 ? "failed" : $"failed {task.Times} times in a row, last";
+        var (consecutiveFailures, nextAttemptAt) = (task.Times, task.Again);
+        var times = consecutiveFailures == 1 ? "failed" : $"failed {consecutiveFailures} times in a row, last";
         var last = task.Since is { } since ? $" {Ages.Ago(since, cli.Now)} on {task.Node}: {task.Err}" : "";
         cli.Out.WriteLine($"{task.Name} {times}{SanitizedText.Of(last)}");
         FailureReport.WriteOutput(cli.Out, output);
-        cli.Out.WriteLine(task.Again switch
+        cli.Out.WriteLine(nextAttemptAt switch
         {
             null => "  The restart policy allows no further restart. To start the task again: "
                 + $"swarmnet service update --force {service}",
@@ -110,16 +114,16 @@ internal static class ExplanationText
             cli.Out.WriteLine($"  See the logs: swarmnet service logs {id}");
     }
 
-    private static void WriteClosedPorts(TextWriter output, IReadOnlyList<ClosedPortsDto> closed)
+    private static void WriteUnreachableNodes(TextWriter output, IReadOnlyList<ClosedPortsDto> nodes)
     {
         output.WriteLine();
         output.WriteLine("the service's published ports are unreachable on some nodes");
         var table = new TextTable();
         table.Add("NODE", "WHY");
-        foreach (var node in closed.Take(MaxNodesWithClosedPorts))
+        foreach (var node in nodes.Take(MaxUnreachableNodes))
             table.Add(node.Name, node.Why);
         table.WriteTo(output);
-        if (closed.Count > MaxNodesWithClosedPorts)
+        if (nodes.Count > MaxUnreachableNodes)
             output.WriteLine("and others");
     }
 

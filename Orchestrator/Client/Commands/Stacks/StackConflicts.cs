@@ -3,7 +3,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Finds missing external objects, and names that belong to objects outside the stack. Pure.</summary>
+/// <summary>Finds missing external objects, and names that belong to objects outside the stack. A "file" is a secret
+/// or a config. A planned network or file without a create <c>Request</c> is external: it must exist. Pure.</summary>
 internal static class StackConflicts
 {
     public static ImmutableArray<ComposeProblem> Of(StackPlan plan, StackState state, StackChanges changes) =>
@@ -19,7 +20,7 @@ internal static class StackConflicts
         .. ServiceNameConflicts(plan, changes),
     ];
 
-    public static string Describe(IEnumerable<ServiceSpecDto> users) => string.Join(", ", users
+    public static string Describe(IEnumerable<ServiceSpecDto> services) => string.Join(", ", services
         .Select(spec => StackNames.OriginOf(spec.Labels) ?? $"service {spec.Name}").Order(StringComparer.Ordinal));
 
     public static CliException InUseError(IEnumerable<string> reasons) => new(
@@ -28,10 +29,11 @@ internal static class StackConflicts
 
     /// <summary>Services in which a mount would change between a named volume and a host path or NFS share.</summary>
     public static IEnumerable<ServiceSpecDto> StorageChanges(StackChanges changes) =>
-        from step in changes.Services
-        where step.Current is { } current && PersistentMounts(current.Spec)
-            .Any(old => PersistentMounts(step.Desired).Contains(old with { IsNamed = !old.IsNamed }))
-        select step.Desired;
+        from change in changes.Services
+        where change.Current is { } current && PersistentMounts(current.Spec).Any(old =>
+            PersistentMounts(change.Desired).Any(mount =>
+                mount.Container == old.Container && mount.Target == old.Target && mount.IsNamed != old.IsNamed))
+        select change.Desired;
 
     private static IEnumerable<(string? Container, string? Target, bool IsNamed)> PersistentMounts(
         ServiceSpecDto spec) =>
@@ -43,6 +45,7 @@ internal static class StackConflicts
         let isNamedVolume = mount.Type == "volume" && driver?.Options?.GetValueOrDefault("type") != "nfs"
         select (container.Name, mount.Target, isNamedVolume);
 
+    /// <summary>The error for services that would mount a different volume, and so lose sight of their data.</summary>
     public static CliException StorageChangeError(IReadOnlyList<ServiceSpecDto> services) => new(
         ExitCode.Conflict, $"{Describe(services)} would start on other data, so nothing was sent",
         "a mount that is in use would get another volume, as when a PersistentVolume is added or removed",
@@ -52,7 +55,7 @@ internal static class StackConflicts
     public static string SubjectOf(PlannedService service) =>
         StackNames.OriginOf(service.Spec.Labels) ?? $"services.{service.Key}";
 
-    /// <summary>A network without a create request is external. Shared networks belong to no stack.</summary>
+    /// <summary>Skips shared networks, because they belong to no stack.</summary>
     private static IEnumerable<ComposeProblem> NetworkConflicts(StackPlan plan, StackState state)
     {
         foreach (var (name, request, location) in plan.Networks.Where(network => !network.IsShared))
@@ -62,13 +65,13 @@ internal static class StackConflicts
             if (request is null && network is null)
                 yield return Error(location, $"external network {name} does not exist: create it with "
                     + $"swarmnet network create {name}, or remove external");
-            else if (request is null || network is null)
+            if (request is null || network is null)
                 continue;
-            else if (StackNames.Of(network.Labels) != plan.Name)
+            if (StackNames.Of(network.Labels) != plan.Name)
                 yield return Error(location, $"network {name} already exists and does not belong to this stack: "
                     + RenameHint(plan));
-            else if (string.Join(", ", Differences(request, network)) is { Length: > 0 } other)
-                yield return new ComposeProblem(location, $"{other}: network {name} already exists with different "
+            else if (string.Join(", ", Differences(request, network)) is { Length: > 0 } fields)
+                yield return new ComposeProblem(location, $"{fields}: network {name} already exists with different "
                     + "settings, and networks cannot be changed. To recreate it, first run "
                     + $"swarmnet stack rm {plan.Name}",
                     IsError: false);
@@ -91,8 +94,8 @@ internal static class StackConflicts
     }
 
     private static IEnumerable<ComposeProblem> MissingExternals(
-        string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> found) => planned
-        .Where(file => file.Request is null && found.All(item => item.Spec.Name != file.Name))
+        string kind, StackPlan plan, ImmutableArray<PlannedFile> files, IReadOnlyList<TaskFileDto> existing) => files
+        .Where(file => file.Request is null && existing.All(item => item.Spec.Name != file.Name))
         .Select(file => Error(file.Location, plan.IsFromManifests
             ? $"{kind} {file.Name} does not exist: add the {(kind == "secret" ? "Secret" : "ConfigMap")} that defines "
                 + $"it, or create it with swarmnet {kind} create {file.Name} FILE"
@@ -103,17 +106,17 @@ internal static class StackConflicts
     /// change the services of other owners, and removing the stack would then delete it.</summary>
     private static IEnumerable<ComposeProblem> NotOwned(
         string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, ImmutableArray<FileChange> changes) =>
-        from pair in planned.Zip(changes, (file, step) => (file, step))
-        where pair.step is { Kind: FileChangeKind.Replace, Current: { } current }
+        from pair in planned.Zip(changes, (file, change) => (file, change))
+        where pair.change is { Kind: FileChangeKind.Replace, Current: { } current }
             && StackNames.Of(current.Spec.Labels) != plan.Name
         select Error(pair.file.Location, $"{kind} {pair.file.Name} already exists with different content and does not "
             + $"belong to this stack: {RenameHint(plan)}");
 
     /// <summary>Names are case-insensitive on the managers, and a secret or config cannot be renamed.</summary>
     private static IEnumerable<ComposeProblem> CaseMismatches(
-        string kind, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> found) => planned
+        string kind, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing) => planned
         .Where(file => file.Request is not null)
-        .Join(found, file => file.Name, item => item.Spec.Name, (file, item) => (file, other: item.Spec.Name),
+        .Join(existing, file => file.Name, item => item.Spec.Name, (file, item) => (file, other: item.Spec.Name),
             StringComparer.OrdinalIgnoreCase)
         .Where(pair => pair.other != pair.file.Name)
         .Select(pair => Error(pair.file.Location,
@@ -127,12 +130,12 @@ internal static class StackConflicts
     /// <summary>A "service name" is a DNS name that is stored as its own object, like a Kubernetes Service.</summary>
     private static IEnumerable<ComposeProblem> ServiceNameConflicts(StackPlan plan, StackChanges changes)
     {
-        foreach (var (planned, step) in plan.ServiceNames.Zip(changes.Names))
+        foreach (var (planned, change) in plan.ServiceNames.Zip(changes.Names))
         {
             var name = planned.Spec.Name;
             if (ServiceNameRules.ProblemOf(planned.Spec) is { } problem)
                 yield return Error(planned.Location, $"service name {name}: {problem}");
-            else if (step.Current is { } current && StackNames.Of(current.Spec.Labels) != plan.Name)
+            else if (change.Current is { } current && StackNames.Of(current.Spec.Labels) != plan.Name)
                 yield return Error(planned.Location, $"service name {name} already exists and does not belong to this "
                     + $"stack: choose another name, or remove the existing one with swarmnet service-name rm {name}");
         }

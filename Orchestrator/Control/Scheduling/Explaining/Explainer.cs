@@ -25,18 +25,18 @@ public sealed class Explainer
     /// <param name="task">the task whose volumes count; by default the revision's first pending task</param>
     public Explanation Explain(ServiceRevision revision, ServiceTask? task = null)
     {
-        var group = GroupFor(revision, task);
-        var feasible = new List<Candidate>();
+        var group = ContextFor(revision, task);
+        var eligible = new List<Candidate>();
         var rejectedBy = new Dictionary<NodeFilter, List<Candidate>>();
         foreach (var candidate in _table.All)
             if (NodeFilters.All.FirstFailing(group, candidate) is not { } filter)
-                feasible.Add(candidate);
+                eligible.Add(candidate);
             else if (rejectedBy.TryGetValue(filter, out var others))
                 others.Add(candidate);
             else
                 rejectedBy.Add(filter, [candidate]);
         var counts = rejectedBy.ToDictionary(pair => pair.Key, pair => pair.Value.Count);
-        var ordered = EligibleOrder.Of(group, feasible);
+        var ordered = EligibleOrder.Of(group, eligible);
         return new Explanation
         {
             Strategy = group.Request.Strategy,
@@ -50,17 +50,16 @@ public sealed class Explainer
             Best = [.. ordered.Take(Explanation.MaxEligibleShown)
                 .Select(node => new EligibleNode(node.Candidate.Node, node.ScoreIn(group)))],
             Rejections = [.. UnschedulableReason.ByCount(counts)
-                .Select(count => RejectionsOf(group, count.Key, rejectedBy[count.Key]))],
+                .Select(count => Summarize(group, count.Key, rejectedBy[count.Key]))],
             Reason = ordered.Count > 0 ? ""
                 : group.Locality.Required.IsEmpty ? UnschedulableReason.Of(group, counts).Text
                 : group.Locality.ExplainRejection(group, _table).Text,
         };
     }
 
-    /// <summary>Whether this node would accept the next task of this revision.</summary>
     public NodeVerdict VerdictOf(ServiceRevision revision, Node node, ServiceTask? task = null)
     {
-        var group = GroupFor(revision, task);
+        var group = ContextFor(revision, task);
         var candidate = _table.Find(node.Key)!;
         if (NodeFilters.All.FirstFailing(group, candidate) is { } filter)
             return RejectionOf(group, filter, candidate);
@@ -78,9 +77,10 @@ public sealed class Explainer
         return withoutTask is null ? null : new Explainer(withoutTask, now, usage).VerdictOf(revision, node, task);
     }
 
-    /// <summary>Per-node state for the next task, which may use the resources kept for the task it replaces.</summary>
-    private TaskGroupContext GroupFor(ServiceRevision revision, ServiceTask? task)
+    /// <summary>The scheduling context of the revision's task group, which is its identical pending tasks.</summary>
+    private TaskGroupContext ContextFor(ServiceRevision revision, ServiceTask? task)
     {
+        // A stopped task's resources stay reserved for its replacement, so the next task may use them.
         _cycle.Retained.ReleaseFor(revision.ServiceId, static _ => true);
         var group = _cycle.GroupFor(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
         if (!revision.Spec.Template.HasMounts())
@@ -100,8 +100,9 @@ public sealed class Explainer
         return ordered.TakeWhile(node => node.Rank.SoftViolations == ordered[0].Rank.SoftViolations).Count();
     }
 
-    private static FilterRejections RejectionsOf(TaskGroupContext group, NodeFilter filter, List<Candidate> nodes) => new(
-        filter.Name, nodes.Count, filter.Explain(group, nodes.Count), UnschedulableReason.DescribeEvents(filter.RequeueOn),
+    private static FilterRejections Summarize(TaskGroupContext group, NodeFilter filter, List<Candidate> nodes) => new(
+        filter.Name, nodes.Count, filter.Explain(group, nodes.Count),
+        UnschedulableReason.DescribeEvents(filter.RequeueOn),
         [.. nodes.Take(Explanation.MaxRejectedShown).Select(node => RejectionOf(group, filter, node))]);
 
     private static RejectedNode RejectionOf(TaskGroupContext group, NodeFilter filter, Candidate candidate)

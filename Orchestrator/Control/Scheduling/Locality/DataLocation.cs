@@ -19,7 +19,9 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
         return null;
     }
 
-    /// <summary>Explains why the task cannot run on a node with its volumes, the fix, and when to retry.</summary>
+    /// <summary>Explains why the task is unschedulable, how to fix that, and which events requeue the task. In the
+    /// messages, <c>{volume}</c> becomes a clause such as "volume db is on node a".</summary>
+    /// <param name="group">the scheduling state of the task and of the pending tasks identical to it</param>
     public UnschedulableReason ExplainRejection(TaskGroupContext group, CandidateTable table)
     {
         var volume = Required.FirstOrDefault(item => item.AllowsNoNode) ?? Required[0];
@@ -35,11 +37,11 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
                 + $"reset --node {rejoined} {volume.CliArguments}", RequeueEvents.All);
         if (candidate is null)
             return new($"{volume}, which was removed from the cluster: {volume.RelocationAdvice}", RequeueEvents.All);
-        return RejectionByFilter(volume, group, candidate);
+        return FilterReason(volume, group, candidate);
     }
 
     /// <summary>The node has all volumes, so a scheduler filter must have rejected it.</summary>
-    private static UnschedulableReason RejectionByFilter(VolumeLocation volume, TaskGroupContext group, Candidate candidate)
+    private static UnschedulableReason FilterReason(VolumeLocation volume, TaskGroupContext group, Candidate candidate)
     {
         var filter = NodeFilters.All.FirstFailing(group, candidate)!;
         var detail = filter.Detail(group, candidate);
@@ -51,14 +53,13 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
                 $"is excluded ({detail.Problem}): change the constraint or the labels",
             _ => $"cannot take the task ({detail.Problem}): {detail.Remedy}",
         };
-        var retryOn =
-            volume.Nodes.Length > 1 ? RequeueEvents.All : filter.RequeueOn | RequeueEvents.Volumes | RequeueEvents.NodeLabels;
-        return new($"{volume}, which {why}; or {volume.RelocationAdvice}", retryOn);
+        var nodeEvents = filter.RequeueOn | RequeueEvents.Volumes | RequeueEvents.NodeLabels;
+        var requeueOn = volume.Nodes.Length > 1 ? RequeueEvents.All : nodeEvents;
+        return new($"{volume}, which {why}; or {volume.RelocationAdvice}", requeueOn);
     }
 
     /// <summary>Advice on bringing data from two nodes to one. Data on a lost node cannot be moved.</summary>
-    /// <param name="node">the node that has the first volume</param>
-    private static string ColocationAdvice(VolumeLocation first, VolumeLocation other, NodeId node)
+    private static string ColocationAdvice(VolumeLocation first, VolumeLocation other, NodeId nodeOfFirst)
     {
         if (first.IsLost)
             return VolumeAdvice.Lost(first.CliArguments);
@@ -66,8 +67,8 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
             return VolumeAdvice.Lost(other.CliArguments);
         const string move = "bring them to one node with swarmnet volume move";
         return other.Path is { } path
-            ? $"{path.Advice(node)}; or {move} {first.CliArguments} {path.Hostname}"
-            : $"{move} {other.CliArguments} {first.Nodes.First(item => item.Id == node).Hostname}";
+            ? $"{path.Advice(nodeOfFirst)}; or {move} {first.CliArguments} {path.Hostname}"
+            : $"{move} {other.CliArguments} {first.Nodes.First(item => item.Id == nodeOfFirst).Hostname}";
     }
 }
 

@@ -15,10 +15,11 @@ public static class ExclusiveServices
     /// <summary>Extra time, beyond the stop grace period, for a node that is busy when the lease expires.</summary>
     public static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
 
-    /// <summary>Two tasks of a slot must never run at once, whether or not the node fences them.</summary>
+    /// <summary>Whether the managers must never run a slot's old and new task at the same time. This holds for
+    /// exclusive services, and for StatefulSets even if they are not exclusive, and so not fenced.</summary>
     public static bool IsOnePerSlot(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) || IsStatefulSet(spec);
 
-    /// <summary>The user has explicitly requested fencing.</summary>
+    /// <summary>Whether the service is exclusive by the user's choice, not by an old client's default.</summary>
     public static bool IsRequested(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) && !IsSetByOldClient(spec);
 
     /// <summary>The labels, without an exclusive label that an old client added by itself.</summary>
@@ -28,8 +29,9 @@ public static class ExclusiveServices
     public static bool IsStatefulSet(ServiceSpec spec) => spec.Labels.TryGetValue(WorkloadLabels.Origin, out var origin)
         && origin.StartsWith("StatefulSet/", StringComparison.Ordinal);
 
-    /// <summary>Clients before 0.4 add the exclusive label to every StatefulSet without a volume claim. Only later
-    /// clients set <see cref="ServiceOptions.Reschedule"/> on such a StatefulSet, and they always do.</summary>
+    /// <summary>Clients before 0.4 add the exclusive label to every StatefulSet without a PersistentVolumeClaim, which
+    /// becomes a volume with no driver. They are recognized by the missing <see cref="ServiceOptions.Reschedule"/>
+    /// option, which later clients always set on such a StatefulSet.</summary>
     private static bool IsSetByOldClient(ServiceSpec spec) =>
         IsStatefulSet(spec) && !ServiceOptions.Reschedule.IsSet(spec)
         && !spec.Template.AllMounts().Any(

@@ -8,8 +8,10 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Authorizes a request to restore volume <c>name</c>, and builds the record of that restore.</summary>
-/// <remarks>A restore copies files, or runs a command that loads a dump. See <see cref="RestorePlanner"/>.</remarks>
+/// <summary>Authorizes a request to restore volume <c>name</c>, the target, and builds the record of that restore.
+/// The source is the volume whose backup is read; by default, the target itself.</summary>
+/// <remarks>A restore copies files, or runs a command that loads a dump. The caller always needs access to the target's
+/// tasks, and also to the source's tasks if a clone of one of them loads the dump.</remarks>
 internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state, string name, VolumeRestoreDto dto)
 {
     private readonly string _ns = manager.Namespace;
@@ -25,24 +27,26 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             (format, feature) => ClusterFormat.Require(manager, format, feature)));
         planner.RequireNoConflict();
         var source = dto.From is { } from ? BackupRequests.VolumeName(_ns, from) : name;
-        var writes = new BackupWrites(manager, state, planner.PolicyVolume(source));
+        var volumeWithPolicy = planner.PolicyVolume(source);
+        var writes = new BackupWrites(manager, state, volumeWithPolicy);
         var command = BackupRequests.Command(dto.Command);
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
-        // If no service mounts the target volume, a temporary (scratch) clone of sourceTask loads the dump.
-        var sourceTask = planner.TaskToCloneForRestore(source);
-        var run = NewRun(source, writes, command, commandVolume: sourceTask is null ? name : source);
+        // If no service mounts the target volume, a temporary service loads the dump. It clones a task of the source.
+        var taskToClone = planner.TaskToCloneForRestore(source);
+        var run = NewRun(source, writes, command, commandVolume: taskToClone is null ? name : source);
         BackupRequests.VolumeName(_ns, name); // throws if the name is invalid
         if (command.IsEmpty)
-            run = WithDefaultCommand(planner, run, sourceTask);
-        if (sourceTask is null || run.Settings.Command.IsEmpty)
+            run = WithDefaultCommand(planner, run, taskToClone);
+        if (taskToClone is null || run.Settings.Command.IsEmpty)
             return planner.Place(run);
         manager.Require(new(Verb.Create, "service"), "a temporary service loads the dump");
         RequireAccessToTasksOf(source);
-        return planner.InTemporaryService(run, sourceTask);
+        return planner.InTemporaryService(run, taskToClone);
     }
 
-    /// <param name="commandVolume">the command is authorized like an exec in the tasks that mount this volume</param>
+    /// <param name="commandVolume">the command is authorized like an exec in the tasks that mount this volume. The
+    /// result, <c>CommandAccess</c>, lists the privileges that a task may have for the command to run in it.</param>
     private BackupRun NewRun(string source, BackupWrites writes, ImmutableArray<string> command, string commandVolume)
     {
         var now = manager.Time.GetUtcNow();
@@ -62,10 +66,10 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     }
 
     /// <summary>Uses the backup policy's restore command, if there is one. Otherwise files are restored.</summary>
-    private BackupRun WithDefaultCommand(RestorePlanner planner, BackupRun run, ServiceTask? sourceTask)
+    private BackupRun WithDefaultCommand(RestorePlanner planner, BackupRun run, ServiceTask? taskToClone)
     {
         // A restore may include the tasks' other volumes, so record which of those the caller may not restore.
-        run = planner.WithPolicyCommand(planner.WithForbiddenVolumes(run, IsForbidden), sourceTask);
+        run = planner.WithPolicyCommand(planner.WithForbiddenVolumes(run, IsForbidden), taskToClone);
         if (!run.Settings.Command.IsEmpty)
             CommandAuthorization.Authorize(manager, state, name);
         return run;

@@ -33,13 +33,10 @@ internal sealed class NamespaceEndpoints(ApiContext context)
     {
         var state = (context.Manager ?? throw NodeRoleErrors.NotManager(context.Node.Status)).Store.Current;
         var (caller, rows) = (Caller.Of(http), state.All(StoredKinds.Namespaces));
-        IReadOnlyList<NamespaceDto> list =
-        [
-            .. rows.Keys.Prepend(Namespaces.Default).Distinct()
-                .Where(caller.HasRoleIn)
-                .Select(name => rows.GetValueOrDefault(name) ?? new() { Name = name })
-                .Select(row => ToDto(row, QuotaUsage.Of(state, row.Name))),
-        ];
+        var list = rows.Keys.Prepend(Namespaces.Default).Distinct()
+            .Where(caller.HasRoleIn)
+            .Select(name => rows.GetValueOrDefault(name) ?? new() { Name = name })
+            .Select(row => ToDto(row, QuotaUsage.Of(state, row.Name))).ToList();
         return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListNamespaceDto);
     }
 
@@ -84,7 +81,8 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         {
             var history = StackRetention.DeleteAll(state.In(name));
             var withoutHistory = StateStore.After(state, Transaction.Of(history), out _)!;
-            RemovalBlockers.RequireNone(withoutHistory, IndexKey.OnNamespace(name), $"namespace {name}");
+            var referenceIndexPrefix = IndexKey.OnNamespace(name);
+            RemovalBlockers.RequireNone(withoutHistory, referenceIndexPrefix, $"namespace {name}");
             var row = Find(state, name);
             RequireNoLeftovers(state.In(name), name);
             return [.. history, Change.Delete(row)];
@@ -92,7 +90,8 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    /// <summary>A new namespace of this name would inherit revisions and volumes, which the store ignores.</summary>
+    /// <summary>Leftover revisions and Docker volumes are not in the store's index of references to the namespace, but
+    /// a new namespace of this name would inherit them.</summary>
     private static void RequireNoLeftovers(StateSnapshot view, string name)
     {
         if (view.Revisions.Values.FirstOrDefault() is { } revision)
@@ -135,17 +134,15 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         };
     }
 
-    /// <summary>The sum of all guarantees must fit the cluster, so concurrent namespace writes must conflict.</summary>
+    /// <summary>The resources guaranteed to all namespaces' queues must fit the cluster. So a write that sets a
+    /// guarantee commits only if no other namespace has changed since that check.</summary>
     private static Change[] WithPreconditions(StateSnapshot state, Change change, NamespaceDto request)
     {
         if (request.Queue?.Guarantees is not { Count: > 0 })
             return [change];
         QueueMapper.RequireCapacity(state, (ClusterNamespace)change.Value!);
-        return
-        [
-            change,
-            .. state.All(StoredKinds.Namespaces).Values.Where(row => row.Name != change.Key).Select(Change.Precondition),
-        ];
+        var otherNamespaces = state.All(StoredKinds.Namespaces).Values.Where(row => row.Name != change.Key);
+        return [change, .. otherNamespaces.Select(Change.Precondition)];
     }
 
     private static long? Limit(string field, long? requested, long? stored) => requested switch

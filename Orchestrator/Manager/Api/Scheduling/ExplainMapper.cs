@@ -8,14 +8,13 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Scheduling;
 
-/// <summary>Maps the results of <c>explain</c> to DTOs. "Next" is where the scheduler would place a task.</summary>
-/// <remarks>In the JSON names, "fitting" means eligible, "alike" tied, and a "wish" a soft constraint.</remarks>
+/// <summary>Maps the results of <c>explain</c> to DTOs, whose field names are fixed by the released API.</summary>
 internal static class ExplainMapper
 {
     private const int MaxFailing = 5;
 
     public static ServiceExplanationDto ToDto(
-        StateSnapshot state, Service service, PendingTasks? pending, Explanation next,
+        StateSnapshot state, Service service, PendingTasks? pending, Explanation nextPlacement,
         IReadOnlyList<FailingSlot> failing, IReadOnlyList<ServiceTask> unready) => new()
     {
         ServiceId = service.Id.Value,
@@ -23,18 +22,17 @@ internal static class ExplainMapper
         Waiting = pending?.Count ?? 0,
         WaitingSince = pending?.Since,
         Err = pending is null ? null : Wire.OrNull(pending.Reason),
-        Next = ToDto(next),
+        Next = ToDto(nextPlacement),
         Failing = Wire.ListOrNull([.. failing.Take(MaxFailing)], slot => ToDto(state, slot)),
         FailingTasks = failing.Count,
         Unready = Wire.ListOrNull(
             [.. unready.Take(MaxFailing)],
             task => new UnreadyTaskDto { Name = state.NameOf(task), Err = task.Status.Error }),
         UnreadyTasks = unready.Count,
-        Closed = Wire.ListOrNull([.. ClosedPorts.Of(state, service).Take(Explanation.MaxRejectedShown)], closed =>
-            new ClosedPortsDto
-            {
-                NodeId = closed.Node.Id.Value, Name = NameOf(closed.Node), Why = closed.Reason,
-            }),
+        // The nodes on which a published port does not reach the service, as when another process has bound it.
+        Closed = Wire.ListOrNull(
+            [.. ClosedPorts.Of(state, service).Take(Explanation.MaxRejectedShown)],
+            item => new ClosedPortsDto { NodeId = item.Node.Id.Value, Name = NameOf(item.Node), Why = item.Reason }),
     };
 
     public static TaskExplanationDto ToDto(
@@ -47,7 +45,7 @@ internal static class ExplainMapper
         Since = task.Status.Timestamp,
         Err = Wire.OrNull(task.Status.Error),
         Node = verdict is null ? null : ToDto(verdict),
-        Next = next is null ? null : ToDto(next),
+        Next = next is null ? null : ToDto(next), // where a pending task would be placed
         Failing = failing is null ? null : ToDto(state, failing),
     };
 
@@ -65,22 +63,20 @@ internal static class ExplainMapper
 
     public static NodeExplanationDto ToDto(NodeExplanation explanation)
     {
-        var (node, usage) = (explanation.Node, explanation.Allocated);
+        var (node, allocated) = (explanation.Node, explanation.Allocated);
         return new()
         {
             NodeId = node.Id.Value,
             Name = NameOf(node),
             State = node.Status.State.Name(),
             Availability = node.Spec.Availability.Name(),
-            Tasks = usage.Tasks,
+            Tasks = allocated.Tasks,
             Reserved = ResourceMapper.ToDto(new NodeResources
             {
-                NanoCpus = usage.NanoCpus,
-                MemoryBytes = usage.MemoryBytes,
+                NanoCpus = allocated.NanoCpus,
+                MemoryBytes = allocated.MemoryBytes,
                 Generic =
-                [
-                    .. usage.Generic.Select(kind => new GenericResource { Kind = kind.Key, Count = kind.Value }),
-                ],
+                    [.. allocated.Generic.Select(kind => new GenericResource { Kind = kind.Key, Count = kind.Value })],
             }),
             Capacity = ResourceMapper.ToDto(explanation.Capacity),
             Networks = new()
@@ -144,7 +140,7 @@ internal static class ExplainMapper
         Filter = rejections.Filter,
         Nodes = rejections.Nodes,
         Summary = rejections.Summary,
-        Wakes = rejections.RetryTriggers, // the events that trigger another scheduling attempt
+        Wakes = rejections.RetryTriggers,
         Shown = [.. rejections.Shown.Select(ToDto)],
     };
 
@@ -153,7 +149,7 @@ internal static class ExplainMapper
         var dto = new NodeVerdictDto { NodeId = verdict.Node.Id.Value, Name = NameOf(verdict.Node) };
         return verdict switch
         {
-            EligibleNode fits => dto with { Fits = true, Score = ToDto(fits.Score) },
+            EligibleNode eligible => dto with { Fits = true, Score = ToDto(eligible.Score) },
             RejectedNode rejected => dto with
             {
                 Filter = rejected.Filter, Detail = rejected.Detail, Remedy = rejected.Remedy,
@@ -166,7 +162,7 @@ internal static class ExplainMapper
     {
         Failures = score.Failures,
         UnmetWishes = score.UnmetSoftConstraints,
-        TasksInBranches = Wire.ListOrNull(score.TasksInDomains, tasks => tasks), // per topology domain
+        TasksInBranches = Wire.ListOrNull(score.TasksInDomains, tasks => tasks),
         TasksOfService = score.TasksOfService,
         ReservedPercent = score.ReservedPercent,
         Load = score.Load is not { } load ? null : new()

@@ -9,7 +9,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
-/// <summary>Manages event webhooks, which send cluster events to external URLs. Docker has no equivalent.</summary>
+/// <summary>Manages event webhooks, which send cluster events to external URLs. The API calls them hooks.</summary>
 internal sealed class EventWebhookEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -52,7 +52,8 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
     private Task RedeliverAsync(HttpContext http)
     {
         var (manager, name) = (context.RequireManager(http), http.RouteText("id"));
-        var sending = (http.Cursor("place"), http.Cursor("from")) switch
+        var (singleEvent, firstEvent) = (http.Cursor("place"), http.Cursor("from"));
+        var sending = (singleEvent, firstEvent) switch
         {
             ({ } cursor, null) => EventWebhookWrites.RedeliverOneAsync(manager, name, cursor, http.RequestAborted),
             (null, { } from) => EventWebhookWrites.RewindAsync(manager, name, from, http.RequestAborted),
@@ -68,5 +69,6 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    private EventWebhook Find(HttpContext http) => Lookups.EventWebhook(context.RequireManager(http).State, http.RouteText("id"));
+    private EventWebhook Find(HttpContext http) =>
+        Lookups.EventWebhook(context.RequireManager(http).State, http.RouteText("id"));
 }

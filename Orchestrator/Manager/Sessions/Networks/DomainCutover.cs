@@ -7,11 +7,12 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>
-/// Avoids downtime while a gateway domain moves between two services of a stack. Docker's client, and clients before
-/// version 0.5, need several requests for that, and a deployment may have to remove the old owner first.
-/// While the domain has no owner, nodes keep serving the old routes. Once it has a new owner, nodes queue its requests
-/// until one of that service's tasks is listening.
+/// A service's timer that avoids downtime while a gateway domain moves between two services of a stack. Docker's
+/// client, and clients before version 0.5, need several requests for that, and a deployment may have to remove the old
+/// owner first. Deployments that move a domain in one step use <see cref="RouteCutovers"/> instead.
 /// </summary>
+/// <param name="HasNewOwner">false while the domain has no owner, and nodes keep serving the old routes; true while
+/// nodes queue its requests until a task of the new owner is listening</param>
 internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
 {
     /// <summary>How long the old routes are served if no service takes over the domain.</summary>
@@ -19,8 +20,8 @@ internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
 
-    /// <param name="changed">IDs of the changed services, and of the services with an earlier handover</param>
-    /// <returns>the handovers of the next route table, by service id</returns>
+    /// <summary>The cutovers of the next route table, by service ID.</summary>
+    /// <param name="changed">IDs of the changed services, and of the services with an earlier cutover</param>
     public static SortedMap<DomainCutover> After(
         RouteTable before, IReadOnlyCollection<string> changed, StateSnapshot state, DateTimeOffset now)
     {
@@ -28,7 +29,6 @@ internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
         foreach (var (id, cutover) in before.Cutovers)
             if (cutover.HasNewOwner && cutover.IsActive(now) && AwaitsListeningTask(state, new ServiceId(id)))
                 next[id] = cutover;
-        // The gateway may have to release a port that is newly published, so the old routes are not kept in that case.
         var hasNewPorts = new Lazy<bool>(() => changed.Any(id => PublishesNewPort(new ServiceId(id))));
         foreach (var moves in MovesOf(before, changed, state).GroupBy(move => (move.From.Namespace, move.From.Stack)))
             foreach (var (id, cutover) in CutoversInStack([.. moves], before, state, now, hasNewPorts))
@@ -39,8 +39,8 @@ internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
             (state.Service(id)?.IngressPorts ?? []).Except(before.State.Service(id)?.IngressPorts ?? []).Any();
     }
 
-    /// <summary>While the stack's routes wait for an owner, all its old and new owners get a handover. Afterwards, only
-    /// the new owners that are still starting get one.</summary>
+    /// <summary>While a route waits for an owner, all services involved keep their old routes, so that swapped domains
+    /// change together. Afterwards, only the new owners that are still starting get a cutover.</summary>
     private static IEnumerable<(string Id, DomainCutover Cutover)> CutoversInStack(
         List<RouteMove> moves, RouteTable before, StateSnapshot state, DateTimeOffset now, Lazy<bool> hasNewPorts)
     {
@@ -51,6 +51,7 @@ internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
         var ids = moves.Select(move => move.From.Id.Value).Union(ownersInStack.Select(owner => owner.Key)).ToList();
         var ownerWait = ContinueOrBeginWait(ids, before, now);
         var isDeploying = new StackRevisions(state.In(ns), stack).Unfinished is not null;
+        // The wait ends early if another stack takes a domain, or the gateway may have to free a newly published port.
         if (AwaitsOwner(moves, isDeploying) && ownerWait.IsActive(now) && staysInStack && !hasNewPorts.Value)
             return ids.Select(id => (id, ownerWait));
         return ownersInStack.Where(owner => AwaitsListeningTask(state, owner.Id))
@@ -62,14 +63,16 @@ internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
         ids.Select(id => before.Cutovers.GetValueOrDefault(id))
             .FirstOrDefault(existing => existing is { HasNewOwner: false }) ?? new(now, HasNewOwner: false);
 
-    /// <summary>During a deployment, any route without an owner may still get one from a later request.</summary>
+    /// <summary>During a deployment, any route without an owner may still get one from a later request. If the client
+    /// has recorded no deployment, deleting a service or replacing its route with another counts as final.</summary>
     private static bool AwaitsOwner(List<RouteMove> moves, bool isDeploying) =>
-        isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move.IsOnlyReleased);
+        isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move is { To: null, IsFinal: false });
 
     /// <summary>False after the timeout, and if the clock was set back.</summary>
     private bool IsActive(DateTimeOffset now) =>
         Since <= now && now < Since + (HasNewOwner ? StartTimeout : NewOwnerTimeout);
 
+    /// <summary>Compares the routes that nodes serve, which lag behind during a cutover, with the new state.</summary>
     private static IEnumerable<RouteMove> MovesOf(RouteTable before, IEnumerable<string> changed, StateSnapshot state)
     {
         var index = RouteIndex.Of(state);
@@ -79,15 +82,11 @@ internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
             if (oldOwner is not { Stack.Length: > 0, Http.Routes: { IsEmpty: false } routes })
                 continue;
             var service = state.Service(oldOwner.Id);
-            var ownRoutes = (service is null ? [] : GatewayOptions.RoutesOf(RouteCutovers.EffectiveSpec(state, service)))
-                .Select(GatewayOptions.NameOf).ToHashSet();
-            var hasNewRoute = !ownRoutes.IsSubsetOf(routes.Select(GatewayOptions.NameOf));
-            foreach (var route in routes.ExceptBy(ownRoutes, GatewayOptions.NameOf))
-            {
-                var owner = index.OwnerOf(route.Host, route.Path);
-                yield return new RouteMove(
-                    oldOwner, owner, IsOnlyReleased: owner is null && service is not null && !hasNewRoute);
-            }
+            var newRoutes = service is null ? [] : GatewayOptions.RoutesOf(RouteCutovers.EffectiveSpec(state, service));
+            var newNames = newRoutes.Select(GatewayOptions.NameOf).ToHashSet();
+            var isFinal = service is null || !newNames.IsSubsetOf(routes.Select(GatewayOptions.NameOf));
+            foreach (var route in routes.ExceptBy(newNames, GatewayOptions.NameOf))
+                yield return new RouteMove(oldOwner, index.OwnerOf(route.Host, route.Path), isFinal);
         }
     }
 
@@ -96,7 +95,6 @@ internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
         && !state.TasksOf(id).Values.Any(task => task.Status is { IsServing: true, Detected.Listening.IsEmpty: false });
 
     /// <summary>A route that <c>From</c> has lost, but nodes still serve. <c>To</c> is its new owner, if any.</summary>
-    /// <param name="IsOnlyReleased">the route has no new owner, and its service still exists and has gained no route.
-    /// This starts a handover even if the client has recorded no deployment.</param>
-    private sealed record RouteMove(RoutedService From, Service? To, bool IsOnlyReleased);
+    /// <param name="IsFinal"><c>From</c> was deleted, or has gained another route</param>
+    private sealed record RouteMove(RoutedService From, Service? To, bool IsFinal);
 }

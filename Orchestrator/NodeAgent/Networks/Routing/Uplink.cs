@@ -6,13 +6,13 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>Assigns addresses to the veth pair between the host (<c>sn0</c>) and the router (<c>up0</c>), which is the
 /// network namespace of the overlay networks.</summary>
-/// <remarks>Users' firewall rules may refer to the default address range, so the fallback range is used only if the
-/// host routes or blocks the default. The fallback then stays until the router is recreated. The router's rules accept
-/// both ranges.</remarks>
+/// <remarks>An address range holds the two ends of the pair, and the DNAT targets of published ports. Users' firewall
+/// rules may refer to the default range, so the fallback range is used only if the host routes or blocks the default
+/// one. The fallback then stays until the router is recreated. The router's rules accept both ranges.</remarks>
 /// <param name="router">path of the router's namespace</param>
 internal sealed class Uplink(NetworkTools tools, NodeNetworkSettings settings, string router)
 {
-    /// <summary>Routes with shorter prefixes are ignored: they are default routes, or cover the fallback too.</summary>
+    /// <summary>Wider routes, such as 0.0.0.0/0, are no conflict: they are catch-alls, or cover both ranges.</summary>
     private const int ShortestPrefix4 = 8;
     private const int ShortestPrefix6 = 32;
 
@@ -30,10 +30,8 @@ internal sealed class Uplink(NetworkTools tools, NodeNetworkSettings settings, s
 
     internal UplinkRange Range6 { get; private set; } = UplinkRange.Default6;
 
-    /// <summary>
-    /// Whether <see cref="ApplyAsync"/> has nothing to do unless routes change. Otherwise the caller must poll: the
-    /// kernel reports neither the end of a draining connection nor a change of iptables-legacy rules.
-    /// </summary>
+    /// <summary>Whether <see cref="ApplyAsync"/> has nothing to do unless routes change. If false, the caller must
+    /// poll: the kernel reports neither the end of a connection nor a change of iptables-legacy rules.</summary>
     internal bool IsConverged() => !_wasDraining && !IsBlocked(Range4);
 
     /// <summary>Chooses and configures the ranges. Idempotent.</summary>
@@ -68,6 +66,7 @@ internal sealed class Uplink(NetworkTools tools, NodeNetworkSettings settings, s
 
     private static bool Uses(Flow flow, UplinkRange range)
     {
+        // A task's outbound connection uses the range as its SNAT source, and an inbound one as its DNAT target.
         var address = flow.Mark == RouterRules.OutboundMark ? flow.ReplyDestination.Address : flow.Destination;
         return range.IsDnatTarget(address) && flow.State is not ("TIME_WAIT" or "CLOSE");
     }
@@ -78,6 +77,7 @@ internal sealed class Uplink(NetworkTools tools, NodeNetworkSettings settings, s
 
         """;
 
+    /// <summary>Policy routing uses table 101 for the packets that the router's rules mark for the host.</summary>
     private static string RouterCommands(UplinkRange range)
     {
         var commands = $"""
@@ -87,8 +87,8 @@ internal sealed class Uplink(NetworkTools tools, NodeNetworkSettings settings, s
 
             """;
 
-        // The proxy listens on the default address, so keep it. Mark it as deprecated so that masquerading does not
-        // use it. IPv4 does not need this, because its masquerading takes the source address from the route.
+        // The HTTP proxy listens on the router's address in the default range, so keep that address. Deprecate it, so
+        // that masquerading does not use it. IPv4 masquerading takes its source from the route, and needs no such step.
         if (range == UplinkRange.Fallback6)
             commands += $"addr replace {OverlayAddresses.Router6}/{range.LinkPrefix} dev up0 nodad preferred_lft 0\n";
         return commands;
