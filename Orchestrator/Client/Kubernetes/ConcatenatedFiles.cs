@@ -10,18 +10,17 @@ namespace Orchestrator.Client.Kubernetes;
 /// <c>port: 80---</c> or <c>port: 80apiVersion: v1</c>.</remarks>
 internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, ProblemList problems)
 {
-    /// <summary>The offset and line number of the current part.</summary>
-    private int _start;
-    private int _line = 1;
+    private int _partStart;
+    private int _partLine = 1;
 
     /// <exception cref="ComposeException">the text is invalid or too large</exception>
     public static List<YamlValue> Read(string text, ComposeFile file, ProblemList problems)
     {
         text = text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
-        var (splitter, firstProblems) = (new ConcatenatedFiles(text, file, problems), new ProblemList());
-        if (TryRead(text, file, firstProblems) is not { } documents)
+        var (splitter, unsplitProblems) = (new ConcatenatedFiles(text, file, problems), new ProblemList());
+        if (TryRead(text, file, unsplitProblems) is not { } documents)
             return YamlReader.ReadAll(splitter.Split(), file, problems);
-        foreach (var warning in firstProblems.All)
+        foreach (var warning in unsplitProblems.All)
             problems.Warning(warning.Location, warning.Text);
         if (SeparatorInLastValue().Match(text) is { Success: true } dashes)
             problems.Warning(splitter.LocationOf(dashes.Index),
@@ -45,19 +44,19 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
 
     private IEnumerable<(string Text, int Line)> Split()
     {
-        while (_start < text.Length)
+        while (_partStart < text.Length)
         {
-            var offset = _start + LeadingCommentsAndSeparators().Match(text, _start).Length;
+            var offset = _partStart + LeadingCommentsAndSeparators().Match(text, _partStart).Length;
             var end = text.AsSpan(offset) is ['{', not '{', ..] ? EndOfFlowMapping(offset) : EndOfBlockMapping(offset);
-            var part = text[_start..end];
+            var part = text[_partStart..end];
             if (AttachedSeparator().Match(part) is { Success: true } dashes)
             {
-                problems.Warning(LocationOf(_start + dashes.Index), "the --- at the end of this line is read as a "
+                problems.Warning(LocationOf(_partStart + dashes.Index), "the --- at the end of this line is read as a "
                     + "separator after a file without a final newline");
                 part = part[..dashes.Index];
             }
-            yield return (part, _line);
-            (_line, _start) = (LocationOf(end).Line, end);
+            yield return (part, _partLine);
+            (_partLine, _partStart) = (LocationOf(end).Line, end);
         }
     }
 
@@ -66,21 +65,19 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     {
         var depth = 0;
         for (var token = BraceOrLiteral().Match(text, offset); token.Success; token = token.NextMatch())
-        {
             if (token.Value == "{")
                 depth++;
             else if (token.Value == "}" && --depth == 0)
                 return token.Index + 1;
-        }
         return text.Length;
     }
 
-    /// <summary>The end of a block mapping: the next <c>---</c>, or the start of another object once this one has all
-    /// of its required top-level keys.</summary>
+    /// <summary>A block mapping ends at the next <c>---</c>. Once it has apiVersion, kind, and metadata or items, it
+    /// also ends where a JSON object or another block mapping starts.</summary>
     private int EndOfBlockMapping(int offset)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal) { KeyAtOffset().Match(text, offset).Value };
-        for (var next = PossibleObjectStart().Match(text, Math.Min(offset + 1, text.Length)); next.Success;
+        for (var next = SeparatorKeyOrBrace().Match(text, Math.Min(offset + 1, text.Length)); next.Success;
             next = next.NextMatch())
         {
             if (next.Value == "---")
@@ -98,24 +95,28 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
         return text.Length;
     }
 
-    /// <summary>Assumes a new object if the next three top-level keys differ and include <c>apiVersion</c>.</summary>
+    /// <summary>Guesses that an object starts at a key if this key and the next two required keys all differ, and one
+    /// of them is <c>apiVersion</c>.</summary>
     private bool StartsObject(int offset)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal) { KeyAtOffset().Match(text, offset).Value };
-        var next = PossibleObjectStart().Match(text, offset + 1);
-        while (next.Success && next.Value is not ("---" or "{") && keys.Count < 3 && keys.Add(next.Value))
-            next = next.NextMatch();
-        return keys.Count == 3 && keys.Contains("apiVersion");
+        for (var next = SeparatorKeyOrBrace().Match(text, offset + 1); keys.Count < 3; next = next.NextMatch())
+        {
+            var isKey = next.Success && next.Value is not ("---" or "{");
+            if (!isKey || !keys.Add(next.Value))
+                return false; // the object has ended, or a key repeats
+        }
+        return keys.Contains("apiVersion");
     }
 
     private void RejectAttachedComment(int end)
     {
-        if (AttachedComment().Match(text[_start..end]) is { Success: true } comment)
-            throw problems.Fatal(LocationOf(_start + comment.Index), "the # in this line may belong to the value, or "
+        if (AttachedComment().Match(text[_partStart..end]) is { Success: true } hash)
+            throw problems.Fatal(LocationOf(_partStart + hash.Index), "the # in this line may belong to the value, or "
                 + "start the next file: give each file a final newline, and separate the files with a line ---");
     }
 
-    private SourceLocation LocationOf(int offset) => new(file, _line + text.AsSpan(_start..offset).Count('\n'));
+    private SourceLocation LocationOf(int offset) => new(file, _partLine + text.AsSpan(_partStart..offset).Count('\n'));
 
     [GeneratedRegex(@"\G(?>\s+|#.*|---(?=\s))*")]
     private static partial Regex LeadingCommentsAndSeparators();
@@ -126,11 +127,12 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     [GeneratedRegex("""[{}]|"(?>[^"\\\n]+|\\.)*"?|(?<=[\s\[{,])'[^'\n]*'?|(?<=\s)#.*""")]
     private static partial Regex BraceOrLiteral();
 
-    /// <summary>
-    /// Where an object may start. The pattern's lines match: (1) <c>---</c> or an identifying key that starts a line;
-    /// (2) an attached <c>apiVersion</c> and (3) an attached <c>kind</c>, with no space before it and another top-level
-    /// key after it; (4) a JSON object's brace that starts a line, or is attached and does not start a value.
-    /// </summary>
+    /// <summary>Matches each place where an object may start. The four lines of the pattern match:
+    /// (1) <c>---</c> or a required key (apiVersion, kind, metadata, items) at the start of a line.
+    /// (2) <c>80apiVersion: v1</c>: no space precedes the key's 10 letters, and a typical top-level key comes next.
+    /// (3) <c>80kind: Pod</c>: the same rule for a key of 4 letters.
+    /// (4) A brace that starts a line, except <c>{{</c>; or <c>80{"kind"</c>, unless that brace opens a nested value.
+    /// The lookaheads give up after a value of 99 characters, 9 blank or comment lines, or 16 spaces.</summary>
     [GeneratedRegex(
         """
         ^---(?=\s|\z) | ^(?:apiVersion|kind|metadata|items)(?=:)
@@ -138,9 +140,9 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
         | kind(?<![ ].{4})(?=:[ ].{1,99}\n(?>[ ]*(?:\#.*)?\n){0,9}(?:apiVersion|metadata):)
         | ^\{(?!\{) | \{(?<![ \[,:].|[ ]["'].)(?=\s{0,16}"(?:apiVersion|kind)")
         """, RegexOptions.Multiline | RegexOptions.IgnorePatternWhitespace)]
-    private static partial Regex PossibleObjectStart();
+    private static partial Regex SeparatorKeyOrBrace();
 
-    /// <summary>A final <c>---</c> that is attached to a value, to a separator, or to the end of a PEM block.</summary>
+    /// <summary>A final <c>---</c> attached to a value, a separator, or the five dashes of a PEM footer.</summary>
     [GeneratedRegex(@"---(?=\n(?>\n|#.*)*\z)(?<=(?:[^-\s](?:-{5})?|(?:\A|\n)---)---)(?<!\n *#.*)")]
     private static partial Regex AttachedSeparator();
 
@@ -148,7 +150,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     [GeneratedRegex(@"---(?=\n*\z|\n---\s)(?<=[^-\s]---)(?<!#.*)")]
     private static partial Regex SeparatorInLastValue();
 
-    /// <summary>An unquoted # directly after the value in the last line that has a value.</summary>
+    /// <summary>An unquoted # directly after the last value of a part, as in <c>port: 80# next file</c>.</summary>
     [GeneratedRegex(@"(?<=\n)[^#""'\n]*[^#\s""']#.*\n(?>\n|#.*)*\z")]
     private static partial Regex AttachedComment();
 }

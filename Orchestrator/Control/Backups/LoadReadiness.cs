@@ -4,15 +4,15 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Decides when a restore may import a database dump into a node's new copy of the volume. The database first
-/// starts on that copy in an isolated task, which gets no traffic during the import. Pure.</summary>
+/// <summary>Decides when a restore may load a database dump into a node's new copy of the volume. The database first
+/// starts on that copy in an isolated task, which gets no traffic until the dump is loaded. Pure.</summary>
 internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume copy, DateTimeOffset now)
 {
     /// <summary>The time allowed for pulling the image and initializing the database.</summary>
     public static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(15);
 
-    /// <summary>The delay between the task's readiness and the import. A ready task normally listens already, see
-    /// <see cref="Assignment.MustListen"/>. The delays cover images without ports, and nodes before 0.5.</summary>
+    /// <summary>The delay between readiness and loading the dump. <see cref="Assignment.MustListen"/> cannot check that
+    /// the database listens if its image declares no port, or if its node is older than version 0.5.</summary>
     private static readonly TimeSpan ShortDelay = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan LongDelay = TimeSpan.FromSeconds(30);
@@ -20,7 +20,8 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     /// <returns>null if the restore command can run</returns>
     public string? ReasonToWait()
     {
-        if (DumpLoads.IsolatedUsersOf(state, copy).FirstOrDefault(task => task.Status.IsServing) is { } ready)
+        var isolatedTasks = DumpLoads.IsolatedUsersOf(state, copy);
+        if (isolatedTasks.FirstOrDefault(task => task.Status.IsServing) is { } ready)
         {
             // A copy that starts with the old volume's files needs no initialization, so the short delay is enough.
             var needsShortDelay = HasHealthCheck(state.SpecOf(ready)) || run.CopiesFiles;
@@ -61,12 +62,12 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     public static string EmptyCopyAdvice(Volume copy) => "If the database cannot start on its files, add "
         + $"--node {copy.Hostname} to load the dump into an empty copy of the volume";
 
-    /// <summary>The newest task, scheduled or pending, that mounts the copy read-write. Jobs are ignored.</summary>
+    /// <summary>The newest task, scheduled or pending, that mounts the copy read-write.</summary>
     public static ServiceTask? WriterOf(StateSnapshot state, Volume copy) =>
         new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.DisplayName)
             .SelectMany(service => state.TasksOf(service.Id).Values)
-            .Where(task => task.Run == 0 && VolumeMounts.NeedsVolumes(task)
-                && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)))
+            .Where(task => task.Run == 0 // not the task of a job
+                && VolumeMounts.NeedsVolumes(task) && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)))
             .MaxBy(task => task.Meta.CreatedAt);
 
     private string? CrashLoopError()

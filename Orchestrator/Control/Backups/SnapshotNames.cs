@@ -1,15 +1,15 @@
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// The host names, tags and file names of restic snapshots. Users rely on them with plain restic: never change one.
-/// Volumes that are backed up during one stop of their tasks form a consistency group. Each of their snapshots has the
-/// group's <c>set=</c> tag, and a <c>with=</c> tag for each sibling volume.
-/// </summary>
+/// <summary>The host names, tags and file names of restic snapshots. Users rely on them: never change one.</summary>
+/// <remarks>Volumes that are backed up during one stop of their tasks form a consistency group. Each of their snapshots
+/// has the group's <c>set=</c> tag, and a <c>with=</c> tag for each sibling volume.
+/// A lineage ID identifies a volume's data. A move to another node keeps it, and emptying the volume changes it. By
+/// default, only snapshots of the known good lineage are restored, so an emptied volume hides no backup.</remarks>
 public static class SnapshotNames
 {
-    public const string Stop = "stop";
-    public const string Live = "live";
-    public const string Dump = "dump";
+    public const string Stop = "stop"; // a cold backup, with the tasks stopped
+    public const string Live = "live"; // a hot backup, with the tasks running
+    public const string Dump = "dump"; // the output of a database's dump command
     public const string Cluster = "cluster";
 
     /// <summary>The restic host of the pushed images that the cluster state needs.</summary>
@@ -17,15 +17,14 @@ public static class SnapshotNames
 
     private const string KindPrefix = "kind=";
     private const string ClusterPrefix = "cluster=";
-    private const string LineageIdPrefix = "lineage="; // a move keeps a volume's data ID; a reset changes it
-    private const string ReplacesPrefix = "replaces=";
+    private const string LineageIdPrefix = "lineage=";
+    private const string ReplacesPrefix = "replaces="; // the known good lineage, if the snapshot has another
     private const string SiblingPrefix = "with=";
     private const string AcceptedTag = "accepted";
     private const string SafetySnapshotTag = "before-restore";
     private const string ImagePrefix = "image=";
 
-    /// <summary>Followed by the id of the group, a slash and the number of its volumes.</summary>
-    private const string GroupPrefix = "set=";
+    private const string GroupPrefix = "set="; // followed by the group's ID, a slash and its number of volumes
 
     private const int LineageIdLength = 16;
 
@@ -39,13 +38,13 @@ public static class SnapshotNames
     public static ImmutableArray<string> OwnerTags(Cluster cluster) =>
         [ResticSnapshot.Tag, ClusterPrefix + new BackupOwners(cluster).CurrentId];
 
-    /// <returns>the identity of the cluster that took the snapshot</returns>
     public static string? OwnerOf(ResticSnapshot snapshot) => ValuesOf(snapshot, ClusterPrefix).FirstOrDefault();
 
     /// <summary>Tags a pushed image's snapshot, and the cluster snapshots that need the image.</summary>
     public static string ImageTag(string image) => ImagePrefix + image.Split(':')[^1];
 
-    /// <summary>Tags a safety snapshot, taken before a dump is loaded. It is never restored by default.</summary>
+    /// <summary>Tags the dump that is taken before a database restore overwrites the data. The tags put it outside the
+    /// known good lineage, so that it is never restored by default.</summary>
     public static ImmutableArray<string> SafetySnapshotTagsOf(Cluster cluster, Volume copy) =>
         [.. OwnerTags(cluster), KindPrefix + Dump, LineageIdPrefix + copy.Id, ReplacesPrefix + copy.LineageId,
             SafetySnapshotTag];
@@ -61,7 +60,7 @@ public static class SnapshotNames
             tags.Add(LineageIdPrefix + copy.LineageId);
         if (copy is not null && copy.LineageId != run.LineageId)
             tags.Add(ReplacesPrefix + run.LineageId);
-        if (run.AcceptsData)
+        if (run.AcceptsData) // --accept
             tags.Add(AcceptedTag);
         if (run.Group.Length > 0)
             tags.Add($"{GroupPrefix}{run.Group}/{runs.Length}");
@@ -79,11 +78,11 @@ public static class SnapshotNames
 
     public static bool HasLineageId(ResticSnapshot snapshot) => ValuesOf(snapshot, LineageIdPrefix).Any();
 
-    /// <summary>A snapshot from before version 0.4 has no data ID tag, so a prefix of its own ID is used.</summary>
+    /// <summary>A snapshot from before version 0.4 has no lineage tag, so a prefix of its own ID is used.</summary>
     public static string LineageIdOf(ResticSnapshot snapshot) => ValuesOf(snapshot, LineageIdPrefix).FirstOrDefault()
         ?? snapshot.Id[..Math.Min(LineageIdLength, snapshot.Id.Length)];
 
-    /// <returns>the ID of the last known good data, if the snapshot has another data ID; otherwise null</returns>
+    /// <returns>the known good lineage ID, if the snapshot has another one; otherwise null</returns>
     public static string? ReplacedLineageIdOf(ResticSnapshot snapshot) =>
         ValuesOf(snapshot, ReplacesPrefix).FirstOrDefault();
 

@@ -6,8 +6,7 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>The assignment of a task to a node.</summary>
-/// <param name="Allocation">its generic resources and host ports, and the tasks that it shares with; null if none</param>
+/// <param name="Allocation">generic resources, host ports, and tasks whose network or volumes it uses; or null</param>
 public sealed record Placed(ServiceTask Task, Node Node, TaskAllocation? Allocation = null)
 {
     public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
@@ -16,7 +15,6 @@ public sealed record Placed(ServiceTask Task, Node Node, TaskAllocation? Allocat
     public ImmutableArray<Volume> Volumes { get; init; } = [];
 }
 
-/// <summary>An unschedulable task, and why it fits on no node.</summary>
 public sealed record Unschedulable(ServiceTask Task, string Reason)
 {
     /// <summary>Like Kubernetes' nominated node: its capacity is kept for the task. Replaces the stored one.</summary>
@@ -26,33 +24,27 @@ public sealed record Unschedulable(ServiceTask Task, string Reason)
 /// <summary>Each list is grouped by service. Pending tasks that were not retried are omitted.</summary>
 public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, ImmutableArray<Unschedulable> Refused)
 {
-    /// <summary>Each preemption is for one of the refused tasks.</summary>
+    /// <summary>Each preemption is for one of the unschedulable tasks.</summary>
     public ImmutableArray<Preempted> Preempted { get; init; } = [];
 
     /// <summary>When to decide again for tasks that wait for a delay to pass.</summary>
     public DateTimeOffset? RequeueAt { get; init; }
 }
 
-/// <summary>
-/// Assigns pending tasks to nodes. The same state, time and seed give the same decision. The data kept between
-/// decisions is only a cache, except that it avoids recently used addresses. Not thread-safe.
-/// </summary>
-/// <remarks>
-/// A decision groups the pending tasks by service revision, and places the groups in order of priority. For a group
-/// that does not fit, it records the <see cref="RequeueEvents"/> that could help, like kube-scheduler's queueing hints,
-/// and skips the group until one of them occurs.
-/// </remarks>
+/// <summary>Assigns pending tasks to nodes. The same state, time and seed give the same decision. The data kept between
+/// decisions is only a cache, except that it avoids recently used addresses. Not thread-safe.</summary>
+/// <remarks>A decision groups the pending tasks by service revision, and places the groups in order of priority. For a
+/// group that does not fit, it records the <see cref="RequeueEvents"/> that could help, like kube-scheduler's queueing
+/// hints, and skips the group until one of them occurs.</remarks>
 public sealed class Scheduler
 {
     private readonly TaskAddresses _addresses = new();
-    private CandidateTable? _table;
+    private CandidateTable? _nodeCache;
     private RankingCache? _rankings;
     private Dictionary<(ServiceId Service, ulong Revision), RequeueEvents> _awaitedEvents = [];
 
-    /// <summary>
-    /// Clients create a stack's services one by one. A new volume is assigned to a node only this long after the
-    /// stack's last service was created, so that the constraints of all services that mount it are known.
-    /// </summary>
+    /// <summary>Clients create a stack's services one by one. A new volume gets a node only this long after the stack's
+    /// last service was created, so that the constraints of all services that mount it are known.</summary>
     public TimeSpan StackDelay { get; init; }
 
     /// <summary>The events that could unblock a task that the last decision could not place.</summary>
@@ -65,8 +57,8 @@ public sealed class Scheduler
         StateSnapshot state, DateTimeOffset now, ulong seed, RequeueEvents occurred = RequeueEvents.All,
         UsageSnapshot? usage = null)
     {
-        if (_table is null || _rankings is null || !_table.TryUpdate(state, usage))
-            _rankings = new RankingCache(_table = new CandidateTable(state, usage));
+        if (_nodeCache is null || _rankings is null || !_nodeCache.TryUpdate(state, usage))
+            _rankings = new RankingCache(_nodeCache = new CandidateTable(state, usage));
         _rankings.Trim();
         var tasks = state.UnscheduledTasks.ToArray();
         _addresses.Begin(state);
@@ -78,24 +70,24 @@ public sealed class Scheduler
         _awaitedEvents = [];
         var usesFairShare = QueueShares.AreEnabled(state);
         // Forming a group is expensive, and only fair-share queues need the groups that stay pending.
-        var groups = GroupsOf(tasks, state, skip: range => !usesFairShare && CanSkip(range, occurred));
+        var groups = GroupsOf(tasks, state, skip: range => !usesFairShare && TrySkip(range, occurred));
         if (usesFairShare)
         {
             var queues = new QueueCycle(state, cycle, tasks, groups, _awaitedEvents);
-            // Groups that await queue events are always retried: each decision must reserve their capacity again.
-            groups.RemoveAll(group => CanSkip(group.From..group.To, occurred | RequeueEvents.Queues));
-            PackLargestFirst(groups, _table);
+            // Queue events always count as occurred, because each decision must reserve their groups' capacity again.
+            groups.RemoveAll(group => TrySkip(group.From..group.To, occurred | RequeueEvents.Queues));
+            PackLargestFirst(groups, _nodeCache);
             queues.Place(groups);
         }
         else
         {
-            PackLargestFirst(groups, _table);
+            PackLargestFirst(groups, _nodeCache);
             PlaceInOrder(cycle, tasks, groups);
         }
         AwaitedEvents = _awaitedEvents.Values.Aggregate(RequeueEvents.None, (all, awaited) => all | awaited);
         return cycle.ToDecision(tasks);
 
-        bool CanSkip(Range range, RequeueEvents events) => StaysPending(tasks.AsSpan(range), state, previous, events);
+        bool TrySkip(Range range, RequeueEvents events) => TryKeepWaiting(tasks.AsSpan(range), state, previous, events);
     }
 
     /// <summary>Forces a retry of a changed service at the next decision.</summary>
@@ -118,8 +110,9 @@ public sealed class Scheduler
         }
     }
 
-    /// <summary>The group keeps waiting if no awaited event occurred and all its tasks have a stored reason.</summary>
-    private bool StaysPending(ReadOnlySpan<ServiceTask> group, StateSnapshot state,
+    /// <summary>Carries the group's awaited events over to the next decision, unless the group must be retried. It must
+    /// be retried if one of the events occurred, if it may preempt, or if a task has no stored reason yet.</summary>
+    private bool TryKeepWaiting(ReadOnlySpan<ServiceTask> group, StateSnapshot state,
         Dictionary<(ServiceId Service, ulong Revision), RequeueEvents> previous, RequeueEvents occurred)
     {
         var key = (group[0].ServiceId, group[0].Revision);
@@ -141,12 +134,12 @@ public sealed class Scheduler
         var groups = new List<TaskGroup>(Math.Min(tasks.Length, state.Services.Count));
         for (int start = 0, end; start < tasks.Length; start = end) // each service
         {
-            end = EndOfRun(tasks, start, static (a, b) => a.ServiceId == b.ServiceId);
+            end = EndOfRange(tasks, start, static (a, b) => a.ServiceId == b.ServiceId);
             if (end - start > 1)
                 Array.Sort(tasks, start, end - start, BySlot);
             for (int from = start, to; from < end; from = to) // each revision
             {
-                to = EndOfRun(tasks, from, static (a, b) => a.ServiceId == b.ServiceId && a.Revision == b.Revision);
+                to = EndOfRange(tasks, from, static (a, b) => a.ServiceId == b.ServiceId && a.Revision == b.Revision);
                 if (!skip(from..to))
                     groups.Add(CreateGroup(tasks[from], from, to, state));
             }
@@ -169,14 +162,14 @@ public sealed class Scheduler
     }
 
     /// <summary>Reorders binpack groups by priority and then largest first, so that small ones fill the gaps.</summary>
-    private static void PackLargestFirst(List<TaskGroup> groups, CandidateTable table)
+    private static void PackLargestFirst(List<TaskGroup> groups, CandidateTable nodeCache)
     {
         int[] positions = [.. Enumerable.Range(0, groups.Count)
             .Where(at => groups[at].Request.Strategy == SchedulingStrategy.Binpack)];
         if (positions.Length < 2)
             return;
         var (cpus, memory) = (0.0, 0.0);
-        foreach (var candidate in table.All)
+        foreach (var candidate in nodeCache.All)
         {
             cpus += candidate.Node.Description.Resources.NanoCpus;
             memory += candidate.Node.Description.Resources.MemoryBytes;
@@ -189,8 +182,7 @@ public sealed class Scheduler
             groups[positions[at]] = sorted[at];
     }
 
-    /// <summary>The index after the last consecutive task that matches the one at the start index.</summary>
-    private static int EndOfRun(ServiceTask[] tasks, int start, Func<ServiceTask, ServiceTask, bool> matches)
+    private static int EndOfRange(ServiceTask[] tasks, int start, Func<ServiceTask, ServiceTask, bool> matches)
     {
         var end = start + 1;
         while (end < tasks.Length && matches(tasks[start], tasks[end]))

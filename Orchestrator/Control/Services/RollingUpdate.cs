@@ -5,22 +5,19 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// Replaces running tasks that have an outdated template or must move to another node. A slot is one replica, and
-/// briefly has two tasks. The old task stops only after its successor is prepared (Docker's task state Ready), so a
-/// failed image pull stops no task. The update's parallelism limits how many slots are replaced at once. Each stop
-/// needs the approval of the availability gate, which enforces disruption budgets. See <see cref="ReplacementPhase"/>.
-/// </summary>
+/// <summary>Replaces running tasks that have an outdated template or must move to another node. A slot is one replica,
+/// and briefly has two tasks. The old task stops only after its replacement is prepared (Docker's task state Ready), so
+/// a failed image pull stops no task. The update's parallelism limits how many slots are replaced at once, and each
+/// stop must respect the disruption budgets. See <see cref="ReplacementPhase"/>.</summary>
 internal static class RollingUpdate
 {
-    /// <summary>How long a move waits for its replacement to get a node.</summary>
-    private static readonly TimeSpan PlacementTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MovePlacementTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a task stays after its move was cancelled, because the cause usually persists.</summary>
     private static readonly TimeSpan MoveCooldown = TimeSpan.FromMinutes(5);
 
     /// <summary>How often to check whether a removed service's task has exited, which no watch reports.</summary>
-    private static readonly TimeSpan PredecessorPoll = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan WriterPollInterval = TimeSpan.FromMilliseconds(500);
 
     public static void Apply(TaskPlan plan, UpdateProgress progress)
     {
@@ -29,9 +26,10 @@ internal static class RollingUpdate
             return;
         var budget = UpdateBudget.Of(plan, progress, slots);
         var replacedSlots = new HashSet<TaskSlot>();
-        var futureBudgets = new Lazy<DisruptionCheck>(() => BudgetsAfterHandovers(plan, progress, slots));
+        var futureBudgets = new Lazy<DisruptionCheck>(() => FutureBudgets(plan, progress, slots));
         foreach (var slot in slots)
         {
+            // In these phases the old task has no replacement yet. It is not running, unready or ready, respectively.
             var needsNewTask = slot.Phase
                 is ReplacementPhase.Idle or ReplacementPhase.NeedsRepair or ReplacementPhase.NeedsNewTask;
             if (!needsNewTask)
@@ -45,7 +43,7 @@ internal static class RollingUpdate
             }
         }
 
-        // No successor is created if the gate would reject the old task's stop, since it would only be removed again.
+        // If a disruption budget forbids the old task's stop, a new replacement would only be removed again.
         bool WouldAdmitStop(TaskReplacement slot) =>
             !progress.StopsFirst(slot.Old) || plan.TryAdmitStop(slot.Old, slot.Cause, futureBudgets.Value);
     }
@@ -56,7 +54,7 @@ internal static class RollingUpdate
     {
         switch (slot.Phase)
         {
-            case ReplacementPhase.Stranded: // no other node can run the task, so its stop awaits no successor
+            case ReplacementPhase.Stranded: // no other node can run the task, so its stop awaits no replacement
                 if (!TryStopStranded(plan, slot))
                     RemoveUnstarted(plan, slot.Replacement);
                 else if (slot.Replacement is null && !replacedSlots.Contains(slot.Key))
@@ -65,11 +63,11 @@ internal static class RollingUpdate
             case ReplacementPhase.AwaitsStandbys: // a database's primary is replaced last
                 RemoveUnstarted(plan, slot.Replacement);
                 break;
-            case ReplacementPhase.BlocksReplacement: // the old task has ports or reservations that the successor needs
+            case ReplacementPhase.BlocksReplacement: // the replacement needs the old task's ports or reservations
                 StopForReplacement(plan, progress, slot);
                 break;
-            case ReplacementPhase.HandsOver:
-                HandOver(plan, progress, slot);
+            case ReplacementPhase.HandsOver: // the replacement exists
+                StopOldTaskWhenAllowed(plan, progress, slot);
                 break;
         }
     }
@@ -84,7 +82,8 @@ internal static class RollingUpdate
         replacedSlots.Add(slot.Key);
     }
 
-    /// <summary>Starts prepared tasks once their delay has passed and no other task blocks their slot.</summary>
+    /// <summary>Starts each prepared task once its slot is free, its service waits for no dependency, it is next in an
+    /// ordered start, its restart delay has passed, and no other task writes to its single-writer volume.</summary>
     public static void StartPrepared(TaskPlan plan, UpdateProgress progress)
     {
         var prepared = plan.Active.Where(task => task.Desired == TaskState.Ready).ToList();
@@ -93,25 +92,25 @@ internal static class RollingUpdate
             .Where(task => IsStopping(plan.State, task) || WillStopFirst(plan, progress, task))
             .Select(task => task.SlotKey).ToHashSet();
         WriterGate? writerGate = null; // allows only one writer per volume; created on first use
-        var handovers = new LocalHandovers(plan);
+        // If both tasks of a slot are on one node, that node can start the new task as soon as the old one has stopped.
+        var sameNodeStarts = new LocalHandovers(plan);
         var firstUnready = plan.IsOrdered ? OrderedStart.FirstUnreadySlot(plan.State, plan.Active) : int.MaxValue;
         foreach (var task in prepared)
         {
-            // A node can start a task by itself once its predecessor on that node has stopped.
             if (LocalHandovers.HasStarted(task))
                 plan.AllowStart(task, after: null);
-            var predecessor = occupied.Contains(task.SlotKey) ? handovers.PredecessorOf(task) : null;
-            var isSlotBlocked = occupied.Contains(task.SlotKey) && predecessor is null;
+            var startsAfter = occupied.Contains(task.SlotKey) ? sameNodeStarts.PredecessorOf(task) : null;
+            var isSlotBlocked = occupied.Contains(task.SlotKey) && startsAfter is null;
             var awaitsLowerSlot = task.Slot > firstUnready && OrderedStart.AwaitsTurn(task); // as in a StatefulSet
             if (isSlotBlocked || plan.WaitReason is not null || awaitsLowerSlot)
                 continue;
             if (task.Restart is { } restart && restart.NotBefore > plan.Now)
                 plan.RequeueAt(restart.NotBefore);
             else if (!progress.IsSingleWriter(task)
-                || !(writerGate ??= new(plan.State, plan.Tasks)).Blocks(task, predecessor))
-                plan.AllowStart(task, predecessor);
+                || !(writerGate ??= new(plan.State, plan.Tasks)).Blocks(task, startsAfter))
+                plan.AllowStart(task, startsAfter);
             else if (task.Status.State == TaskState.Ready)
-                plan.RequeueAt(plan.Now + PredecessorPoll); // an earlier task may still write to its volume
+                plan.RequeueAt(plan.Now + WriterPollInterval); // an earlier task may still write to its volume
         }
     }
 
@@ -125,11 +124,10 @@ internal static class RollingUpdate
         ? plan.TryEvict(slot.Old, slot.Cause, TasksToEvict.UnmetConstraint(plan.State, slot.Old)!)
         : plan.TryStop(slot.Old, slot.Cause);
 
-    /// <summary>Stops the old task as soon as the update order and the successor's state allow it.</summary>
-    private static void HandOver(TaskPlan plan, UpdateProgress progress, TaskReplacement slot)
+    private static void StopOldTaskWhenAllowed(TaskPlan plan, UpdateProgress progress, TaskReplacement slot)
     {
         var (old, replacement) = (slot.Old, slot.Replacement!);
-        // The old task keeps serving beside a canary, and beside a successor that may still fail.
+        // The old task keeps serving beside a canary, and beside a replacement that may still fail.
         if (progress.StaysBesideCanary(old) || progress.AwaitsStability(old, replacement))
             return;
         var hasTakenOver = replacement.Status.CurrentState is TaskState.Running or TaskState.Complete;
@@ -140,21 +138,21 @@ internal static class RollingUpdate
             CancelMoveIfStuck(plan, old, replacement);
     }
 
-    /// <summary>The order is stop-first, and the successor can start as soon as the old task has stopped.</summary>
+    /// <summary>The order is stop-first, and the replacement can start as soon as the old task has stopped.</summary>
     private static bool MayStopFirst(TaskPlan plan, UpdateProgress progress, TaskReplacement slot) =>
         progress.StopsFirst(slot.Old) && plan.WaitReason is null && IsPrepared(slot.Replacement!)
         && !AwaitsOtherWriter(plan, progress, slot);
 
-    /// <summary>The old task stays while a removed service's task still writes to the successor's volume.</summary>
+    /// <summary>The old task stays while a removed service's task still writes to the replacement's volume.</summary>
     private static bool AwaitsOtherWriter(TaskPlan plan, UpdateProgress progress, TaskReplacement slot)
     {
         if (!progress.IsSingleWriter(slot.Replacement!) || !slot.Old.Status.IsServing)
             return false;
-        var check = new WriterGate(plan.State, plan.Tasks.RemoveAll(task => task.Id == slot.Old.Id));
-        var writer = check.PredecessorOf(slot.Replacement!);
+        var writerGate = new WriterGate(plan.State, plan.Tasks.RemoveAll(task => task.Id == slot.Old.Id));
+        var writer = writerGate.PredecessorOf(slot.Replacement!);
         if (writer is null || writer.ServiceId == slot.Old.ServiceId)
             return false;
-        plan.RequeueAt(plan.Now + PredecessorPoll);
+        plan.RequeueAt(plan.Now + WriterPollInterval);
         return true;
     }
 
@@ -164,7 +162,7 @@ internal static class RollingUpdate
             RemoveUnstarted(plan, slot.Replacement);
     }
 
-    /// <summary>Removes a successor that has not started while the old task may not stop. If it waited, it would miss
+    /// <summary>Removes a replacement that has not started while the old task may not stop. If it waited, it would miss
     /// the update deadline, and use up the parallelism that is needed to replace unready tasks.</summary>
     private static void RemoveUnstarted(TaskPlan plan, ServiceTask? replacement)
     {
@@ -172,8 +170,8 @@ internal static class RollingUpdate
             plan.TryStop(replacement, StopCause.Duplicate, TaskState.Remove);
     }
 
-    /// <summary>The availability gate as it will be once the successors being prepared have taken over.</summary>
-    private static DisruptionCheck BudgetsAfterHandovers(TaskPlan plan, UpdateProgress progress, TaskReplacement[] slots)
+    /// <summary>The disruption budgets as they will be once the replacements being prepared have taken over.</summary>
+    private static DisruptionCheck FutureBudgets(TaskPlan plan, UpdateProgress progress, TaskReplacement[] slots)
     {
         var check = plan.NewBudgetCheck();
         check.CountAsStopped(
@@ -186,7 +184,7 @@ internal static class RollingUpdate
     /// <summary>Cancels a move whose new task has ended or finds no node, so that other slots can proceed.</summary>
     private static void CancelMoveIfStuck(TaskPlan plan, ServiceTask old, ServiceTask replacement)
     {
-        var giveUpAt = replacement.Meta.CreatedAt + PlacementTimeout;
+        var giveUpAt = replacement.Meta.CreatedAt + MovePlacementTimeout;
         if (replacement.Status.State.IsTerminal() || (replacement.NodeId is null && plan.IsDue(giveUpAt)))
         {
             plan.CancelMove(old, until: plan.Now + MoveCooldown);
@@ -203,7 +201,7 @@ internal static class RollingUpdate
         && task.Status.State is >= TaskState.Assigned and <= TaskState.Running
         && (!NodeEviction.IsNodeLost(state, task) || NodeEviction.MayStillRun(state, task));
 
-    /// <summary>The update order is stop-first, so the task will stop once its successor is prepared.</summary>
+    /// <summary>The update order is stop-first, so the task will stop once its replacement is prepared.</summary>
     /// <remarks>False for an unstarted task that is alone in its slot, as after a restart during a canary update. That
     /// task would otherwise wait for itself.</remarks>
     private static bool WillStopFirst(TaskPlan plan, UpdateProgress progress, ServiceTask task) =>

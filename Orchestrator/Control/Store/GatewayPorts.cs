@@ -6,14 +6,14 @@ public static class GatewayPorts
     private const string PortKeyPrefix = "tcp-publisher/";
     private const string RangeKeyPrefix = $"{PortKeyPrefix}range/";
 
+    /// <summary>The gateway's nodes and listener ports.</summary>
     public static GatewayPlacement PlacementOf(StateSnapshot state) =>
         SettingsOf(state)?.Placement ?? GatewayPlacement.Default;
 
     public static GatewaySettings? SettingsOf(StateSnapshot state) =>
         state.All(StoredKinds.Gateway).GetValueOrDefault(GatewaySettings.OnlyKey);
 
-    /// <summary>The object's keys in the store's port index. Every fixed TCP port is indexed, because the gateway can
-    /// be reconfigured to use any port.</summary>
+    /// <summary>Indexes every fixed TCP port, because the gateway can be reconfigured to use any port.</summary>
     public static IEnumerable<string> IndexKeysOf(IStoreObject value) =>
         PortsOf(value).Where(IsFixedTcp).Select(port => PrefixOf(port) + value.Key);
 
@@ -21,13 +21,13 @@ public static class GatewayPorts
     public static string[] PrefixesOf(GatewayPlacement gateway) =>
         [$"{PortKeyPrefix}{gateway.HttpPort}/", $"{PortKeyPrefix}{gateway.HttpsPort}/", RangeKeyPrefix];
 
-    /// <summary>If placement constraints limit the gateway to some nodes, host-mode ports do not collide, because the
-    /// scheduler keeps them away from those nodes.</summary>
+    /// <summary>A standalone container has only host-mode ports, so only a gateway on all nodes collides.</summary>
     /// <returns>a port of the object that the gateway needs while any domain is routed; 0 if there is none</returns>
     public static uint CollisionOf(IStoreObject value, GatewayPlacement gateway) =>
         value is Service || gateway.Constraints.IsEmpty ? CollisionOf(PortsOf(value), gateway) : 0;
 
-    /// <inheritdoc cref="CollisionOf(IStoreObject, GatewayPlacement)"/>
+    /// <summary>Finds a colliding port, or returns 0. If placement constraints limit the gateway to some nodes,
+    /// host-mode ports do not collide, because the scheduler keeps them away from those nodes.</summary>
     public static uint CollisionOf(IEnumerable<PortConfig> ports, GatewayPlacement gateway)
     {
         foreach (var port in ports)
@@ -50,8 +50,8 @@ public static class GatewayPorts
         _ => [],
     };
 
-    /// <summary>Whether the cluster assigned the port dynamically. Ports 80 and 443 are excluded, because version 0.3
-    /// detects collisions with them only if the spec lists them.</summary>
+    /// <summary>Whether the cluster chose the port number. A chosen 80 or 443 does not count, so that the result agrees
+    /// with version 0.3, which checks only the ports in the spec against these two.</summary>
     private static bool IsDynamic(PortConfig port, ImmutableArray<PortConfig> specified) =>
         !GatewayPlacement.Default.Uses(port.Protocol, port.Published)
         && specified.Any(entry => entry.Published == 0 && entry.Target == port.Target);

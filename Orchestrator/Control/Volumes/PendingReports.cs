@@ -2,11 +2,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Keeps tasks with volumes from starting after the cluster state was restored from a backup. The state may then lack
-/// a node's copy of a volume. Writing to an older or empty copy would make the data diverge, so tasks wait until every
-/// node has reported its volumes or is removed. Pure; one instance for each decision.
-/// </summary>
+/// <summary>Keeps tasks with volumes from starting after the cluster state was restored from a backup. The state may
+/// then lack a node's copy of a volume. Writing to an older or empty copy would make the data diverge, so tasks wait
+/// until every node has reported its volumes or is removed. Pure; one instance for each decision.</summary>
+/// <remarks>A copy's generation is the time when it last became active or stale, in Unix milliseconds.</remarks>
 public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
     /// <summary>The nodes that have not reported their volumes since the restore, with down nodes last. Omits a node if
@@ -33,6 +32,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 
     public static bool IsReportPending(Node? node) => node is { IsDown: false, Description.Volumes.IsFromBackup: true };
 
+    /// <summary>The node's volume list is still the one from the backup.</summary>
     public static bool LacksReport(Node node) => node.Description.Volumes is { IsFromBackup: true };
 
     public static string WaitMessage(Node node) =>
@@ -46,10 +46,8 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         },
     };
 
-    /// <summary>
-    /// Marks all restored volumes as existing on their nodes. They may have been written to, moved or reset since the
-    /// backup, so their records must be kept, and nodes must verify them before mounting them.
-    /// </summary>
+    /// <summary>Marks all restored volumes as existing on their nodes. They may have changed since the backup, so their
+    /// records must be kept, and nodes must verify them before mounting them.</summary>
     public static IEnumerable<Change> AssumeCreated(StateSnapshot state) => state.Volumes.Values
         .Where(copy => copy is { IsActive: true, IsCreated: false })
         .Select(copy => Change.Update(copy with { IsCreated = true }));
@@ -83,12 +81,12 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 
     /// <summary>Whether an unreported node may have a newer copy. A copy that became active before the last restore may
     /// have been replaced after the backup was taken, and its own node may not know that.</summary>
-    private bool MayBeOutdated(Volume copy) => copy.IsActive && state.Cluster?.Restores is [.., var restore]
-        && copy.Generation < restore.At.ToUnixTimeMilliseconds()
+    private bool MayBeOutdated(Volume copy) => copy.IsActive && state.Cluster?.Restores is [.., var lastRestore]
+        && copy.Generation < lastRestore.At.ToUnixTimeMilliseconds()
         && state.Node(copy.NodeId) is { IsDown: false } && UnreportedNodes.Length > 0;
 
     /// <summary>Whether a user ran <c>volume reset</c> after the restore, when the node was already down.</summary>
-    /// <remarks>The generation is when the copy last became active or stale (replaced), in Unix milliseconds.</remarks>
     private static bool WasResetWhileDown(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }
-        && copy.Meta.Version > down.Meta.Version && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds();
+        && copy.Meta.Version > down.Meta.Version // the copy's record was written after the node's record
+        && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds(); // and that write made the copy stale
 }

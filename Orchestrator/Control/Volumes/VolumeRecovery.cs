@@ -4,13 +4,11 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Repairs the volume table after a cluster restore by merging the volumes that one node reports. Each record
-/// in the table describes one node's copy of a volume. Pure; single use.</summary>
+/// <summary>Repairs the volume table after the cluster state was restored from a backup. Compares each volume copy that
+/// one node reports (<c>copy</c>) with the records in the table (<c>stored</c>). Pure; single use.</summary>
 /// <remarks>Tasks mount the active copy. A move, restore or failover activates a successor and marks the old copy as
-/// stale. A copy's generation is the time of its last such change. The node stores this metadata in an identity file,
-/// which may be newer than the restored record. The highest generation wins, so nodes may reconnect in any order.
-/// A bound copy serves all tasks, like a bound local PersistentVolume. A per-node copy serves only the replicas that
-/// are listed in its slots, such as <c>db.1</c>.</remarks>
+/// stale. The node keeps this state in an identity file, with the time of the last change: the generation. The highest
+/// generation wins, so nodes may reconnect in any order.</remarks>
 internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
 {
     private readonly VolumeChangeSet _table = new(state, now);
@@ -40,8 +38,8 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         return [.. _table.Changes, .. _evictions.Values];
     }
 
-    /// <summary>Whether another restore of this cluster, such as a test, wrote the copy before its host joined this
-    /// cluster. The copy's generation cannot be trusted then, so only a user may activate the copy.</summary>
+    /// <summary>Each restore of a cluster backup gets an ID. A copy with an unknown ID, written before its host joined
+    /// this cluster, may come from a test. Its generation cannot be trusted, so only a user may activate it.</summary>
     private bool MayBeFromTestRestore(VolumeIdentity identity) => identity.RestoreId is { } restoreId
         && !state.Cluster!.Restores.Any(known => known.Id == restoreId) && !WasClusterMemberAt(identity.Generation);
 
@@ -61,7 +59,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         };
 
     private bool IsBeingRemoved(Volume copy) =>
-        _table.CopiesOf(copy.Name).Any(stored => stored.Key == copy.Key && stored.RemovalId.Length > 0);
+        _table.CopiesOf(copy.Name).Any(stored => IsSameDockerVolume(stored, copy) && stored.RemovalId.Length > 0);
 
     /// <summary>Merges the successor that a stale copy names. If the cluster state was lost just after the cutover of a
     /// move or restore, the successor's own node may not have updated its identity file yet.</summary>
@@ -87,28 +85,27 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     /// <summary>The volume was deleted while this copy was missing from the table. Requests its deletion too.</summary>
     private void MergeRemoved(Volume copy, Volume tombstone)
     {
-        var existing = _table.CopiesOf(copy.Name).FirstOrDefault(stored => stored.Key == copy.Key);
+        var existing = _table.CopiesOf(copy.Name).FirstOrDefault(stored => IsSameDockerVolume(stored, copy));
         if (existing?.Generation > tombstone.Generation)
             return; // the name was used again after the removal
         // Keep a pending removal unless it is older than the copy, in which case the node would reject it.
         if (existing is { RemovalId.Length: > 0 } && existing.Generation >= copy.Generation)
             return;
-        _table.PutKeepingGeneration(copy with
-        {
-            Meta = existing?.Meta ?? copy.Meta, IsStale = true, Slots = [], RemovalId = $"{tombstone.RemovalId}/{copy.Id}",
-        });
+        var requestId = $"{tombstone.RemovalId}/{copy.Id}"; // unique for this removal and copy
+        _table.PutKeepingGeneration(
+            copy with { Meta = existing?.Meta ?? copy.Meta, IsStale = true, Slots = [], RemovalId = requestId });
     }
 
-    /// <summary>Without an active copy, tasks would start with an empty volume. To prevent that, a stale copy is stored
-    /// as active until its successor is reported. Its node refuses to mount it in the meantime
-    /// (<see cref="VolumeReference.IsSuperseded"/>).</summary>
+    /// <summary>Adds a stale copy. If all other copies are incomplete (half written by a move or restore), tasks would
+    /// start with an empty volume. The copy is then stored as active with the lowest generation, until its successor is
+    /// reported. Its node rejects mounts in the meantime (<see cref="VolumeReference.IsSuperseded"/>).</summary>
     private void MergeStale(Volume copy)
     {
         var storedCopies = _table.CopiesOf(copy.Name);
         if (storedCopies.Any(stored => IsSameCopy(stored, copy)))
             return;
         if (!copy.IsIncomplete && storedCopies.All(stored => stored.IsIncomplete))
-            _table.PutKeepingGeneration(copy with { IsStale = false, StoredGeneration = 1 }); // any successor wins
+            _table.PutKeepingGeneration(copy with { IsStale = false, StoredGeneration = 1 });
         else
             _table.PutKeepingGeneration(copy);
     }
@@ -122,7 +119,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         var hasActiveCopy = Array.Exists(conflicting, stored => stored.IsActive);
         if (isTableNewer || (!hasActiveCopy && WasResetAfter(copy)))
             return;
-        var existing = Array.Find(conflicting, stored => stored.Key == copy.Key);
+        var existing = Array.Find(conflicting, stored => IsSameDockerVolume(stored, copy));
         var inheritedSlots = conflicting.SelectMany(stored => Supersede(stored, copy)).ToArray();
         _table.PutKeepingGeneration(copy with
         {
@@ -136,35 +133,35 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         });
     }
 
-    /// <summary>Whether the record is a pending removal of this copy. Compares IDs, because the removal may belong to
-    /// an older volume with the same name.</summary>
+    /// <summary>A pending removal may belong to an older volume with the same name, so the IDs must match. Until the
+    /// cluster is upgraded to version 0.5, any pending removal counts.</summary>
     private bool IsRemovalOf(Volume stored, Volume copy) =>
         stored.RemovalId.Length > 0 && (stored.Id == copy.Id || state.Format < Formats.Version05);
 
-    /// <summary>Whether <c>volume reset</c> marked a record as stale after the copy became active. Ignores records that
-    /// were added as stale: a failover also marks the old copy as stale after it activates the new one.</summary>
+    /// <summary>Whether a user ran <c>volume reset</c> after the copy became active. A reset makes an existing record
+    /// stale. A record that was already stale when it was added proves no reset: it may come from a failover.</summary>
     private bool WasResetAfter(Volume copy) => copy.IsBound && _table.CopiesOf(copy.Name).Any(stored =>
         stored is { IsStale: true, IsIncomplete: false, IsPerNode: false } && stored.Generation > copy.Generation
-        && stored.Generation >= stored.Meta.CreatedAt.ToUnixTimeMilliseconds()); // it became stale while in the table
+        && stored.Generation >= stored.Meta.CreatedAt.ToUnixTimeMilliseconds()); // it became stale after it was added
 
     /// <summary>Replaces a conflicting record with the newer copy, and evicts the tasks with outdated data.</summary>
     /// <returns>the slots that the copy takes over</returns>
     private ImmutableArray<string> Supersede(Volume stored, Volume copy)
     {
         var mountingTasks = VolumeLocks.UsersOf(state, stored);
-        // Only some replicas have failed over to a copy with different data, so the record keeps its other slots.
+        // Some replicas have failed over to another node's copy with different data. The record keeps its other slots.
         if (stored.IsPerNode && copy.IsPerNode && stored.NodeId != copy.NodeId && stored.LineageId != copy.LineageId)
         {
             Evict(mountingTasks.Where(task => copy.Slots.Contains(state.NameOf(task))), copy);
             _table.PutKeepingGeneration(stored with { Slots = stored.Slots.RemoveRange(copy.Slots) });
             return [];
         }
-        if (stored.Key != copy.Key || stored.Id != copy.Id) // with the same key and ID, the tasks already use this data
+        if (!IsSameDockerVolume(stored, copy) || stored.Id != copy.Id) // otherwise the tasks already use this data
             Evict(mountingTasks, copy);
         if (!IsSameCopy(stored, copy))
             _table.PutKeepingGeneration(stored with { IsStale = true, Slots = [], StoredGeneration = copy.Generation });
-        else if (stored.Key != copy.Key)
-            _table.Delete(stored); // the host has a new node id
+        else if (!IsSameDockerVolume(stored, copy))
+            _table.Delete(stored); // the same copy under an old key, because its host has a new node ID
         return stored.Slots;
     }
 
@@ -176,12 +173,17 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
                 task.Key, Change.Update(permit.Evict(task, $"volume {copy.DisplayName} has a newer copy")));
     }
 
-    private static bool IsSameCopy(Volume stored, Volume copy) => stored.Id == copy.Id || stored.Key == copy.Key;
+    /// <summary>A record's key consists of the volume's name, the node ID and the Docker volume's name.</summary>
+    private static bool IsSameDockerVolume(Volume stored, Volume copy) => stored.Key == copy.Key;
+
+    private static bool IsSameCopy(Volume stored, Volume copy) =>
+        stored.Id == copy.Id || IsSameDockerVolume(stored, copy);
 
     /// <summary>Whether the stored and the reported copy cannot both be active.</summary>
     private static bool ConflictsWith(Volume stored, Volume copy) =>
         stored.IsActive && (stored.NodeId == copy.NodeId || ServeSameTask(stored, copy));
 
+    /// <summary>A bound copy serves all tasks. A per-node copy serves only the replicas in its slots.</summary>
     private static bool ServeSameTask(Volume stored, Volume copy) =>
         copy.IsBound ? stored.IsBound || !stored.Slots.IsEmpty : stored.Slots.Intersect(copy.Slots).Any();
 }

@@ -3,30 +3,30 @@ using System.Text;
 
 namespace Orchestrator.Core.Names;
 
-/// <summary>Names the volumes and secrets that hold a Compose file's relative bind mounts (<c>./data</c>, <c>~/x</c>,
-/// <c>./../y</c>), identically in every checkout. Changing the encoding would orphan existing data. Pure.</summary>
+/// <summary>Names the objects that hold a Compose file's relative bind mounts (<c>./data</c>, <c>~/x</c>,
+/// <c>./../y</c>), identically in every checkout. A path is either copied into a volume or, if it is read-only,
+/// uploaded as a secret. Changing the encoding would orphan existing data. Pure.</summary>
 public static class PathNames
 {
     public const string ProjectRoot = "./.";
 
-    /// <summary>The maximum length of a secret's name.</summary>
-    private const int MaxLength = 64;
+    private const int MaxSecretNameLength = 64;
 
     private const int HashDigits = 10;
 
-    /// <summary>The volume for a folder, or the secret with a path's files: <c>shop_path.data.db</c>.</summary>
-    public static string VolumeOrSecretOf(string stack, string name) => Encode($"{stack}_path.", name);
+    /// <summary>For example, <c>shop_path.data.db</c> for the path <c>./data/db</c> of the stack "shop".</summary>
+    public static string VolumeOrSecretOf(string stack, string path) => Encode($"{stack}_path.", path);
 
-    public static string FileVolumeOf(string stack, string name) => Encode($"{stack}_file.", name);
+    public static string FileVolumeOf(string stack, string path) => Encode($"{stack}_file.", path);
 
-    /// <summary>The secret of a read-only folder that has never had files.</summary>
-    public static string EmptyFolderOf(string stack, string name) => Encode($"{stack}_empty.", name);
+    /// <summary>The name of the secret that is uploaded for a read-only folder that has never had files.</summary>
+    public static string EmptyFolderOf(string stack, string path) => Encode($"{stack}_empty.", path);
 
     /// <returns>the path of <see cref="VolumeOrSecretOf"/>; null for other objects, and for names with a hash</returns>
     public static string? Decode(string stack, string volume)
     {
-        var name = "./" + volume[(volume.IndexOf('.', StringComparison.Ordinal) + 1)..].Replace('.', '/');
-        return VolumeOrSecretOf(stack, name) == volume ? name : null;
+        var path = "./" + volume[(volume.IndexOf('.', StringComparison.Ordinal) + 1)..].Replace('.', '/');
+        return VolumeOrSecretOf(stack, path) == volume ? path : null;
     }
 
     /// <returns>empty for the same path; null if the inner path is not inside the outer one</returns>
@@ -43,24 +43,24 @@ public static class PathNames
     public static bool Overlap(string one, string other) =>
         (RelativePath(one, other) ?? RelativePath(other, one)) is not null;
 
-    public static int DepthOf(string name) => name == ProjectRoot ? 0 : name.Count('/');
+    public static int DepthOf(string path) => path == ProjectRoot ? 0 : path.Count('/');
 
-    public static IEnumerable<string> WithParents(string name)
+    public static IEnumerable<string> WithParents(string path)
     {
-        for (var end = name.Length; end > 0; end = name.LastIndexOf('/', end - 1))
-            yield return name[..end] == "." ? ProjectRoot : name[..end];
+        for (var end = path.Length; end > 0; end = path.LastIndexOf('/', end - 1))
+            yield return path[..end] == "." ? ProjectRoot : path[..end];
     }
 
     /// <summary>Replaces slashes with dots if that is reversible and fits. Otherwise the name ends in a hash.</summary>
-    private static string Encode(string prefix, string name)
+    private static string Encode(string prefix, string path)
     {
-        var path = name.StartsWith("./", StringComparison.Ordinal) ? name[2..] : name;
-        if (prefix.Length + path.Length <= MaxLength && IsReversible(path))
-            return prefix + path.Replace('/', '.');
-        var readable = prefix + string.Concat(path.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')).Trim('-');
-        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(prefix + name));
+        var trimmed = path.StartsWith("./", StringComparison.Ordinal) ? path[2..] : path;
+        if (prefix.Length + trimmed.Length <= MaxSecretNameLength && IsReversible(trimmed))
+            return prefix + trimmed.Replace('/', '.');
+        var readable = prefix + string.Concat(trimmed.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')).Trim('-');
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(prefix + path));
         var suffix = "--" + Convert.ToHexStringLower(hash)[..HashDigits];
-        return readable[..Math.Min(readable.Length, MaxLength - suffix.Length)] + suffix;
+        return readable[..Math.Min(readable.Length, MaxSecretNameLength - suffix.Length)] + suffix;
     }
 
     private static bool IsReversible(string path) =>

@@ -57,6 +57,8 @@ internal static class AffectedNodes
         before.Service(id) is { } old && after.Service(id) is { } next
         && (DetectionDiffers(old, next, old.TemplateRevision) || DetectionDiffers(old, next, next.TemplateRevision));
 
+    /// <summary>Agents detect a task's listening port if a domain does not specify it. During a task's minReadySeconds,
+    /// every change of the service is sent too, because it may correct the port.</summary>
     private static bool DetectionDiffers(Service old, Service next, ulong revision) =>
         TargetPorts.DetectionOf(old, revision) != TargetPorts.DetectionOf(next, revision)
         || PortDetectionInputs.MinReadyRevisionOf(old, revision)
@@ -70,6 +72,7 @@ internal static class AffectedNodes
     private static NodeId? NodeToNotify(StateSnapshot before, StateSnapshot after, string id, out bool isNew)
     {
         var (old, next) = (before.Task(new TaskId(id)), after.Task(new TaskId(id)));
+        // Only a replacement has a restart record. A desired state above Complete means that the task must stop.
         isNew = old?.NodeId is null && next is { Restart: null, Desired: <= TaskState.Complete };
         var unchanged = old is not null && next is not null
             && old.Desired == next.Desired && old.Suspension == next.Suspension && old.StartsAfter == next.StartsAfter

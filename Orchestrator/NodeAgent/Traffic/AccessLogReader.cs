@@ -2,10 +2,9 @@ using System.Runtime.CompilerServices;
 
 namespace Orchestrator.NodeAgent.Traffic;
 
-/// <summary>
-/// Searches and follows this node's access log, with one batch in memory at a time. Rotation renames each file to the
-/// next generation, as logrotate does: generation 0 is the newest, and an open file that was deleted has -1.
-/// </summary>
+/// <summary>Searches and follows this node's access log, with one batch in memory at a time.</summary>
+/// <remarks>Rotation renames each file to the next generation, as logrotate does: 0 is the newest, and -1 is deleted.
+/// An open file's <c>Generation</c> is looked up at each read, so it changes when the file is renamed.</remarks>
 public sealed class AccessLogReader(string directory, TimeProvider time)
 {
     private const int BatchSize = 32;
@@ -41,8 +40,7 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
         }
         finally
         {
-            foreach (var file in files)
-                file.Dispose();
+            files.ForEach(file => file.Dispose());
         }
     }
 
@@ -102,15 +100,14 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
             if (AccessLogFile.Open(directory, next) is not { } file)
                 continue;
             var hasNotRotatedMeanwhile = (current?.Generation ?? -1) == generation && file.Generation == next;
-            // A missing name in between is either a rotation in progress or a file that was removed by hand.
-            if (hasNotRotatedMeanwhile && (next == generation - 1 || generation < 0 || IsFarFromRotation(file)))
+            var isDirectSuccessor = next == generation - 1 || generation < 0;
+            // A skipped generation was either removed by hand, or is being renamed by a rotation. Only a full file
+            // causes a rotation, so a half-empty file rules out the second case.
+            if (hasNotRotatedMeanwhile && (isDirectSuccessor || file.Length < AccessLogFiles.MaxBytes / 2))
                 return file;
             file.Dispose();
             break;
         }
         return null;
     }
-
-    /// <summary>A full file is about to be renamed.</summary>
-    private static bool IsFarFromRotation(AccessLogFile file) => file.Length < AccessLogFiles.MaxBytes / 2;
 }

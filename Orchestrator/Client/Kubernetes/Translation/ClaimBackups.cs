@@ -6,6 +6,7 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Kubernetes.Translation;
 
 /// <summary>Reads backup policies from the annotations of PersistentVolumeClaims and volumeClaimTemplates.</summary>
+/// <param name="files">maps each key of a Kubernetes Secret to a Docker secret</param>
 internal sealed class ClaimBackups(ObjectSet set, KeyFiles files)
 {
     private const string Name = BackupSection.Annotation;
@@ -32,8 +33,9 @@ internal sealed class ClaimBackups(ObjectSet set, KeyFiles files)
             return;
         }
         var problems = new ProblemList();
+        // The annotations are read as if they were the backup section of a Compose file.
         var section = new Section(new YamlMap(entries, annotations.Location), Name, problems);
-        var policy = new BackupSection(section, key => SecretOf(annotations[Prefix + key]), pem => pem)
+        var policy = new BackupSection(section, key => SecretOf(annotations[Prefix + key]), certificatesOf: pem => pem)
             .Read(set.Prefixed(volume), set.Stack);
         foreach (var problem in problems.All)
             annotations.Error(problem.Text);

@@ -4,13 +4,15 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>Finds the nodes that have a task's data, and binds its volumes, within one scheduling run.</summary>
-/// <remarks>A <see cref="Volume"/> is one node's copy of a named volume. Either all tasks use one bound copy, like a
-/// local PersistentVolume, or each node has an independent copy. Bind mounts can pin a service to a node. A
-/// dependent service shares another service's network or volumes, so both must run on the same node.</remarks>
+/// <summary>Finds the nodes that have a task's data, and assigns its volume copies, in one scheduling cycle.</summary>
+/// <remarks>A <see cref="Volume"/> is one node's copy of a named volume. Its slots name the replicas that use it, such
+/// as <c>db.1</c>. A copy is active until it is replaced (stale) or removed. An active copy is either per node (one of
+/// several independent copies) or bound (all tasks run on its node, as with a local PersistentVolume).
+/// The failover policy says when a task may start without its data: never, if the node is lost, or always.
+/// A dependent service shares another service's network or volumes, so both must run on the same node.</remarks>
 internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
-    private readonly VolumeChangeSet _changeSet = new(state, now); // the stored copies, plus those of this run
+    private readonly VolumeChangeSet _changeSet = new(state, now); // the stored copies, plus those of this cycle
     private readonly PendingReports _reports = new(state, now); // nodes yet to report after a cluster restore
     private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastTasks = [];
     private bool? _isAnyDumpLoading;
@@ -34,8 +36,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
            select source.Id,
     ];
 
-    /// <summary>For each service, the nodes to which its dependent services are pinned.</summary>
-    private ILookup<ServiceId, NodeId> DependentNodes => field ??= (
+    private ILookup<ServiceId, NodeId> NodesOfPinnedDependents => field ??= (
         from placement in state.Placements.Values
         where placement.Pin is not null
         let dependentService = state.ServiceNamed(placement.ServiceName)
@@ -82,12 +83,12 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         }
         return new(required.ToImmutable(), isRebalanced ? [] : PreferredNodes(task, spec, dataNodes, fallbackNodes));
 
-        // An unconfirmed pin is ignored if its node fails the constraints, as when no node met them at deployment.
+        // Bind mounts pin a service to a node. Until a task has run there or a user has chosen the node, the pin is
+        // unconfirmed, and is ignored if the node fails the placement constraints.
         bool IsRequired(HostPathPin pin) => policy == FailoverPolicy.Never
             ? pin.IsConfirmed || state.Node(pin.NodeId) is not { } node || NodeEligibility.Allows(node, spec)
             : !MayAbandonDataOn(pin.NodeId);
 
-        // A task fails over if its policy allows it, and it was rebalanced or cannot use the node.
         bool MayAbandonDataOn(NodeId id) =>
             policy != FailoverPolicy.Never && (isRebalanced || IsUnusable(id, task, spec));
     }
@@ -112,7 +113,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         // A service without host paths has a pin only so that it starts on the same node as a related service.
         preferred.AddRange(HostPathPins.StoredFor(state, spec) is { Paths.IsEmpty: true } pin
             ? [pin.NodeId]
-            : DependentNodes[task.ServiceId]);
+            : NodesOfPinnedDependents[task.ServiceId]);
         if (preferred.Count > 0 || LastNodeOf(task) is not { } lastNode || !Dependencies.Of(spec).IsEmpty)
             return;
         if (spec.Template.AllMounts().Any(VolumeMounts.MayContainUntrackedData) || HasStatefulDependent(task.ServiceId))
@@ -131,7 +132,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     public DataLocation? BlockerOf(ServiceTask task)
     {
         var mounts = VolumeMounts.Of(state, task);
-        var lockedCopy = LockedCopyOf(task, mounts) ?? DumpLoads.LoadAwaitedBy(state, _changeSet, task, mounts);
+        var lockedCopy = LockedCopyOf(task, mounts)
+            ?? DumpLoads.LoadAwaitedBy(state, _changeSet, task, mounts); // a copy that is loading a database dump
         if (lockedCopy is not null)
             return Blocked(lockedCopy.Name, VolumeLocks.ReasonOf(lockedCopy));
         foreach (var mount in mounts)
@@ -207,12 +209,12 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return _changeSet.Put(WithSlot(volume ?? NewCopy(task, mount.Name, node), slot, task, mount, policy));
     }
 
-    /// <summary>Assigns the copy to the slot. The first copy in use becomes bound, unless it is per node.</summary>
+    /// <summary>Assigns the copy to the slot. The first copy in use becomes bound if tasks must share it.</summary>
     private Volume WithSlot(Volume volume, string slot, ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
         if (_changeSet.OfSlot(mount.Name, slot) is not null)
             return volume;
-        var becomesBound = !IsPerNode(task, mount, policy)
+        var becomesBound = !UsesCopyPerNode(task, mount, policy)
             && !_changeSet.CopiesOf(mount.Name).Any(copy => copy.IsBound || IsUsedBySlots(copy));
         return volume with { Slots = volume.Slots.Add(slot), IsPerNode = volume.IsPerNode && !becomesBound };
     }
@@ -221,7 +223,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     private Volume NewCopy(ServiceTask task, string name, Node node)
     {
         var copies = _changeSet.CopiesOf(name);
-        var volume = WithUnusedId(task, name, node) with { IsPerNode = true };
+        var volume = WithUnusedId(task, name, node) with { IsPerNode = true }; // WithSlot may make it bound
         var isTaken = copies.Any(copy => copy.NodeId == node.Id && copy.EngineName == name)
             || (copies.Any(copy => !copy.IsActive) && node.Description.Volumes?.Find(name) is not null);
         return isTaken ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
@@ -236,7 +238,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return volume;
     }
 
-    /// <summary>A failover reuses the node's old copy, as Swarm mode does; otherwise copies would pile up.</summary>
+    /// <summary>A failover reuses the node's old copy, as Swarm mode does; otherwise copies would pile up. It skips a
+    /// copy that is being removed, is locked, or was left half written by a move or restore.</summary>
     private Volume FailoverCopy(ServiceTask task, string name, Node node)
     {
         var stale = _changeSet.CopiesOf(name)
@@ -244,29 +247,29 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             .MaxBy(copy => copy.Meta.CreatedAt);
         if (stale is null)
             return NewCopy(task, name, node);
-        // The reused data is outdated, so it gets a new data ID, and backups treat it as different data.
-        var lineageId = state.Format < Formats.Pods ? "" : WithUnusedId(task, name, node).Id;
-        return stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [], StoredDataId = lineageId };
+        // The reused data is outdated, so it gets a new lineage ID, and backups treat it as different data.
+        var lineage = state.Format < Formats.Pods ? "" : WithUnusedId(task, name, node).Id; // older formats lack it
+        return stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [], StoredDataId = lineage };
     }
 
-    /// <summary>Looks for the slot's own copy, then the bound copy, other slots' copies and untracked Docker volumes.
-    /// The result has no nodes if the task may create a new copy.</summary>
+    /// <summary>The nodes that have the task's data for a mount. No nodes means that it may create a copy.</summary>
     private VolumeLocation LocationOf(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
         if (state.Format < Formats.Volumes)
             return LocationFromHistory(task, mount);
-        if (_changeSet.OfSlot(mount.Name, state.NameOf(task)) is { } own)
-            return LocationOfCopies(mount, [own]);
+        if (_changeSet.OfSlot(mount.Name, state.NameOf(task)) is { } ownCopy)
+            return LocationOfCopies(mount, [ownCopy]);
         var copies = _changeSet.CopiesOf(mount.Name);
-        var followsBoundCopy = policy == FailoverPolicy.Never || !IsSharedByReplicas(task, mount);
-        if (followsBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
+        var mustUseBoundCopy = policy == FailoverPolicy.Never || !IsSharedByReplicas(task, mount);
+        if (mustUseBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
             return LocationOfCopies(mount, [bound]);
-        if (IsPerNode(task, mount, policy) || (copies.Count == 0 && !VolumeMounts.IsLocal(mount.Mount)))
-            return LocationOfCopies(mount, []);
-        var isTracked = copies.Any(copy => !copy.IsActive || !copy.Slots.IsEmpty); // replaced, or used by a slot
-        return isTracked
-            ? LocationOfCopies(mount, copies.Where(copy => IsUsedBySlots(copy) && !IsSharedByReplicas(task, mount)))
-            : LocationOfUntrackedVolume(task, mount, policy);
+        if (UsesCopyPerNode(task, mount, policy) || (copies.Count == 0 && !VolumeMounts.IsLocal(mount.Mount)))
+            return LocationOfCopies(mount, []); // any node will do
+        var isUnusedSoFar = copies.All(copy => copy.IsActive && copy.Slots.IsEmpty);
+        if (isUnusedSoFar)
+            return LocationOfUntrackedVolume(task, mount, policy);
+        // A task joins the copies of other slots, unless its own service's replicas share the volume name.
+        return LocationOfCopies(mount, IsSharedByReplicas(task, mount) ? [] : copies.Where(IsUsedBySlots));
     }
 
     /// <summary>A cluster with an older manager stores no volumes, so only the task history shows the node.</summary>
@@ -296,7 +299,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>For a task without its own copy: the nodes where the volume's other users run, or could run.</summary>
     private IEnumerable<NodeId> AlternativesFor(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
-        if (!VolumeMounts.IsLocal(mount.Mount) || IsPerNode(task, mount, policy))
+        if (!VolumeMounts.IsLocal(mount.Mount) || UsesCopyPerNode(task, mount, policy))
             return [];
         var active = _changeSet.CopiesOf(mount.Name).Where(copy => copy.IsActive).Select(copy => copy.NodeId).ToArray();
         if (active.Length == 0)
@@ -304,9 +307,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return IsSharedByReplicas(task, mount) ? [] : active;
     }
 
-    /// <summary>Whether replicas that share a volume name each use their own node's copy. Without failover, they must
-    /// use one bound copy instead if a single-replica service mounts the volume too.</summary>
-    private bool IsPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
+    /// <summary>Replicas that share a volume name each use their own node's copy. The exception is a volume that a
+    /// single-replica service mounts too: without failover, all tasks then use one bound copy.</summary>
+    private bool UsesCopyPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
         IsSharedByReplicas(task, mount)
         && (policy != FailoverPolicy.Never || !Sharing.HasSingleReplicaUser(mount.Name));
 
@@ -316,7 +319,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     private string ServiceNameOf(ServiceTask task) => HostPathPins.KeyOf(state.SpecOf(task));
 
-    private static bool IsGlobal(ServiceTask task) => task.PinnedNode is not null;
+    private static bool IsGlobal(ServiceTask task) => task.PinnedNode is not null; // unrelated to host path pins
 
     private static bool IsUsedBySlots(Volume copy) => copy is { IsActive: true, Slots.IsEmpty: false };
 
@@ -324,13 +327,14 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     private bool HasStatefulDependent(ServiceId id) => !state.Volumes.IsEmpty && WithStatefulDependents.Contains(id);
 
-    private bool HasPinnedDependent(ServiceId id) => !state.Placements.IsEmpty && DependentNodes.Contains(id);
+    private bool HasPinnedDependent(ServiceId id) => !state.Placements.IsEmpty && NodesOfPinnedDependents.Contains(id);
 
     private bool MayAwaitDumpRestore(ServiceSpec spec) =>
         !Dependencies.Of(spec).IsEmpty && (_isAnyDumpLoading ??= state.Volumes.Values.Any(DumpLoads.IsLoading));
 
     /// <summary>The node keeps rejecting the revision, for example because the bind source is gone.</summary>
-    private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= TaskGroupContext.FailureThreshold
+    private bool IsRejectedOn(NodeId node, ServiceTask task) =>
+        task.Restart?.Failures >= TaskGroupContext.FailureThreshold
         && state.Task(task.Restart.Replaces) is { Status.State: TaskState.Rejected } previous
         && previous.NodeId == node && previous.Revision == task.Revision;
 }

@@ -31,7 +31,7 @@ public sealed record Cluster : IStoreObject
     /// <summary>Null unless a CA rotation is in progress.</summary>
     [Key(8)] public CaRotation? Rotation { get; init; }
 
-    /// <summary>The latest CA rotations, oldest first, including the one in progress.</summary>
+    /// <summary>The old CA's signature of the new CA for each recent or ongoing rotation, oldest first.</summary>
     [Key(9)] public ImmutableArray<CaCrossSignature> CrossSignatures { get; init; } = [];
 
     /// <summary>A secret, in hex, that signs the tags of pushed images. Empty until the first CA rotation.</summary>
@@ -40,8 +40,8 @@ public sealed record Cluster : IStoreObject
     /// <summary>A secret, <c>SWMKEY-1-…</c>; empty unless <see cref="ClusterSpec.AutoLock"/> is set.</summary>
     [Key(11)] public string UnlockKey { get; init; } = "";
 
-    /// <summary>When the newest service that may come from version 0.1 or 0.2 was created; null if none.</summary>
-    /// <remarks>Those versions ignored host access in Compose files.</remarks>
+    /// <summary>Services created up to this time may come from version 0.1 or 0.2, which ignored the Compose keys
+    /// <c>privileged</c>, <c>devices</c> and <c>pid</c>. Null if there is no such service.</summary>
     [Key(12)] public DateTimeOffset? HostAccessIgnoredUntil { get; init; }
 
     /// <summary>The restores from a cluster backup that led to this cluster, oldest first.</summary>

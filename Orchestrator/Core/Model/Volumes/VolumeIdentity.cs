@@ -2,8 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Signed metadata about a node's copy of a volume. The node stores it beside the data, so that it survives a
-/// loss of the managers' state. A stale copy is one that was replaced, for example by a failover.</summary>
+/// <summary>The signed ID and state of a node's copy of a volume. The node stores them in a file beside the data, so
+/// that they survive a loss of the managers' state.</summary>
 [MessagePackObject]
 public sealed record VolumeIdentity
 {
@@ -11,38 +11,40 @@ public sealed record VolumeIdentity
 
     [Key(0)] public required string Id { get; init; }
 
-    /// <inheritdoc cref="Volume.Name"/>
     [Key(1)] public required string Name { get; init; }
 
-    /// <inheritdoc cref="Volume.StoredDataId"/>
+    /// <summary>The lineage ID, which identifies the data across moves; empty if it equals <see cref="Id"/>.</summary>
     [Key(2)] public string StoredDataId { get; init; } = "";
 
-    /// <inheritdoc cref="Volume.Generation"/>
+    /// <summary>When the copy last became active or stale, in Unix milliseconds.</summary>
     [Key(3)] public long Generation { get; init; }
 
+    /// <summary>Another copy has replaced this one, for example in a failover.</summary>
     [Key(4)] public bool IsStale { get; init; }
 
+    /// <summary>One of several independent copies on different nodes.</summary>
     [Key(5)] public bool IsPerNode { get; init; }
 
-    /// <inheritdoc cref="Volume.Slots"/>
+    /// <summary>The replicas that use this copy, such as <c>db.1</c>.</summary>
     [Key(6)] public ImmutableArray<string> Slots { get; init; } = [];
 
     /// <summary>A manager's signature of the other fields.</summary>
     [Key(7)] public string Signature { get; init; } = "";
 
-    /// <inheritdoc cref="Volume.IsIncomplete"/>
+    /// <summary>A move or a restore has not finished writing this copy.</summary>
     [Key(8)] public bool IsIncomplete { get; init; }
 
     /// <summary>For a stale copy: the copy that replaced it. <see cref="Signature"/> does not cover it.</summary>
     [Key(9)] public VolumeSuccessor? Successor { get; init; }
 
-    /// <summary>The ID of the cluster restore after which it was issued; null if there was none. Not signed.</summary>
+    /// <summary>The last restore of a cluster backup before this record was issued, or null. Not signed.</summary>
     [Key(10)] public string? RestoreId { get; init; }
 
     public static VolumeIdentity Of(Volume copy) => new()
     {
-        Id = copy.Id, Name = copy.Name, StoredDataId = copy.StoredDataId, Generation = copy.Generation, IsStale = copy.IsStale,
-        IsPerNode = copy.IsPerNode, Slots = [.. copy.Slots.Take(MaxSlots)], IsIncomplete = copy.IsIncomplete,
+        Id = copy.Id, Name = copy.Name, StoredDataId = copy.StoredDataId, Generation = copy.Generation,
+        IsStale = copy.IsStale, IsPerNode = copy.IsPerNode, Slots = [.. copy.Slots.Take(MaxSlots)],
+        IsIncomplete = copy.IsIncomplete,
     };
 
     /// <summary>Managers that were restored from a backup must not overwrite a later generation.</summary>
@@ -69,18 +71,18 @@ public sealed record VolumeSuccessor
 
     public static VolumeSuccessor Of(VolumeIdentity current) => new()
     {
-        Id = current.Id, StoredDataId = current.StoredDataId, Generation = current.Generation, IsPerNode = current.IsPerNode,
-        Slots = current.Slots, Signature = current.Signature,
+        Id = current.Id, StoredDataId = current.StoredDataId, Generation = current.Generation,
+        IsPerNode = current.IsPerNode, Slots = current.Slots, Signature = current.Signature,
     };
 
     public VolumeIdentity ToIdentity(string name) => new()
     {
-        Id = Id, Name = name, StoredDataId = StoredDataId, Generation = Generation, IsPerNode = IsPerNode, Slots = Slots,
-        Signature = Signature,
+        Id = Id, Name = name, StoredDataId = StoredDataId, Generation = Generation, IsPerNode = IsPerNode,
+        Slots = Slots, Signature = Signature,
     };
 }
 
-/// <summary>Instructs a node to store an identity as soon as the volume exists.</summary>
+/// <summary>Instructs a node to write a volume's metadata file as soon as the volume exists.</summary>
 [MessagePackObject]
 public sealed record VolumeIdentityUpdate
 {

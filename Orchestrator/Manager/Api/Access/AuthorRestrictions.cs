@@ -14,10 +14,8 @@ internal static class AuthorRestrictions
         (caller.Has(Mounts, ns) ? 0 : HostRestrictions.NoHostVolumes)
         | (caller.Has(Processes, ns) ? 0 : HostRestrictions.NoProcessRuntime);
 
-    /// <summary>
-    /// The restrictions after an update. They survive an administrator's change, because the tasks still run the
-    /// restricted author's code. Only replacing the mounts lifts the volume restriction. Scaling adds no restriction.
-    /// </summary>
+    /// <summary>The restrictions after an update. They survive an administrator's change, as the tasks still run the
+    /// restricted author's code. Only replacing the mounts lifts the volume restriction. Scaling adds none.</summary>
     /// <param name="lacked">the restrictions for the permissions that the caller lacks</param>
     /// <param name="next">the new spec; it has restrictions only if it comes from a stored revision</param>
     public static HostRestrictions After(HostRestrictions lacked, ServiceSpec? old, ServiceSpec next)
@@ -33,14 +31,14 @@ internal static class AuthorRestrictions
         return kept | next.Restrictions | (onlyScales ? 0 : lacked);
     }
 
-    /// <summary>
-    /// Whether the mounts have changed, and no container with a named volume has kept its mounts. Docker clients show
-    /// only a pod's main container, so changing one container must not approve the volumes of another.
-    /// </summary>
+    /// <summary>Every container with a named volume must get new mounts. Docker clients show only a pod's main
+    /// container, so changing its mounts must not lift the restriction for the volumes of a sidecar.</summary>
     private static bool ReplacesMounts(TaskTemplate old, TaskTemplate next) =>
-        !Same(old.AllMounts(), next.AllMounts()) && !next.AnyContainer(container =>
-            container.Mounts.Any(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch())
-            && old.AnyContainer(before => Same(before.Mounts, container.Mounts)));
+        !Same(old.AllMounts(), next.AllMounts()) && !next.AnyContainer(container => KeepsNamedVolume(container, old));
+
+    private static bool KeepsNamedVolume(ContainerSpec container, TaskTemplate old) =>
+        container.Mounts.Any(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch())
+        && old.AnyContainer(before => Same(before.Mounts, container.Mounts));
 
     private static bool Same(ImmutableArray<Mount> mounts, ImmutableArray<Mount> other) => Canonical.Same(
         new ContainerSpec { Image = "", Mounts = mounts }, new ContainerSpec { Image = "", Mounts = other });

@@ -8,8 +8,8 @@ internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
 {
     private const int ShortIdDigits = 12;
 
-    /// <summary>Uses by image name. A rollback's image counts only if it was pushed to the nodes, because then no
-    /// registry has it.</summary>
+    /// <summary>Uses by the name under which the engine lists the image. An image that only a rollback needs can be
+    /// pulled again, so it counts only if it was pushed directly to the nodes, without a registry.</summary>
     private readonly ILookup<string, UsedImage> _byName = used
         .Where(use => !use.IsForRollback || PushedReference.IsPushed(use.Image))
         .ToLookup(use => PushedReference.EngineNameOf(use.Image));
@@ -27,7 +27,7 @@ internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
     public UsedImage? BrokenByRemoving(string name, JsonNode image)
     {
         var (names, tags) = (ImageName.NamesOf(name), TagsOf(image));
-        var (repository, reference) = (names[0], names[^1]);
+        var (repository, reference) = (names[0], names[^1]); // "app" and "app:1", or "app@sha256:…"
         if (tags.Length < 2 || !tags.Contains(reference))
             return UseOf(image); // the whole image would be removed
         // Docker removes only this tag. If it is the repository's last tag, the repository's digests are removed too.
@@ -40,7 +40,8 @@ internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
     private UsedImage? UseByName(JsonNode image) =>
         image.Texts("RepoTags").Concat(image.Texts("RepoDigests")).SelectMany(UsesOf).FirstOrDefault();
 
-    /// <summary>An image copied from another node has a generated tag, which is matched by the digest in it.</summary>
+    /// <summary>A node that cannot pull an image copies it from another node, and gives it a generated tag that belongs
+    /// to a namespace. No spec names that tag, so it is matched by the digest that it contains.</summary>
     private IEnumerable<UsedImage> UsesOf(string name) => _byName.Contains(name) || PrivateImages.OwnerOf(name) is null
         ? _byName[name]
         : _byName.Where(uses => PeerImage.IsCopy(name, uses.Key)).SelectMany(uses => uses);

@@ -7,11 +7,9 @@ using Orchestrator.NodeAgent.Networks.Policies;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// Connects containers and processes to overlay networks, by veth pairs that end in the router: the node's network
-/// namespace for overlay traffic. The only state is in the kernel: each interface's alias is its serialized
-/// <see cref="Attachment"/>, and <see cref="RepairAsync"/> derives the router's nftables sets from the interfaces.
-/// </summary>
+/// <summary>Connects containers and processes to overlay networks, by veth pairs that end in the router: the node's
+/// network namespace for overlay traffic. The only state is in the kernel: each interface's alias is its serialized
+/// <see cref="Attachment"/>, and <see cref="RepairAsync"/> derives the nftables sets from the interfaces.</summary>
 /// <param name="routerNetns">path of the router's network namespace</param>
 /// <param name="hostPid">a PID in the host's network namespace, where Docker expects a new interface to be</param>
 public sealed class Connector(NetworkTools tools, string routerNetns, int hostPid) : IDisposable
@@ -28,23 +26,21 @@ public sealed class Connector(NetworkTools tools, string routerNetns, int hostPi
     private Task? _queuedRepair;
 
     /// <summary>Creates the interface that the engine will move into a container.</summary>
-    /// <param name="endpoint">the engine's endpoint ID</param>
     /// <param name="mac">the address that the user requested; null for any</param>
     /// <returns>the interface's hardware address, <c>02:42:0a:00:01:05</c></returns>
     /// <exception cref="NetworkException">creation failed and was rolled back</exception>
     public async Task<string> JoinAsync(
-        string endpoint, Attachment attachment, PhysicalAddress? mac, CancellationToken ct)
+        string endpointId, Attachment attachment, PhysicalAddress? mac, CancellationToken ct)
     {
-        var pair = VethPair.OfContainer(endpoint, hostPid, attachment);
+        var pair = VethPair.OfContainer(endpointId, hostPid, attachment);
         if (mac is not null)
             pair = pair with { Mac = string.Join(':', mac.GetAddressBytes().Select(part => $"{part:x2}")) };
         await CreateAsync(pair, _ => Task.CompletedTask, ct);
-        _created[endpoint] = attachment;
+        _created[endpointId] = attachment;
         return pair.Mac;
     }
 
-    /// <summary>Connects a process's network namespace to its networks, as eth0, eth1, ….</summary>
-    /// <param name="pid">the id of a process in that namespace</param>
+    /// <summary>Connects the network namespace of the given process to its networks, as eth0, eth1, ….</summary>
     /// <exception cref="NetworkException">the namespace cannot be connected</exception>
     public async Task JoinAsync(TaskId task, int pid, ImmutableArray<Attachment> attachments, CancellationToken ct)
     {
@@ -68,23 +64,23 @@ public sealed class Connector(NetworkTools tools, string routerNetns, int hostPi
     }
 
     /// <returns>null if the container has not joined, or has left</returns>
-    public async Task<Attachment?> FindAsync(string endpoint, CancellationToken ct)
+    public async Task<Attachment?> FindAsync(string endpointId, CancellationToken ct)
     {
-        if (_created.TryRemove(endpoint, out var created))
+        if (_created.TryRemove(endpointId, out var created))
             return created;
         var links = await LinksAsync(ct);
-        return links.GetValueOrDefault(VethPair.OuterName(endpoint)) is { } alias ? Attachment.Parse(alias) : null;
+        return links.GetValueOrDefault(VethPair.OuterName(endpointId)) is { } alias ? Attachment.Parse(alias) : null;
     }
 
     /// <returns>the 12-character endpoint IDs of all containers that are on a network here</returns>
     public async Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct) =>
-        [.. (await LinksAsync(ct)).Keys.Select(name => name[1..])];
+        [.. (await LinksAsync(ct)).Keys.Select(name => name[1..])]; // without VethPair.Prefix
 
     /// <summary>Removes the container's interface, if it has one.</summary>
-    public Task LeaveAsync(string endpoint, CancellationToken ct)
+    public Task LeaveAsync(string endpointId, CancellationToken ct)
     {
-        _created.TryRemove(endpoint, out _);
-        return DeleteLinksAsync(VethPair.OuterName(endpoint), ct);
+        _created.TryRemove(endpointId, out _);
+        return DeleteLinksAsync(VethPair.OuterName(endpointId), ct);
     }
 
     /// <summary>Disconnects the task's process from all its networks, if it has any.</summary>
@@ -120,35 +116,36 @@ public sealed class Connector(NetworkTools tools, string routerNetns, int hostPi
     /// <summary>Creates the veth pair. On failure, tries to finish the partial pair, and then to recreate it.</summary>
     private async Task CreateAsync(VethPair pair, Func<CancellationToken, Task> configure, CancellationToken ct)
     {
-        if (await TrySetUpAsync(exists: false) is null || await TrySetUpAsync(exists: true) is null)
+        NetworkException? error = null;
+        if (await TrySetUpAsync(exists: false) || await TrySetUpAsync(exists: true))
             return;
         await DeleteLinksAsync(pair.Outer, ct);
-        if (await TrySetUpAsync(exists: false) is { } error)
-        {
-            await DeleteLinksAsync(pair.Outer, ct);
-            throw new NetworkException($"cannot join the network: {error.Message}", error);
-        }
+        if (await TrySetUpAsync(exists: false))
+            return;
+        await DeleteLinksAsync(pair.Outer, ct);
+        throw new NetworkException($"cannot join the network: {error!.Message}", error);
 
-        async Task<NetworkException?> TrySetUpAsync(bool exists)
+        async Task<bool> TrySetUpAsync(bool exists)
         {
             try
             {
-                var linking = LinkAsync(exists);
+                var linking = LinkAsync(exists); // nft starts meanwhile, but gets its input only afterwards
                 await Task.WhenAll(linking, tools.RunAfterAsync(linking, routerNetns, Nft, pair.NftCommands(), ct));
                 await configure(ct);
-                return null;
+                return true;
             }
             catch (NetworkException e)
             {
-                return e;
+                error = e;
+                return false;
             }
         }
 
         async Task LinkAsync(bool exists)
         {
             await tools.RunAsync(routerNetns, Ip, pair.RouterCommands(exists), ct);
-            await ShapingDevices.Of(pair.Attachment.OtherAddresses.Add(pair.Attachment.Address))
-                .AttachAsync(tools, routerNetns, pair.Outer, ct);
+            var bandwidthLimits = ShapingDevices.Of(pair.Attachment.OtherAddresses.Add(pair.Attachment.Address));
+            await bandwidthLimits.AttachAsync(tools, routerNetns, pair.Outer, ct);
         }
     }
 
@@ -188,7 +185,7 @@ public sealed class Connector(NetworkTools tools, string routerNetns, int hostPi
 
     private Task<string> ListSetAsync(string set, CancellationToken ct)
     {
-        var kind = set == AttachedSets.From ? "map" : "set";
+        var kind = set == AttachedSets.From ? "map" : "set"; // "from" maps an interface to its network's chain
         return tools.RunAsync(routerNetns, ["nft", "-j", "list", kind, "inet", "sn", set], "", ct);
     }
 }

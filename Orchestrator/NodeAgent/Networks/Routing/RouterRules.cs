@@ -7,58 +7,61 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// Reapplying them keeps the elements of sets and maps. The interface <c>up0</c> leads to the host, <c>vx0</c> to other
 /// nodes, and <c>t*</c> to tasks. An ingress node is the node through which an external client connected.</summary>
 /// <remarks><code>
-/// Connection mark  Source of the connection              | Packet mark  Effect
-/// 1 to 0xffff      external; the ingress node's number   | 1 to 0xffff  route back to the node with that number
-/// 0x10000          external; this is the ingress node    | 0x10000      identifies a request from such a client
-/// 0x40000          a task, to an outside address         | 0x20000      route to the host
-/// 0x80000 + node   a task, to a published port           | 0x80000      use the source OverlayAddresses.CallerMac
-/// Other connections have the mark 0, or ResetMark.
+/// A connection mark ("ct mark") records where a connection came from. Most connections have none.
+///   0x10000         an external client, with this node as the ingress node (ExternalMark)
+///   1 to 0xffff     an external client, through the ingress node with that number
+///   0x40000         a local task, to an address outside its networks (OutboundMark)
+///   0x80000 + node  a task on the node with that number, to a published port (CallerMark)
+/// A packet mark ("meta mark") selects how one packet is sent. Its numbers are separate from those above.
+///   1 to 0xffff     route back to the node with that number
+///   0x20000         route to the host
+///   0x10000         send with the source MAC 02:73:6e:80:NODE, which means "from an external client"
+///   0x80000         send with the source MAC 02:73:6e:40:NODE, which means "from a task to a published port"
 ///
-/// Chain    Purpose
-/// apart    Gives each ingress node its own conntrack zone, because client addresses are preserved and a client may use
-///          one source port for several nodes. A connection that would collide at the task gets another source port.
-///          Also raises a TTL of 1 on packets from the host, because the router adds a hop that a plain container does
-///          not have. Cloud metadata services send their tokens with a TTL of only 2.
-/// guard    Sets marks, so that replies retrace the request's path. Chain "answer" does so for local sockets. Drops
-///          invalid (late or out-of-window) packets, which would skip NAT and make the receiver reset the connection.
-/// task     Prevents source address spoofing (sets "own4" and "own6") and isolates networks (map "from").
-/// balance  DNAT for DNS, virtual IPs, published ports (map "pub") and host ports (maps "here*"). If a node with stale
-///          routes sends an external client to a removed task (maps "former*"), redirects it to another local task.
-/// home     Marks a task's connection to a published port on a node's cluster address. The server's node has no route
-///          to the calling task, so it reads the caller's node from the source MAC (map "node_of") and replies there.
-/// gone     Rejects packets to the host that lack the mark 0x20000, even in established connections. Their destination
-///          is a removed task, or a virtual IP without tasks. Chain "stray" does so for the proxy's connections.
-/// local    Filters input, so that the proxy's listeners accept only packets that went through DNAT.
-/// leave    Masquerades hairpin traffic, and traffic from tasks to the host.
+/// apart    Conntrack zones. Clients keep their addresses, and may use one source port for several ingress nodes. Each
+///          ingress node therefore gets a zone, numbered by the last two bytes of its source MAC ("@ll,80,16"). A
+///          connection that would collide at the task gets another source port.
+///          Also raises a TTL of 1: the router adds a hop, and cloud metadata services send tokens with a TTL of 2.
+/// guard    Marking, so that replies retrace the request's path. Drops invalid (late or out-of-window) packets, which
+///          would skip NAT and make the receiver reset the connection.
+/// task     Anti-spoofing (sets "own*") and isolation. Map "from" jumps to the chain of the task's network, which gives
+///          traffic to outside addresses the connection mark 0x40000 and the packet mark 0x20000.
+/// answer   Marking of replies from the router's own sockets.
+/// balance  DNAT for DNS, virtual IPs, published ports and host ports. Port 5311 receives the DNS queries that a task
+///          sent to 127.0.0.11. An external client that was routed to a removed task gets another local task.
+/// home     Re-marking: a task's packet to a node's published port looked outbound, but DNAT has sent it to a task.
+///          That task's node has no route to the caller, so it replies to the node in the source MAC.
+/// gone     Rejection of packets that reach the host's interface without the mark 0x20000, even in established
+///          connections. Their destination is a removed task, or a virtual IP without tasks.
+/// stray    The same rejection for the HTTP proxy, which connects from 169.254.0.0/18.
+/// local    Input filter, so that the proxy's listeners accept only packets that went through DNAT.
+/// leave    SNAT (masquerading) of hairpin traffic, and of traffic from tasks to the host.
 /// </code></remarks>
 internal static class RouterRules
 {
-    /// <summary>The mark of a connection that entered the cluster through this node's host.</summary>
     internal const uint ExternalMark = 0x10000;
 
-    /// <summary>The mark of a connection from a task to an address outside the task's networks.</summary>
     internal const uint OutboundMark = 0x40000;
 
-    /// <summary>A connection from a task to a published port has this mark plus the caller's node number.</summary>
     internal const int CallerMark = 0x80000;
 
-    /// <summary>The mark of a connection that is refused although its server still has a route.</summary>
+    /// <summary>The mark of a connection to a database's former primary. Chain "gone" resets it.</summary>
     internal const uint ResetMark = 0x100000;
 
     /// <summary>The sets and maps whose content <see cref="RouterState"/> fully defines.</summary>
     internal static readonly ImmutableArray<RuleSet> Sets =
     [
-        new("set", "inet sn nodes4", "type ipv4_addr;"),
+        new("set", "inet sn nodes4", "type ipv4_addr;"), // the nodes' addresses
         new("set", "inet sn nodes6", "type ipv6_addr;"),
-        new("map", "inet sn vip4", "type ipv4_addr : verdict;"),
+        new("map", "inet sn vip4", "type ipv4_addr : verdict;"), // virtual IPs
         new("map", "inet sn vip6", "type ipv6_addr : verdict;"),
-        new("map", "inet sn pub", "type inet_proto . inet_service : verdict;"),
-        new("map", "inet sn former4", "type ipv4_addr : verdict;"),
+        new("map", "inet sn pub", "type inet_proto . inet_service : verdict;"), // published ports
+        new("map", "inet sn former4", "type ipv4_addr : verdict;"), // the addresses of removed tasks
         new("map", "inet sn former6", "type ipv6_addr : verdict;"),
-        new("map", "inet sn here4", "type ipv4_addr . inet_proto . inet_service : verdict;"),
+        new("map", "inet sn here4", "type ipv4_addr . inet_proto . inet_service : verdict;"), // host ports
         new("map", "inet sn here6", "type ipv6_addr . inet_proto . inet_service : verdict;"),
-        new("map", "inet sn node_of", "type ether_addr : mark;"),
-        new("map", $"{MacRewriter.Table} mac_of", "type mark : ether_addr;"),
+        new("map", "inet sn node_of", "type ether_addr : mark;"), // source MAC to connection mark
+        new("map", $"{MacRewriter.Table} mac_of", "type mark : ether_addr;"), // node number to that node's MAC
     ];
 
     /// <summary>The sets that <see cref="Connector"/> fills from the interfaces, and the set "names4".</summary>
@@ -165,6 +168,5 @@ internal static class RouterRules
         + InterfaceSets + Chains;
 }
 
-/// <param name="Kind"><c>set</c> or <c>map</c></param>
 /// <param name="Name">including the family and table</param>
 internal sealed record RuleSet(string Kind, string Name, string Type);

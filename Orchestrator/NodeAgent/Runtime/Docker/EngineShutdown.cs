@@ -25,21 +25,22 @@ internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
             Volatile.Write(ref _liveRestoreSince, long.MaxValue);
     }
 
-    /// <inheritdoc cref="IEngineRuntime.EndedWithEngineAsync"/>
     public async Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct)
     {
-        if (ended.StartedAt is not { } started || await FindEngineStartAsync(ended, ct) is not { } engineStart
-            || engineStart <= EngineTime.Nanoseconds(started))
+        if (ended.StartedAt is not { } started || await FindEngineStartAsync(ended, ct) is not { } engineStart)
             return false;
+        if (engineStart <= EngineTime.Nanoseconds(started))
+            return false; // the current engine process started the container
         var info = await client.GetInfoAsync(ct);
         if (!info.LiveRestoreEnabled)
             return true;
+        // With live-restore, only the restart that enabled it can have ended the container.
         return ended.FinishedAt is { } finished && EngineTime.Nanoseconds(finished) < engineStart
             && finished.UtcTicks < Volatile.Read(ref _liveRestoreSince);
     }
 
-    /// <returns>the earliest time at which the current engine process is known to have run, in Unix nanoseconds; null
-    /// if that process started the container, or if the time is unknown</returns>
+    /// <summary>Estimates when the current engine process started, from its oldest event.</summary>
+    /// <returns>Unix nanoseconds; null if unknown, or if the events include the container's start</returns>
     private async Task<long?> FindEngineStartAsync(ContainerObservation ended, CancellationToken ct)
     {
         var now = EngineTime.Nanoseconds(time.GetUtcNow());

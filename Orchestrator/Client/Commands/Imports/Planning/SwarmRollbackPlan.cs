@@ -2,7 +2,7 @@ using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>The rollback of one service to Docker Swarm.</summary>
+/// <summary>The rollback of one imported service. <paramref name="Old"/> is the original in Docker Swarm.</summary>
 /// <param name="Record">the service's cutover record, updated with the nodes that have the data now</param>
 /// <param name="IsPerSlot">each replica slot has its own data, and that data is spread over several nodes</param>
 internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool IsPerSlot)
@@ -23,39 +23,38 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
 
     /// <summary>Checks the placement, because Swarm may put a replica on a node with another replica's data.</summary>
     /// <returns>a message about the first slot that is not on the node with its data; null if there is none</returns>
-    public string? MisplacedSlot(OldSwarm old) => (
-        from task in old.TasksOf(Old)
+    public string? MisplacedSlot(OldSwarm swarm) => (
+        from task in swarm.TasksOf(Old)
         where IsPerSlot && task is { NodeId.Length: > 0, DesiredState: "ready" or "running" }
-        let nodeId = Record.SlotNodes.ElementAtOrDefault(task.Slot - 1)
-        where nodeId is { Length: > 0 } && nodeId != task.NodeId
-        select $"Swarm put slot {task.Slot} on {old.NodeName(task.NodeId!)}, but its data is on {old.NodeName(nodeId)}")
+        let id = Record.SlotNodes.ElementAtOrDefault(task.Slot - 1)
+        where id is { Length: > 0 } && id != task.NodeId
+        select $"Swarm put slot {task.Slot} on {swarm.NodeName(task.NodeId!)}, but its data is on {swarm.NodeName(id)}")
         .FirstOrDefault();
 
-    /// <summary>Checks that Swarm's new tasks are running, so that the constraints can be removed safely.</summary>
-    /// <returns>null if the tasks are running; otherwise the reason to wait</returns>
-    public string? WaitReason(OldSwarm old)
+    /// <returns>null once Swarm's new tasks run, so that the constraints can be removed; else why to wait</returns>
+    public string? WaitReason(OldSwarm swarm)
     {
-        var desired = old.TasksOf(Old).Where(task => task.DesiredState is "ready" or "running").ToList();
-        var needed = RequiredTasks(old);
+        var desired = swarm.TasksOf(Old).Where(task => task.DesiredState is "ready" or "running").ToList();
+        var needed = RequiredTasks(swarm);
         var running = desired.Count(task => task.Status.State == "running");
         // The cutover stopped the service with a placement constraint that no node meets.
         var isStillStopped = desired.Exists(CutoverRecord.HasStopConstraint);
         // A service that does not restart after a successful exit has no desired task once it has completed.
         var runsOnce = Old.Spec.TaskTemplate?.RestartPolicy?.Condition is "none" or "on-failure";
         var completed =
-            runsOnce ? old.NewestPerSlot(Old, _ => true).Count(task => task.Status.State == "complete") : 0;
+            runsOnce ? swarm.NewestPerSlot(Old, _ => true).Count(task => task.Status.State == "complete") : 0;
         if (!isStillStopped && running + completed >= needed)
             return null;
-        var error = old.TasksOf(Old)
+        var error = swarm.TasksOf(Old)
             .Where(task => !CutoverRecord.HasStopConstraint(task) && task.Status.Err is { Length: > 0 })
             .MaxBy(task => task.UpdatedAt)?.Status.Err;
         return $"{Old.Name} has {running} of {needed} running tasks{(error is null ? "" : $": {error}")}";
     }
 
-    private int RequiredTasks(OldSwarm old)
+    private int RequiredTasks(OldSwarm swarm) // Record.Running counts the tasks before the cutover
     {
         if (Old.Replicas is not { } replicas)
-            return Math.Min(Record.Running, old.Nodes.Count(SwarmRollbackPlan.IsAvailable));
+            return Math.Min(Record.Running, swarm.Nodes.Count(SwarmRollbackPlan.IsAvailable)); // a global service
         return Nodes.Count > 0 ? replicas : Math.Min(replicas, Record.Running);
     }
 }
@@ -104,23 +103,23 @@ internal sealed class SwarmRollbackPlan
     /// <summary>The swarmnet tasks and containers that may still write data, in a refreshed cluster state.</summary>
     public IEnumerable<RemainingTask> RemainingSwarmnetTasks(NewCluster cluster)
     {
-        var ids = Services.SelectMany(step => step.Record.Removed).ToHashSet();
+        var removedServiceIds = Services.SelectMany(step => step.Record.Removed).ToHashSet();
         var names = Services.Select(step => step.Old.Name).ToHashSet();
-        var hosts = Services.Where(step => step.Record.HasLeftSwarm).SelectMany(step => step.Nodes);
+        var dataHosts = Services.Where(step => step.Record.HasLeftSwarm).SelectMany(step => step.Nodes);
         return new RemainingTasks(cluster.Nodes, cluster.Engines, HostOf, _state.AssumedDown.Contains).Of(
-            cluster.Tasks.Where(task => ids.Contains(task.ServiceId ?? "")),
-            item => item.IsSwarmnet && (ids.Contains(item.ServiceId) || names.Contains(item.ServiceName)),
-            hosts.Select(_state.HostOf).OfType<string>()).Distinct();
+            cluster.Tasks.Where(task => removedServiceIds.Contains(task.ServiceId ?? "")),
+            item => item.IsSwarmnet && (removedServiceIds.Contains(item.ServiceId) || names.Contains(item.ServiceName)),
+            dataHosts.Select(_state.HostOf).OfType<string>()).Distinct();
     }
 
     /// <summary>The tasks that an interrupted cutover is still stopping. A rollback now would duplicate them.</summary>
     /// <remarks>Unreachable nodes do not delay the rollback here, because swarmnet never ran the service.</remarks>
-    public IEnumerable<RemainingTask> RemainingSwarmTasks(OldSwarm old, HostContainers engines)
+    public IEnumerable<RemainingTask> RemainingSwarmTasks(OldSwarm swarm, HostContainers engines)
     {
         var stopping = Services.Where(step => step.Old.Record!.Phase == CutoverPhase.Stopping).ToList();
-        return new RemainingTasks(old.Nodes, engines, _state.HostOf, _ => true).Of(
-            stopping.SelectMany(step => old.TasksOf(step.Old)),
-            container => stopping.Exists(step => step.Old.Id == container.ServiceId), []);
+        return new RemainingTasks(swarm.Nodes, engines, _state.HostOf, isAssumedDown: _ => true).Of(
+            stopping.SelectMany(step => swarm.TasksOf(step.Old)),
+            container => stopping.Exists(step => step.Old.Id == container.ServiceId), dataHosts: []);
     }
 
     private bool WasImported(ServiceDto service, List<OldService> cutOver) =>
@@ -165,11 +164,9 @@ internal sealed class SwarmRollbackPlan
             Findings.Add(ImportFinding.Warning(ImportRisks.Changed, $"service {service.Name}", "its image or mounts "
                 + "were changed in swarmnet, and Swarm starts the earlier ones, which may not suit the present data"));
         var step = new RollbackStep(service, record, IsPerSlot: false);
-        Services.Add(step with
-        {
-            IsPerSlot = step.Nodes.Count > 1
-                && TaskStorage.Of(service, _state.New).Any(storage => storage is { IsOnHost: true, IsPerSlot: true }),
-        });
+        var isPerSlot = step.Nodes.Count > 1
+            && TaskStorage.Of(service, _state.New).Any(storage => storage is { IsOnHost: true, IsPerSlot: true });
+        Services.Add(step with { IsPerSlot = isPerSlot });
 
         static string ImageAndMounts(ServiceSpecDto spec) => spec.TaskTemplate?.ContainerSpec?.Image?.Split('@')[0]
             + ImportState.Join(spec.Mounts().Select(mount => $" {mount.Source}:{mount.Target}"));
@@ -180,6 +177,7 @@ internal sealed class SwarmRollbackPlan
         var slotNodes = service.Slots.Select(slot => DataNodeOf(service, slot, imported)).ToImmutableArray();
         return record with
         {
+            // Until Swarm restarts the service (Returning), it counts as half moved to swarmnet (Switching).
             Phase = record.Phase == CutoverPhase.Returning ? record.Phase : CutoverPhase.Switching,
             SlotNodes = service.IsGlobal || slotNodes.All(node => node.Length == 0) ? [] : slotNodes,
         };
@@ -193,9 +191,9 @@ internal sealed class SwarmRollbackPlan
         var subject = $"service {service.Name}";
         var storages = TaskStorage.Of(service, slot, _state.New).Where(storage => storage.IsOnHost).ToList();
         var volumes = storages.Where(item => item.Kind == StorageKind.Local).Select(item => item.Name).ToList();
-        var hosts = volumes.SelectMany(name => DataHostsOf(name, service, slot)).Distinct().ToList();
+        var hosts = volumes.SelectMany(name => CheckAndLocateVolume(name, service, slot)).Distinct().ToList();
         if (storages.Count == 0 || service.IsGlobal)
-            return ""; // do not return earlier: DataHostsOf must report its blockers in these cases too
+            return ""; // the volumes of a global service have been checked, but it needs no particular node
         if (hosts.Count == 0 && LastHostOf(imported, slot) is { } last)
             hosts.Add(last);
         var nodeId = service.Record!.SlotNodes.ElementAtOrDefault(slot - 1) ?? "";
@@ -232,8 +230,8 @@ internal sealed class SwarmRollbackPlan
         return id;
     }
 
-    /// <summary>The hosts with the slot's current copy of the volume. Also reports what blocks the rollback.</summary>
-    private IEnumerable<string> DataHostsOf(string volume, OldService service, int slot)
+    /// <summary>Records the volume's blockers, and returns the hosts with the slot's current copy.</summary>
+    private IEnumerable<string> CheckAndLocateVolume(string volume, OldService service, int slot)
     {
         var subject = $"volume {volume}";
         var copies = _state.New.VolumeRecordsOf(volume);

@@ -4,39 +4,39 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>Finds the absolute bind mount sources that pin a service to a node, like node affinity. A path pins if it
-/// is on a local disk and a new service writes to it. Other new mounts cause a warning if their content may differ
-/// between nodes.</summary>
+/// <summary>Finds the absolute bind mount sources by which the managers will pin a new service to a node, like node
+/// affinity. These are the paths on a local disk to which a new service writes.</summary>
 internal static class AbsolutePaths
 {
-    /// <summary>Existing services keep their placement: their data may be on several nodes already.</summary>
-    /// <returns>for each path that pins, the host names of the nodes where it has content</returns>
+    /// <summary>Also sets CreateMountpoint where needed, and warns of other new mounts whose content may differ between
+    /// nodes. Existing services are not pinned, because their data may be on several nodes already.</summary>
+    /// <returns>for each path to pin, the host names of the nodes where it has content</returns>
     public static async Task<IReadOnlyDictionary<string, IReadOnlyList<string>>> FindAsync(
         Invocation cli, StackChanges changes, CancellationToken ct)
     {
-        var uses = AbsoluteMounts(changes);
-        uses.ForEach(KeepCreateOption);
-        var newWriters = uses.FindAll(use => use is { Change.Current: null, Mount.ReadOnly: false });
-        var found = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
-        foreach (var added in uses.Where(use => use.DeployedMount is null).GroupBy(use => use.Path))
+        var binds = AbsoluteMounts(changes);
+        binds.ForEach(KeepCreateOption);
+        var newServiceWrites = binds.FindAll(bind => bind is { Change.Current: null, Mount.ReadOnly: false });
+        var pathsToPin = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
+        foreach (var bindsOfPath in binds.Where(bind => bind.DeployedMount is null).GroupBy(bind => bind.Path))
         {
-            if (await cli.Api.FindPathsAsync([added.Key], ct) is not { OnLocalDisk: true } search)
+            if (await cli.Api.FindPathsAsync([bindsOfPath.Key], ct) is not { OnLocalDisk: true } locations)
                 continue;
-            var isPinned = newWriters.Exists(use => MountSources.Overlap(use.Path, added.Key));
+            var isPinned = newServiceWrites.Exists(bind => MountSources.Overlap(bind.Path, bindsOfPath.Key));
             if (isPinned)
-                found[added.Key] = search.Nodes;
-            foreach (var use in added)
+                pathsToPin[bindsOfPath.Key] = locations.Nodes;
+            foreach (var bind in bindsOfPath)
             {
-                if (!isPinned || use.Change.Current is not null)
-                    WarnOfUnpinned(cli, use, search);
-                else if (search is { Nodes.Count: 0, IsComplete: true }) // empty everywhere: create it, as Compose does
-                    use.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };
+                if (!isPinned || bind.Change.Current is not null) // existing services are never pinned
+                    WarnOfUnpinned(cli, bind, locations);
+                else if (locations is { Nodes.Count: 0, IsComplete: true }) // no node has it: create it, like Compose
+                    bind.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };
             }
         }
-        return found;
+        return pathsToPin;
     }
 
-    /// <summary>Skips global services, paths in the project folder, system paths and templates.</summary>
+    /// <summary>Skips global services, project paths, templates, and paths without data, such as /proc.</summary>
     private static List<BindMount> AbsoluteMounts(StackChanges changes) => (
         from change in changes.Services
         where change.Desired.Mode is not ({ Global: not null } or { GlobalJob: not null })
@@ -47,28 +47,28 @@ internal static class AbsolutePaths
         select new BindMount(path, change, mount)).ToList();
 
     /// <summary>Keeps CreateMountpoint from an earlier deployment: removing it would replace the tasks.</summary>
-    private static void KeepCreateOption(BindMount use)
+    private static void KeepCreateOption(BindMount bind)
     {
-        if (use.DeployedMount?.BindOptions is { CreateMountpoint: true })
-            use.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };
+        if (bind.DeployedMount?.BindOptions is { CreateMountpoint: true })
+            bind.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };
     }
 
-    private static void WarnOfUnpinned(Invocation cli, BindMount use, PathNodesDto search)
+    private static void WarnOfUnpinned(Invocation cli, BindMount bind, PathNodesDto locations)
     {
-        var isUneven = search is { Nodes.Count: > 0, EmptyNodes.Count: > 0 };
-        var mayDiverge = !use.Mount.ReadOnly && search.Nodes.Count + search.EmptyNodes.Count > 1;
-        var spec = use.Change.Desired;
+        var isUneven = locations is { Nodes.Count: > 0, EmptyNodes.Count: > 0 };
+        var mayDiverge = !bind.Mount.ReadOnly && locations.Nodes.Count + locations.EmptyNodes.Count > 1;
+        var spec = bind.Change.Desired;
         if (!(isUneven || mayDiverge) || spec.TaskTemplate?.Placement?.Constraints is [_, ..]
             || ServiceOptions.VolumeFailover.Read(spec.Labels))
             return;
-        cli.Error.WriteLine($"Warning: service {use.Change.Name} is not bound to a node by {use.Path}"
-            + (isUneven ? $", which has content only on {string.Join(", ", search.Nodes)}" : "")
+        cli.Error.WriteLine($"Warning: service {bind.Change.Name} is not bound to a node by {bind.Path}"
+            + (isUneven ? $", which has content only on {string.Join(", ", locations.Nodes)}" : "")
             + ". Add a placement constraint.");
     }
 
-    /// <summary>One service's bind mount. The step's <c>Before</c> is null for a new service.</summary>
     private sealed record BindMount(string Path, ServiceChange Change, MountDto Mount)
     {
-        public MountDto? DeployedMount => Change.Current?.Spec.Mounts().FirstOrDefault(old => old.Source == Mount.Source);
+        public MountDto? DeployedMount =>
+            Change.Current?.Spec.Mounts().FirstOrDefault(old => old.Source == Mount.Source);
     }
 }

@@ -13,10 +13,8 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>
-/// Pins services to the node that has their bind-mounted host paths, like node affinity. The pin is stored in the
-/// service's placement record. In routes and DTOs, to "bind" a path means this pinning, not the mount.
-/// </summary>
+/// <summary>Pins services to the node that has their bind-mounted host paths, like node affinity. The pin is stored in
+/// the service's placement record. The API calls a pinned path "bound".</summary>
 internal sealed class PathEndpoints(ApiContext context)
 {
     // Each request is limited, because finding the services that share paths compares all pairs.
@@ -29,7 +27,7 @@ internal sealed class PathEndpoints(ApiContext context)
     {
         routes.MapGet("/swarmnet/v1/paths", ListAsync).Requires(Verb.Read, "service");
         routes.MapGet("/swarmnet/v1/paths/nodes", SearchAsync).Requires(Verb.Read, "service");
-        routes.MapPost("/swarmnet/v1/paths/bind", BindAsync).Requires(Verb.Update, "service");
+        routes.MapPost("/swarmnet/v1/paths/bind", PinAsync).Requires(Verb.Update, "service");
         routes.MapPost("/swarmnet/v1/paths/reset", ResetAsync).Requires(Verb.Update, "volume");
         routes.MapGet("/swarmnet/v1/nodes/{id}/paths", ListForNodeAsync).Requires(Verb.Update, "node");
     }
@@ -41,8 +39,8 @@ internal sealed class PathEndpoints(ApiContext context)
         var list = new BoundPathsDto
         {
             Paths = PathsOf(HostPathPins.RecordsIn(state, manager.Namespace)),
-            AcceptsUploads = state.Format >= Formats.DataSafety,
-            RemovedWriters =
+            AcceptsUploads = state.Format >= Formats.DataSafety, // all managers run version 0.4 or later
+            RemovedWriters = // removed services that had writable host paths but no pin
             [
                 .. from record in state.Placements.Values
                    where record.Namespace == manager.Namespace && record is { Pin: null, Nodes.IsEmpty: false }
@@ -74,7 +72,7 @@ internal sealed class PathEndpoints(ApiContext context)
         await Respond.JsonAsync(http, found, PathJson.Wire.PathNodesDto);
     }
 
-    private async Task BindAsync(HttpContext http)
+    private async Task PinAsync(HttpContext http)
     {
         var manager = RequireManager(http);
         var request = await RequestBody.ReadAsync(http, PathJson.Wire.PathBindRequestDto);
@@ -82,11 +80,11 @@ internal sealed class PathEndpoints(ApiContext context)
         HostPathPinner pinner = null!;
         await manager.CommitAsync(state =>
         {
-            // The node that most likely has the project folder: the client's host, or else this manager.
-            var origin = state.Nodes.Values.FirstOrDefault(
+            // The project folder is on this manager if the client is local, or else probably on the client's host.
+            var projectNode = state.Nodes.Values.FirstOrDefault(
                     node => !request.Local && node.IsReady && node.Description.Hostname == request.Hostname)
                 ?? Lookups.Node(state, $"{context.Node.Status.NodeId}");
-            pinner = new HostPathPinner(state, origin, request.Local, manager.Time.GetUtcNow());
+            pinner = new HostPathPinner(state, projectNode, request.Local, manager.Time.GetUtcNow());
             return pinner.PinPaths(services);
         }, http.RequestAborted);
         await RespondAsync(http, pinner.Records, pinner.Warnings);
@@ -161,7 +159,7 @@ internal sealed class PathEndpoints(ApiContext context)
                Node = record.Pin!.Hostname,
                Local = record.Pin.NodeId == context.Node.Status.NodeId,
                Writable = path.IsWritable,
-               Confirmed = record.Pin.IsConfirmed,
+               Confirmed = record.Pin.IsConfirmed, // a task has run on the node, or a user has chosen it
            },
     ];
 }

@@ -51,6 +51,7 @@ internal sealed class ProxyTable
 
     public AddressRanges ProxyProtocolPeers { get; }
 
+    /// <summary>Applies IP allow-lists to gateway requests that come from tasks.</summary>
     public TaskClients Clients { get; }
 
     public IPAddress? SourceAddress { get; }
@@ -63,9 +64,10 @@ internal sealed class ProxyTable
 
     public Dictionary<IPAddress, Upstream> ByVirtualAddress { get; } = [];
 
-    /// <summary>An alias is the address and port of a service name, like a port of a Kubernetes Service.</summary>
+    /// <summary>The upstreams behind each address and port of a service name (a Kubernetes Service).</summary>
     public Dictionary<IPEndPoint, MeshAliasTarget> ByAlias { get; } = [];
 
+    /// <summary>This node's tasks, to identify the source of a service mesh request.</summary>
     public Dictionary<IPAddress, ProxyCaller> CallersByAddress { get; } = [];
 
     /// <summary>Also updates the upstreams that both tables share.</summary>
@@ -81,7 +83,7 @@ internal sealed class ProxyTable
         return new ProxyTable(config, upstreams, this);
     }
 
-    /// <summary>A path is normalized, and refused for a dot segment, only if its host has prefix routes.</summary>
+    /// <summary>Finds the route. Only hosts with prefix routes normalize the path, and reject "." and "..".</summary>
     public (GatewayRoute? Route, bool HasDotSegment) Match(ReadOnlySpan<char> host, string target)
     {
         var exact = Hosts.Exact(host);
@@ -99,7 +101,7 @@ internal sealed class ProxyTable
     {
         if (paths is not { HasPrefixes: true })
             return (paths?.Root, false);
-        var path = RequestPath.Normalize(target);
+        var path = RequestPath.Normalize(target); // empty if the path has a dot segment
         return path.IsEmpty ? (null, true) : (paths.Find(path), false);
     }
 
@@ -108,13 +110,13 @@ internal sealed class ProxyTable
         var http = service.Http;
         var reserved = http.Scopes.IsEmpty ? null : new ReservedHeaders(http.Scopes);
         var rules = RulesOf(http.Gateway);
-        // A scope is a host and path with rules of its own. An empty host stands for all other hosts.
-        var scopes = http.Scopes.GroupBy(scope => scope.Host, scope => (scope.Path, RulesOf(scope.Policy)))
+        // Scopes override the rules for a host and path, like nginx locations. An empty host means all other hosts.
+        var overrides = http.Scopes.GroupBy(scope => scope.Host, scope => (scope.Path, RulesOf(scope.Policy)))
             .ToDictionary(host => host.Key, host => new ScopeTable(host));
-        return http.Routes.Select(route => new GatewayRoute(
-            route, Upstreams[service.Id], rules, scopes.GetValueOrDefault(route.Host) ?? scopes.GetValueOrDefault("")));
+        return http.Routes.Select(route => new GatewayRoute(route, Upstreams[service.Id], rules,
+            overrides.GetValueOrDefault(route.Host) ?? overrides.GetValueOrDefault("")));
 
-        RouteRules RulesOf(GatewayPolicy policy) => new(policy, http.Pages)
+        RouteRules RulesOf(GatewayPolicy policy) => new(policy, http.Pages) // Pages: custom error pages
         {
             BasicAuth = policy.BasicAuth is { } file ? BasicAuthOf(file) : null,
             ForwardAuth = policy.ForwardAuth is { } auth ? new ForwardAuthHandler(auth, Upstreams) : null,
