@@ -4,12 +4,11 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// Chooses the restic snapshot to restore: the requested one, or else the newest valid one. Sibling volumes, which were
-/// backed up in the same consistency group, are restored too if the same tasks still write to them. Pure.
-/// <para>A cluster that was restored from a backup is a fork, and may share the repository with its ancestors. A
-/// snapshot's rank is 0 if an unrelated cluster took it, and rises from the oldest ancestor to this cluster.</para>
-/// </summary>
+/// <summary>Chooses the restic snapshot to restore: the requested one, or else the newest valid one. Sibling volumes,
+/// which were backed up in one stop of their tasks, are restored too if those tasks still write to them.</summary>
+/// <remarks>Pure. Clusters may share a repository. A cluster that is restored from a backup gets a new ID, and the
+/// original is its ancestor. A snapshot's rank is 0 if an unrelated cluster took it, and rises from the oldest ancestor
+/// to this cluster. A lineage ID identifies a volume's data: a move keeps the ID, and a wipe changes it.</remarks>
 public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
 {
     private readonly VolumeSiblings _siblings = new(state, run.Namespace);
@@ -36,11 +35,12 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         var mainRun = run with
         {
             Snapshot = snapshot.Id,
+            // The restored volume gets the lineage ID that later backups will accept as its real data.
             LineageId = IsFromSameVolume ? history.AcceptanceOf(run.Source).LineageIdAfterRestoreOf(snapshot) : "",
             Group = siblings.Count > 0 ? run.Id : "",
         };
         if (!isDump)
-            mainRun = AsFileRestore(mainRun);
+            mainRun = WithoutDumpOptions(mainRun);
         var siblingWarnings = isDump || !WarnsAboutSiblings ? [] : SiblingWarnings(snapshot, siblings);
         foreach (var warning in WarningsOf(snapshot).Concat(siblingWarnings))
             mainRun = mainRun.WithWarning(warning);
@@ -59,7 +59,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
                 $"snapshot {snapshot.Id[..8]} holds files, not a dump: restore it without --command");
     }
 
-    private static BackupRun AsFileRestore(BackupRun restore) => restore with
+    private static BackupRun WithoutDumpOptions(BackupRun restore) => restore with
     {
         LoadsIntoNewVolume = false, CopiesFiles = false, UsesTemporaryService = false,
         Settings = restore.Settings with { Command = [] },
@@ -106,10 +106,10 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             throw StorageException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
                 + $"{history.DefectOf(run.Source, suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, "
                 + $"or {chosenOption}");
-        if (DivergedSnapshot(chosen) is { } diverged)
+        if (SnapshotOfDivergedAncestor(chosen) is { } diverged)
             throw StorageException.Conflict("the original of a restored cluster has continued its backups. Add "
                 + $"--snapshot {diverged.Id[..8]} for the original's data of {TimeOf(diverged)}, or {chosenOption}");
-        if (SnapshotOfOtherCluster(chosen) is { } other && !Owners.IsOwn(chosen))
+        if (AlternativeDueToRehearsal(chosen) is { } other && !Owners.IsOwn(chosen))
             throw StorageException.Conflict("the newer snapshot is from a restored cluster, which may have been a "
                 + $"rehearsal. Add --snapshot {other.Id[..8]} for the data of {TimeOf(other)}, or {chosenOption}");
         if (NewerCopyThan(chosen) is { } copy)
@@ -123,20 +123,27 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         .SkipWhile(s => s.Id != chosen.Id).Skip(1)
         .LastOrDefault(s => Owners.RankOf(s) >= Owners.RankOf(chosen) && history.IsAfterDataLoss(run.Source, s));
 
-    /// <summary>A valid snapshot that an ancestor of this cluster took after the fork.</summary>
-    private ResticSnapshot? DivergedSnapshot(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
+    /// <summary>A valid snapshot of an ancestor that kept running after a cluster was restored from it. If this cluster
+    /// took the chosen snapshot, only a newer one counts.</summary>
+    private ResticSnapshot? SnapshotOfDivergedAncestor(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .Where(s => Owners.HasDiverged(s) && Owners.RankOf(s) < Owners.RankOf(chosen))
         .LastOrDefault(s => IsValid(s) && (s.Time > chosen.Time || !Owners.IsOwn(chosen)));
 
-    /// <summary>A valid snapshot of another cluster, if it or the chosen one may be from a restore rehearsal.</summary>
-    private ResticSnapshot? SnapshotOfOtherCluster(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
-        .Where(s => IsValid(s) && SnapshotNames.OwnerOf(s) != SnapshotNames.OwnerOf(chosen))
-        .LastOrDefault(s =>
-            Owners.IsOfUnrelatedRestore(chosen) || (Owners.IsOfUnrelatedRestore(s) && s.Time > chosen.Time));
+    /// <summary>An unrelated cluster that was itself restored from a backup may be only a rehearsal. If such a cluster
+    /// took the newer of two valid snapshots, the user must choose. Returns the one that was not chosen.</summary>
+    private ResticSnapshot? AlternativeDueToRehearsal(ResticSnapshot chosen)
+    {
+        var ofOtherClusters = history.SnapshotsOf(run.Source)
+            .Where(s => IsValid(s) && SnapshotNames.OwnerOf(s) != SnapshotNames.OwnerOf(chosen));
+        return Owners.IsOfUnrelatedRestore(chosen)
+            ? ofOtherClusters.LastOrDefault() // older, because a default of rank 0 is the newest valid snapshot
+            : ofOtherClusters.LastOrDefault(s => Owners.IsOfUnrelatedRestore(s) && s.Time > chosen.Time);
+    }
 
     private bool IsValid(ResticSnapshot snapshot) => history.DefectOf(run.Source, snapshot) is null;
 
-    /// <summary>Finds a node's stale copy of the volume, left by a move or failover after the snapshot.</summary>
+    /// <summary>Finds a node's stale copy of the volume, left by a move or failover after the snapshot. A failover
+    /// starts on a copy with other data, and records a warning on that copy.</summary>
     private Volume? NewerCopyThan(ResticSnapshot snapshot)
     {
         if (!IsFromSameVolume || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var active])
@@ -148,7 +155,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         return state.Volumes.StartingWith($"{active.Name}/").Select(pair => pair.Value)
             .Where(copy => copy is { IsStale: true, IsIncomplete: false, IsCreated: true, RemovalId.Length: 0 })
             .Where(copy => copy.LineageId == lineageId && state.Node(copy.NodeId) is { IsDown: false })
-            .Where(copy => copy.Generation > snapshot.Time.ToUnixTimeMilliseconds()) // about when it became stale
+            .Where(copy => copy.Generation > snapshot.Time.ToUnixTimeMilliseconds()) // about the time it became stale
             .MaxBy(copy => copy.Generation);
     }
 
@@ -169,7 +176,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         if (state.Node(run.NodeId!.Value) is { } node
             && new RestoreTargets(state, run.Namespace, volume).ProblemOf(node) is { } problem)
             throw SiblingError(chosen, problem);
-        return AsFileRestore(run) with
+        return WithoutDumpOptions(run) with
         {
             Id = RunGroups.RunIdOf(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
             Volume = volume, Source = volume, Snapshot = match.Id,

@@ -9,9 +9,6 @@ internal sealed class SnapshotRetention(
     /// <summary>Keeps a backup of damaged data from displacing the good snapshot of the same period at once.</summary>
     public static readonly TimeSpan MinAge = TimeSpan.FromHours(48);
 
-    private const int DaysPerWeek = 7;
-    private const int MonthsPerYear = 12;
-
     private readonly Dictionary<string, HashSet<string>> _keptIdsByVolume = new(StringComparer.Ordinal);
 
     /// <summary>The snapshots to delete, oldest first. Snapshots that another cluster took never expire.</summary>
@@ -27,9 +24,8 @@ internal sealed class SnapshotRetention(
             .. newestFirst.Take(rules.Last),
             .. Periods(rules.Hourly, time => time.Ticks / TimeSpan.TicksPerHour),
             .. Periods(rules.Daily, time => time.Ticks / TimeSpan.TicksPerDay),
-            // Tick 0 is on a Monday.
-            .. Periods(rules.Weekly, time => time.Ticks / TimeSpan.TicksPerDay / DaysPerWeek),
-            .. Periods(rules.Monthly, time => (time.Year * MonthsPerYear) + time.Month),
+            .. Periods(rules.Weekly, time => time.Ticks / TimeSpan.TicksPerDay / 7), // tick 0 is on a Monday
+            .. Periods(rules.Monthly, time => (time.Year * 12) + time.Month),
         ];
 
         IEnumerable<ResticSnapshot> Periods(int count, Func<DateTime, long> periodOf) =>
@@ -50,13 +46,14 @@ internal sealed class SnapshotRetention(
         if (_keptIdsByVolume.TryGetValue(volume, out var kept))
             return kept;
         var rules = rulesOf(volume) ?? new BackupRetention();
-        var all = history.SnapshotsOf(volume).Where(history.IsOwn).Reverse().ToList();
-        // The rules are applied separately to the snapshots without defects, so that others cannot displace them.
+        var all = history.SnapshotsOf(volume).Where(history.IsOwn).Reverse().ToList(); // newest first
+        // Snapshots of a failed backup or of lost data must not displace good ones, so the rules apply to both lists.
         var good = all.FindAll(snapshot => history.DefectOf(volume, snapshot) is null);
-        // Each reset gives the volume a new data ID. Data written after the last good snapshot may be valuable too.
+        // A volume gets a new lineage ID each time its data is replaced. Data that was written after the last good
+        // snapshot may be valuable too, so keep the newest snapshot of each such lineage.
         var newestPerLineageId = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
             .Where(SnapshotNames.HasLineageId).DistinctBy(SnapshotNames.LineageIdOf);
-        // An emptied volume counts as data loss, so keep the snapshot that records that the user has accepted it.
+        // An emptied volume counts as data loss. Keep the snapshot that records the user's acceptance of that loss.
         var acceptedEmpty = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
         var recent = all.Where(snapshot => rules.HasPeriods && now - snapshot.Time < MinAge);
         ResticSnapshot[] snapshots =

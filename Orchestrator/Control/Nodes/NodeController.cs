@@ -5,7 +5,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Nodes;
 
-/// <summary>Evicts tasks that a node may no longer run, whenever the node changes.</summary>
+/// <summary>Evicts tasks that a node may no longer run, whenever the node changes. Like Kubernetes' Eviction API,
+/// <see cref="StopPermit"/> enforces disruption budgets.</summary>
 public sealed class NodeController : IController
 {
     /// <summary>Blocked evictions are polled: no watch fires when a replica gets ready or a restore ends.</summary>
@@ -35,7 +36,7 @@ public sealed class NodeController : IController
             ? []
             : now.TasksOf(id).Values.Select(task => task.NodeId?.Value).OfType<string>();
 
-    /// <summary>The task's node if it is drained, but the task started too late to be marked for eviction.</summary>
+    /// <summary>The task's node if a drain applies to the task, but the task started too late to be marked.</summary>
     private static string? DrainedNodeOf(StateSnapshot state, string key) =>
         state.Tasks.TryGetValue(key, out var task) && task.Desired <= TaskState.Complete
             && task.Status.State == TaskState.Running && NodeEviction.DrainEvictionOf(task) is null
@@ -47,11 +48,11 @@ public sealed class NodeController : IController
     {
         if (context.State.Node(new NodeId(key)) is not { } node)
             return new ControllerDecision([], null);
-        var budgets = new DisruptionCheck(context.State, context.Now); // like PodDisruptionBudgets
+        var budgets = new DisruptionCheck(context.State, context.Now);
         var toEvict = TasksToEvict.Find(context.State, node);
         var evictions = new List<Change>();
         foreach (var (task, cause, reason) in toEvict)
-            if (StopPermit.Request(budgets, [task], cause, out _) is { } permit)
+            if (StopPermit.Request(budgets, [task], cause, out _) is { } permit) // null while the eviction is blocked
                 evictions.Add(Change.Update(permit.Evict(task, reason)));
         var changes = evictions.Concat(DrainChanges(context, node)).DistinctBy(change => change.Key).ToList();
         // The transactions apply only if the node is unchanged, so that a node that has recovered keeps its tasks.
@@ -63,7 +64,7 @@ public sealed class NodeController : IController
             [.. parts], evictions.Count < toEvict.Length ? context.Now + RetryInterval : null);
     }
 
-    /// <summary>Marks a drained node's tasks to move within their disruption budgets, and unmarks the others.</summary>
+    /// <summary>Marks the tasks that a drain applies to for a graceful move, and unmarks the others.</summary>
     private static IEnumerable<Change> DrainChanges(ReconcileContext context, Node node)
     {
         if (context.State.Format < Formats.Lifecycle)
@@ -85,5 +86,5 @@ public sealed class NodeController : IController
     private static bool NeedsDrainMark(StateSnapshot state, ServiceTask task) =>
         task.Status.State == TaskState.Running && NodeEviction.DrainEvictionOf(task) is null
         && (task.PinnedNode is null || NodeEviction.IsProtectedFromDrain(state, task))
-        && NodeEviction.IsDrained(state, task);
+        && NodeEviction.IsDrained(state, task); // its node is drained, and the task does not wait for a volume move
 }

@@ -6,19 +6,17 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>Chooses the tasks to preempt so that a pending task (the claimant) gets its fair share.</summary>
-/// <remarks>
-/// A queue is a namespace under fair-share scheduling, as in Kueue. Its level is its weighted share: its fraction of
-/// the cluster divided by its weight. A donor is a queue whose tasks (the victims) are preempted. For each victim, the
-/// donor must keep its guaranteed amount and a minimum level in at least one resource that the victim reserves. This
-/// prevents preemption loops: the victim's replacement would exceed both, so it cannot preempt the claimant in return.
-/// </remarks>
+/// <summary>Chooses the tasks to preempt so that a pending task (the preemptor) gets its fair share.</summary>
+/// <remarks>A queue is a namespace under fair-share scheduling, as in Kueue. Its weighted share is its fraction of the
+/// cluster divided by its weight. For each victim, the victim's queue must keep its guaranteed amount and a minimum
+/// weighted share in at least one resource that the victim reserves. This prevents preemption loops: the victim's
+/// replacement would exceed both, so it cannot preempt in return.</remarks>
 internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemptions, QueueShares shares)
 {
     /// <summary>The search ends when it has found this many nodes to choose from.</summary>
     private const int MaxPlans = 16;
 
-    /// <summary>The weighted share that donors must keep: the fair one, or the claimant's new one if higher.</summary>
+    /// <summary>The weighted share that victim queues keep: the fair one, or the preemptor's if higher.</summary>
     /// <returns>0 for a task within its guarantee; null if it may not preempt, or no queue has a surplus</returns>
     public double? MinDonorShareFor(PendingGroup pending)
     {
@@ -28,32 +26,32 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         var isGuaranteed = queue.FitsGuarantee(requested);
         if (!isGuaranteed && queue.Settings.Reclaim != ReclaimPolicy.FairShare)
             return null;
-        var minShare = isGuaranteed ? 0 : Math.Max(shares.FairWeightedShare, queue.WeightedShareWith(requested, 1));
-        return shares.All.Any(other => other != queue && other.HasSurplus(minShare)) ? minShare : null;
+        var share = isGuaranteed ? 0 : Math.Max(shares.FairWeightedShare, queue.WeightedShareWith(requested, tasks: 1));
+        return shares.All.Any(other => other != queue && other.HasSurplus(share)) ? share : null;
     }
 
-    /// <summary>Prefers a plan without victims, then the donors with the largest shares, then fewer victims.</summary>
+    /// <summary>Prefers a plan without victims, then victim queues with large shares, then fewer victims.</summary>
     public EvictionPlan? Plan(PendingGroup pending, List<Candidate> nodes, double minShare)
     {
         foreach (var node in nodes)
             if (preemptions.PlanWithoutVictims(pending.Group, node) is { } free)
                 return free;
-        var donorShares = shares.All.Where(other => other != pending.Queue && other.HasSurplus(minShare))
-            .ToDictionary(queue => queue, queue => queue.RetainedShare());
-        var plans = nodes.Select(node => PlanOn(node, pending, donorShares, minShare)).OfType<EvictionPlan>();
-        return plans.Take(MaxPlans).OrderByDescending(plan => plan.Victims.Min(victim => donorShares[QueueOf(victim)]))
+        var queueShares = shares.All.Where(other => other != pending.Queue && other.HasSurplus(minShare))
+            .ToDictionary(queue => queue, queue => queue.RetainedShare()); // without tasks that are already stopping
+        var plans = nodes.Select(node => PlanOn(node, pending, queueShares, minShare)).OfType<EvictionPlan>();
+        return plans.Take(MaxPlans).OrderByDescending(plan => plan.Victims.Min(victim => queueShares[QueueOf(victim)]))
             .ThenBy(plan => plan).FirstOrDefault();
     }
 
-    /// <summary>Adds victims, largest donor share first, until the task fits. Then drops redundant victims.</summary>
+    /// <summary>Adds victims, largest queue share first, until the task fits. Then drops redundant victims.</summary>
     private EvictionPlan? PlanOn(
-        Candidate node, PendingGroup pending, Dictionary<QueueShare, double> donorShares, double minShare)
+        Candidate node, PendingGroup pending, Dictionary<QueueShare, double> queueShares, double minShare)
     {
         var placedTasks = preemptions.PlacedTasks.Of(node.Node);
         var initial = preemptions.AllocatedBeforeVictims(pending.Preemptor, node);
         var (chosen, remaining) = (new List<PlacedTask[]>(), initial);
-        var candidates = placedTasks.Where(placed => donorShares.ContainsKey(QueueOf(placed)));
-        foreach (var placed in candidates.OrderByDescending(candidate => donorShares[QueueOf(candidate)]))
+        var candidates = placedTasks.Where(placed => queueShares.ContainsKey(QueueOf(placed)));
+        foreach (var placed in candidates.OrderByDescending(candidate => queueShares[QueueOf(candidate)]))
         {
             if (Fits(remaining))
                 break;
@@ -82,7 +80,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     /// task's network or volumes</returns>
     private PlacedTask[]? VictimSetOf(PlacedTask target, ImmutableArray<PlacedTask> placedTasks)
     {
-        if (target.IsStopping || target.Task.Eviction is not null || target.Task.Allocation is { Shared.IsEmpty: false })
+        if (target is { IsStopping: true } or { Task.Eviction: not null } or { Task.Allocation.Shared.IsEmpty: false })
             return null;
         var dependents = SharedTasks.AllDependentsOf(target.Task, state);
         PlacedTask[] victims = dependents.Count == 0
@@ -95,7 +93,8 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     private bool IsPinnedToNode(PlacedTask placed) =>
         placed.Task.PinnedNode is not null || LocalData.Has(state, placed.Task);
 
-    private static bool FreesLackingResource(PlacedTask[] victims, PendingGroup pending, NodeAllocation allocated, Candidate node)
+    private static bool FreesLackingResource(
+        PlacedTask[] victims, PendingGroup pending, NodeAllocation allocated, Candidate node)
     {
         var request = pending.Group.Request;
         var remaining = victims.Aggregate(allocated, (rest, victim) => victim.SubtractFrom(rest));
@@ -112,14 +111,14 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         });
     }
 
-    /// <summary>Whether the donor of the last victim set can afford to lose all victims chosen from it.</summary>
+    /// <summary>Whether the queue of the last victim set can afford to lose all victims chosen from it.</summary>
     private bool CanSpare(PlacedTask[][] victimSets, double minShare)
     {
         var queue = QueueOf(victimSets[^1][0]);
-        PlacedTask[][] donorSets = [.. victimSets.Where(victims => QueueOf(victims[0]) == queue)];
-        var lostByResource = TasksOf(donorSets).SelectMany(victim => ResourceAmount.Of(victim.Spec))
+        PlacedTask[][] setsOfQueue = [.. victimSets.Where(victims => QueueOf(victims[0]) == queue)];
+        var lostByResource = TasksOf(setsOfQueue).SelectMany(victim => ResourceAmount.Of(victim.Spec))
             .AggregateBy(item => item.Resource, 0.0, (sum, item) => sum + item.Amount).ToDictionary();
-        return donorSets.All(victims => victims.SelectMany(victim => ResourceAmount.Of(victim.Spec))
+        return setsOfQueue.All(victims => victims.SelectMany(victim => ResourceAmount.Of(victim.Spec))
             .Any(item => queue.CanSpare(item.Resource, lostByResource[item.Resource], minShare)));
     }
 

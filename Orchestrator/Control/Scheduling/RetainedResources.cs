@@ -5,8 +5,11 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Keeps the reservations and host ports of a task that an update, backup, restore or volume move has stopped,
-/// until its replacement is placed. They are derived from the state, and count as node usage for one scheduling run.
-/// A task depends on the tasks whose network or volumes it shares, as with <c>network_mode: service:NAME</c>.</summary>
+/// until its replacement is placed. A task's dependencies are the tasks whose network or volumes it shares.</summary>
+/// <remarks>Each scheduling cycle derives the reservations from the state, and uses them in this order:
+/// 1. <see cref="AddTo"/> counts all reservations as allocated on their nodes.
+/// 2. Before each batch of tasks, <see cref="ReleaseFor"/> frees the reservations that the batch may use.
+/// 3. <see cref="MarkPlaced"/> records the placed tasks. The next release restores the unused reservations.</remarks>
 internal sealed class RetainedResources
 {
     private readonly StateSnapshot _state;
@@ -15,8 +18,8 @@ internal sealed class RetainedResources
     /// <summary>Keyed by the service whose tasks may use the resources.</summary>
     private readonly Dictionary<ServiceId, List<Reservation>> _byService = [];
 
-    private readonly List<Reservation> _released = [];
-    private readonly HashSet<TaskId> _placed = [];
+    private readonly List<Reservation> _releasedForBatch = [];
+    private readonly HashSet<TaskId> _placedTasks = [];
 
     private RetainedResources(StateSnapshot state, CandidateTable table) => (_state, _table) = (state, table);
 
@@ -29,45 +32,44 @@ internal sealed class RetainedResources
         return retained;
     }
 
-    /// <returns>the stopped task whose resources this unplaced task may take over; null if there is none</returns>
+    /// <returns>the task that this unscheduled task replaces, if an update or a volume lock has stopped that task or
+    /// one of its dependencies; otherwise null</returns>
     public static ServiceTask? PredecessorOf(StateSnapshot state, ServiceTask task)
     {
         if (task is not { NodeId: null, Run: 0, Restart: { } restart } // a job's task has Run > 0
-            || state.Task(restart.Replaces) is not { NodeId: not null, Desired: TaskState.Shutdown } old)
+            || state.Task(restart.Replaces) is not { NodeId: not null, Desired: TaskState.Shutdown } replaced)
             return null;
-        foreach (var stopped in DisruptionCheck.WithDependencies(state, old))
+        foreach (var related in DisruptionCheck.WithDependencies(state, replaced)) // begins with the task itself
         {
             var nextRevision =
-                stopped.Id == old.Id ? task.Revision : state.Service(stopped.ServiceId)?.TemplateRevision;
-            var isStoppedByUpdate = nextRevision is not null && nextRevision != stopped.Revision
-                && stopped is { Eviction: null, Desired: TaskState.Shutdown };
-            if (isStoppedByUpdate || VolumeLocks.EvictedByLock(stopped)) // evicted for a backup, restore or move
-                return old;
+                related.Id == replaced.Id ? task.Revision : state.Service(related.ServiceId)?.TemplateRevision;
+            var isStoppedByUpdate = nextRevision is not null && nextRevision != related.Revision
+                && related is { Eviction: null, Desired: TaskState.Shutdown };
+            if (isStoppedByUpdate || VolumeLocks.EvictedByLock(related)) // evicted for a backup, restore or move
+                return replaced;
         }
         return null;
     }
 
-    /// <summary>Releases a service's retained resources so that its tasks can be placed on them. Resources that the
-    /// previous call released, and that no task took, are reserved again.</summary>
     /// <param name="isNext">selects the replacement tasks that are about to be placed</param>
     public void ReleaseFor(ServiceId service, Func<ServiceTask, bool> isNext)
     {
-        foreach (var retained in _released.Where(item => !_placed.Contains(item.Replacement.Id)))
+        foreach (var retained in _releasedForBatch.Where(item => !_placedTasks.Contains(item.Replacement.Id)))
             SetReserved(retained, true);
-        _released.Clear();
+        _releasedForBatch.Clear();
         foreach (var retained in _byService.GetValueOrDefault(service) ?? [])
         {
             if (!retained.IsReserved || retained.Replacement.NodeId is not null || !isNext(retained.Replacement))
                 continue;
             SetReserved(retained, false);
-            _released.Add(retained);
+            _releasedForBatch.Add(retained);
         }
     }
 
     public void MarkPlaced(ServiceTask task)
     {
-        if (_released.Count > 0)
-            _placed.Add(task.Id);
+        if (_releasedForBatch.Count > 0)
+            _placedTasks.Add(task.Id);
     }
 
     /// <summary>Counts the stopped tasks toward their service's per-node replica limit and anti-affinity.</summary>
@@ -77,33 +79,34 @@ internal sealed class RetainedResources
             return;
         foreach (var reservation in reservations)
             if (reservation.IsReserved && reservation.Replacement.ServiceId == group.Request.Service)
-                group.AddReservation(reservation.Node);
+                group.AddReservation(reservation.Node); // counts as one of the service's tasks on that node
     }
 
     private void ReserveAll()
     {
         var stored = _state.All(StoredKinds.VolumeMoves);
-        List<VolumeMove> moves = stored.IsEmpty ? [] : [.. stored.Values.Where(IsStoppingTasks)];
-        // A moving task that has not ended yet also needs resources on the target node.
+        List<VolumeMove> moves = stored.IsEmpty ? [] : [.. stored.Values.Where(KeepsTasksDown)];
+        // A moving task that has not ended has no replacement yet, so it reserves the target node for itself.
         foreach (var move in moves.Where(move => move.IsBeforeCutover))
             foreach (var task in _state.TasksOn(move.Source).Values)
                 if (task.Status.State.HoldsResources() && IsMovedBy(move, task))
-                    Reserve(task, task, move.Target);
+                    Reserve(replacement: task, stopped: task, move.Target);
         foreach (var task in _state.UnscheduledTasks)
         {
             if (task.Restart is null || PredecessorOf(_state, task) is not { } old || !old.Status.State.IsTerminal())
                 continue;
             var move = moves.Find(candidate => IsMovedBy(candidate, old));
-            Reserve(task, old, move?.Target);
-            // Before the cutover, a failed move returns the task to its source node, so reserve resources there too.
+            Reserve(task, old, move?.Target); // does nothing without a move
+            // Keep the old node too, unless a move has passed its cutover. Until then, a failed move returns to it.
             if (move is null || move.IsBeforeCutover)
                 Reserve(task, old, old.NodeId);
         }
     }
 
-    /// <summary>Whether the move keeps its tasks stopped. The phase alone does not show this: a dry run of the cutover
-    /// releases the source volume's lock without changing the phase, and counts the tasks' resources itself.</summary>
-    private bool IsStoppingTasks(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
+    /// <summary>A move's tasks are down after its cutover (the phase Starting), and before it while the source volume
+    /// is locked. Testing the lock, not the phase, excludes a move that is only being simulated as complete: the
+    /// simulation unlocks the volume, and counts the tasks' resources itself.</summary>
+    private bool KeepsTasksDown(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
         || (move.IsBeforeCutover && _state.VolumesOn(move.Source).Any(
             copy => copy is { IsActive: true, Lock.StopsTasks: true } && copy.Lock.Operation == move.Id));
 
@@ -111,12 +114,12 @@ internal sealed class RetainedResources
         && DisruptionCheck.WithDependencies(_state, task).SelectMany(related => VolumeMounts.Of(_state, related))
             .Any(mount => move.Volumes.Contains(mount.Name));
 
-    private void Reserve(ServiceTask task, ServiceTask stopped, NodeId? id)
+    private void Reserve(ServiceTask replacement, ServiceTask stopped, NodeId? nodeId)
     {
-        if (id is null || _table.Find(id.Value.Value) is not { } node
-            || !NodeEligibility.Allows(node.Node, _state.SpecOf(task)))
+        if (nodeId is null || _table.Find(nodeId.Value.Value) is not { } node
+            || !NodeEligibility.Allows(node.Node, _state.SpecOf(replacement)))
             return;
-        var retained = new Reservation(task, stopped, node);
+        var retained = new Reservation(replacement, stopped, node);
         SetReserved(retained, true);
         // Also listed under the services that the task depends on, so that its resources never block their placement.
         foreach (var related in DisruptionCheck.WithDependencies(_state, stopped))
@@ -132,7 +135,6 @@ internal sealed class RetainedResources
         _table.ChangeLog.Add(node.Index); // marks the node as changed
     }
 
-    /// <param name="Replacement">the new task; during a move, the old task itself until it has ended</param>
     private sealed record Reservation(ServiceTask Replacement, ServiceTask Stopped, Candidate Node)
     {
         public bool IsReserved { get; set; }

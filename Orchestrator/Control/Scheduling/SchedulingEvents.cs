@@ -5,13 +5,13 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>
-/// Decides which state changes make the scheduler retry pending tasks, like kube-scheduler's queueing hints. Retries
-/// are expensive, and most changes cannot help. <see cref="RequeueEvents.TaskEnds"/> also stands for a freed address or
-/// port, and <see cref="RequeueEvents.TaskPlaced"/> for any change that may satisfy an affinity or a dependency. Pure.
-/// </summary>
+/// <summary>Decides which state changes make the scheduler retry pending tasks, like kube-scheduler's queueing hints.
+/// Retries are expensive, and most changes cannot help. Pure.</summary>
 internal static class SchedulingEvents
 {
+    private const RequeueEvents ResourceFreed = RequeueEvents.TaskEnds;
+    private const RequeueEvents AffinityOrDependency = RequeueEvents.TaskPlaced;
+
     public static RequeueEvents Of(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
     {
         Table.Nodes => OfNode(now.Nodes.GetValueOrDefault(key.Key), before.Nodes.GetValueOrDefault(key.Key)),
@@ -19,16 +19,16 @@ internal static class SchedulingEvents
         Table.Services =>
             OfService(now.Services.GetValueOrDefault(key.Key), before.Services.GetValueOrDefault(key.Key)),
         Table.Clusters => OfCluster(now.Cluster, before.Cluster),
-        // A removed container releases its address, like a finished task.
-        Table.Containers => now.Containers.ContainsKey(key.Key) ? RequeueEvents.None : RequeueEvents.TaskEnds,
-        Table.Standalones => RequeueEvents.TaskEnds | RequeueEvents.TaskPlaced,
-        Table.GatewaySettings => RequeueEvents.TaskEnds, // the gateway may have released a port
-        Table.Volumes or Table.Placements => RequeueEvents.Volumes,
+        // A container that was attached to a cluster network releases its address when it is removed.
+        Table.Containers => now.Containers.ContainsKey(key.Key) ? RequeueEvents.None : ResourceFreed,
+        Table.Standalones => ResourceFreed | AffinityOrDependency, // containers of "docker run"
+        Table.GatewaySettings => ResourceFreed, // the gateway may have released a port
+        Table.Volumes or Table.Placements => RequeueEvents.Volumes, // a placement records a replica's last node
         Table.Namespaces => QueueSettings.AreEqual(QueueOf(key, now), QueueOf(key, before))
             ? RequeueEvents.None
             : RequeueEvents.All,
         Table.Networks => now.Networks.GetValueOrDefault(key.Key) is { ExtraSubnets.IsEmpty: false }
-            ? RequeueEvents.TaskEnds // an added subnet has free addresses
+            ? ResourceFreed // an added subnet has free addresses
             : RequeueEvents.None,
         _ => RequeueEvents.None,
     };
@@ -38,15 +38,15 @@ internal static class SchedulingEvents
     /// <summary>A new name or label may satisfy a task's affinity. A changed priority may allow preemption.</summary>
     private static RequeueEvents OfService(Service? service, Service? old)
     {
-        var events = ReleasesAddressOrPort(old, service) ? RequeueEvents.TaskEnds : RequeueEvents.None;
+        var events = ReleasesAddressOrPort(old, service) ? ResourceFreed : RequeueEvents.None;
         if (!LabelsDiffer(service, old))
             return events;
-        return PriorityOf(service) == PriorityOf(old) ? events | RequeueEvents.TaskPlaced : RequeueEvents.All;
+        return PriorityOf(service) == PriorityOf(old) ? events | AffinityOrDependency : RequeueEvents.All;
     }
 
     private static bool ReleasesAddressOrPort(Service? old, Service? service) => old is not null
         && (old.VirtualAddresses.Except(service?.VirtualAddresses ?? []).Any()
-            || old.PrimaryAddresses.Except(service?.PrimaryAddresses ?? []).Any()
+            || old.PrimaryAddresses.Except(service?.PrimaryAddresses ?? []).Any() // VIPs of a database's primary
             || (GatewayOptions.Domains.IsSet(old.Spec)
                 && (service is null || !GatewayOptions.Domains.IsSet(service.Spec)))
             || old.IngressPorts.Except(service?.IngressPorts ?? []).Any());
@@ -69,17 +69,17 @@ internal static class SchedulingEvents
         // The task may have been both assigned and finished since the previous snapshot.
         var mayHaveHeldResources = HoldsResources(old) || (IsPending(old) && task is not { NodeId: null });
         if (mayHaveHeldResources && !HoldsResources(task))
-            events |= RequeueEvents.TaskEnds;
+            events |= ResourceFreed;
         // Dependent tasks wait while this one is pending. Those that use its network or volumes also wait while it is
         // suspended, as for a backup.
         var wasAssigned = task?.NodeId is not null && task.NodeId != old?.NodeId;
         var wasResumed = old?.Suspension is not null && task?.Suspension is null;
         if (wasAssigned || wasResumed || (IsPending(old) && !IsPending(task)))
-            events |= RequeueEvents.TaskPlaced;
+            events |= AffinityOrDependency;
         return ChangesQueueShare(task, old) ? events | RequeueEvents.Queues : events;
     }
 
-    /// <summary>A namespace's fair share changes when its task is nominated for a node, evicted or stopped.</summary>
+    /// <summary>A fair-share queue's share changes when its task is nominated for a node, evicted or stopped.</summary>
     private static bool ChangesQueueShare(ServiceTask? task, ServiceTask? old) => task is not null && old is not null
         && (task.Nomination != old.Nomination || task.Eviction != old.Eviction
             || ReservationTable.IsStopping(task) != ReservationTable.IsStopping(old));
@@ -93,8 +93,8 @@ internal static class SchedulingEvents
 
     private static RequeueEvents OfNode(Node? node, Node? old)
     {
-        if (node is null)
-            return RequeueEvents.NodeNetworks | RequeueEvents.Volumes | RequeueEvents.Queues; // its tasks end separately
+        if (node is null) // the node's tasks end in separate changes
+            return RequeueEvents.NodeNetworks | RequeueEvents.Volumes | RequeueEvents.Queues;
         if (old is null || (node.IsSchedulable && !old.IsSchedulable))
             return RequeueEvents.All;
         var (current, previous) = (node.Description, old.Description);
@@ -104,7 +104,7 @@ internal static class SchedulingEvents
         if (!AreEqual(current.Resources, previous.Resources) || !AreEqual(current.Reserved, previous.Reserved))
             events |= RequeueEvents.Capacity;
         if (node.IsSchedulable != old.IsSchedulable || QueueShares.AddsCapacity(node) != QueueShares.AddsCapacity(old))
-            events |= RequeueEvents.Queues;
+            events |= RequeueEvents.Queues; // the capacity that the fair-share queues divide has changed
         if (AttributesDiffer(node, old))
             events |= RequeueEvents.NodeLabels;
         if (!current.Images.SequenceEqual(previous.Images) || !current.Plugins.SequenceEqual(previous.Plugins))
@@ -135,6 +135,6 @@ internal static class SchedulingEvents
         || !node.Description.EngineLabels.SequenceEqual(old.Description.EngineLabels);
 
     /// <summary>The cluster object also changes for unrelated reasons, such as token rotation.</summary>
-    private static RequeueEvents OfCluster(Cluster? cluster, Cluster? old) =>
-        RequeueEvents.Volumes | (cluster?.Spec.Overcommit == old?.Spec.Overcommit ? RequeueEvents.None : RequeueEvents.Capacity);
+    private static RequeueEvents OfCluster(Cluster? now, Cluster? old) => RequeueEvents.Volumes
+        | (now?.Spec.Overcommit == old?.Spec.Overcommit ? RequeueEvents.None : RequeueEvents.Capacity);
 }

@@ -9,8 +9,8 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>A working copy of one service's tasks during a reconciliation. Each step sees the changes of the earlier
 /// ones. A prepared task has the desired state Ready: it is set up, but not started. As in Swarm, states are ordered,
-/// and desired states above Complete mean "stop". An <see cref="DisruptionCheck"/> checks each stop against the
-/// disruption budgets.</summary>
+/// and desired states above Complete mean "stop". <see cref="StopPermit"/> makes every change to a desired state.
+/// Stopping a live task needs a permit, which enforces disruption budgets like Kubernetes' Eviction API.</summary>
 internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 {
     /// <summary>Blocked stops are polled: no event signals a change in a disruption budget or a restore.</summary>
@@ -37,9 +37,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     {
         get
         {
-            if (_isWaitKnown)
-                return _waitReason;
-            if (State.Format >= Formats.Lifecycle && State.Service(service) is { } owner)
+            if (!_isWaitKnown && State.Format >= Formats.Lifecycle && State.Service(service) is { } owner)
                 _waitReason = StartGate.ReasonToWait(State, owner);
             _isWaitKnown = true;
             return _waitReason;
@@ -90,24 +88,23 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         return budgets;
     }
 
-    /// <summary>Whether the task may be stopped now. If so, the gate counts it as stopped in later checks.</summary>
-    /// <param name="budgets">null for the plan's own gate, whose preconditions are added to the transaction</param>
+    /// <summary>Whether the disruption budgets let the task stop now. If so, later checks count it as down.</summary>
+    /// <param name="budgets">null for the plan's own check, whose preconditions are added to the transaction</param>
     public bool TryAdmitStop(ServiceTask task, StopCause cause, DisruptionCheck? budgets = null) =>
-        PermitFor([task], cause, budgets) is not null;
+        RequestStopPermit([task], cause, budgets) is not null;
 
     /// <summary>Stops all of the tasks, or none if the rules of the cause do not allow it now.</summary>
     /// <param name="desired">Shutdown, or Remove to delete them afterwards</param>
     public bool TryStop(IReadOnlyCollection<ServiceTask> tasks, StopCause cause, TaskState desired = TaskState.Shutdown)
     {
         ServiceTask[] running = [.. tasks.Where(task => _tasks[task.Key].Desired <= TaskState.Complete)];
-        if (PermitFor(running, cause) is not { } permit)
+        if (RequestStopPermit(running, cause) is not { } permit)
             return false;
         foreach (var task in tasks)
             PutIfChanged(permit.Stop(_tasks[task.Key], desired));
         return true;
     }
 
-    /// <inheritdoc cref="TryStop(IReadOnlyCollection{ServiceTask}, StopCause, TaskState)"/>
     public bool TryStop(ServiceTask task, StopCause cause, TaskState desired = TaskState.Shutdown) =>
         _tasks[task.Key].Desired >= desired || TryStop([task], cause, desired);
 
@@ -117,16 +114,15 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         var current = _tasks[task.Key];
         if (current.Status.State.IsTerminal() || current.Desired >= TaskState.Shutdown)
             return TryStop(task, StopCause.Exited);
-        if (PermitFor([task], cause) is not { } permit)
+        if (RequestStopPermit([task], cause) is not { } permit)
             return false;
         Put(StopPermit.MarkShutdown(permit.Evict(current, reason)));
         return true;
     }
 
-    /// <inheritdoc cref="StopPermit.MarkShutdown"/>
+    /// <summary>Sets the desired state Shutdown without a permit, because the task has ended or was evicted.</summary>
     public void MarkShutdown(ServiceTask task) => PutIfChanged(StopPermit.MarkShutdown(_tasks[task.Key]));
 
-    /// <summary>Allows a prepared task to start.</summary>
     /// <param name="after">the task that must exit before the node starts this one; null for none</param>
     public void AllowStart(ServiceTask task, ServiceTask? after)
     {
@@ -153,12 +149,11 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         MarkChanged(task.Key);
     }
 
-    /// <param name="revision">the template revision</param>
     /// <param name="restart">null for a task that replaces none</param>
     public void Create(TaskSlot slot, ulong revision, RestartRecord? restart)
     {
         if (restart is not null)
-            restart = Inherit(restart);
+            restart = InheritFromReplaced(restart);
         var task = new ServiceTask
         {
             Id = new TaskId(context.Ids.Next()),
@@ -176,7 +171,6 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         Put(startsAtOnce ? StopPermit.Start(task) : StopPermit.HoldAtReady(task));
     }
 
-    /// <summary>Requests another reconciliation at this time.</summary>
     public void RequeueAt(DateTimeOffset at)
     {
         if (_requeueAt is null || at < _requeueAt)
@@ -208,7 +202,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         return new Decision(changes.ToImmutable(), _requeueAt);
     }
 
-    private RestartRecord Inherit(RestartRecord restart)
+    private RestartRecord InheritFromReplaced(RestartRecord restart)
     {
         if (State.Task(restart.Replaces) is not { } replaced)
             return restart;
@@ -217,7 +211,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             {
                 IsFirstStart = OrderedStart.AwaitsTurn(replaced) || replaced.Desired == TaskState.Remove,
             };
-        // If the replaced task was never placed, the new one replaces its predecessor, whose resources stay reserved.
+        // An unscheduled task may hold a stopped task's reserved resources. Pass that reservation on to the new task.
         return RetainedResources.PredecessorOf(State, replaced) is { } stopped
             ? restart with { Replaces = stopped.Id }
             : restart;
@@ -227,7 +221,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private bool MustRunAlone(ulong revision) => State.Revision(service, revision)?.Spec is { } spec
         && (ExclusiveServices.IsOnePerSlot(spec) || WritableMounts.NeedSingleWriter(spec.Template, null));
 
-    private StopPermit? PermitFor(ServiceTask[] tasks, StopCause cause, DisruptionCheck? budgets = null)
+    private StopPermit? RequestStopPermit(ServiceTask[] tasks, StopCause cause, DisruptionCheck? budgets = null)
     {
         if (!StopRules.Of(cause).MayWait)
             return StopPermit.Unconditional(State, cause, Now);

@@ -9,10 +9,10 @@ public enum ReferenceKind
     /// <summary>The id of a version of a secret or config, which a container gets as a file or a variable.</summary>
     FileVersion,
 
-    /// <summary>The name of a secret with a domain's certificate or passwords; always the current version.</summary>
+    /// <summary>The name of a secret with an ingress host's certificate or basic auth; the current version.</summary>
     DomainSecret,
 
-    /// <summary>The name of a config with a domain's page; always the current version.</summary>
+    /// <summary>The name of a config with an ingress host's error or maintenance page; the current version.</summary>
     DomainConfig,
 
     /// <summary>The name of a secret with registry credentials; always the current version.</summary>
@@ -64,9 +64,9 @@ public static class SpecReferences
         spec.Template.AllSecrets().AddRange(spec.Template.AllConfigs());
 
     public static IEnumerable<Mount> VolumesOf(ServiceSpec spec) => spec.Template.AllMounts()
-        .Where(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch());
+        .Where(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch()); // not emptyDir
 
-    /// <summary>Whether the spec refers to this version of a secret or config, by its id or by its name.</summary>
+    /// <summary>Whether the spec refers to this version of a secret or config (a "file"), by id or by name.</summary>
     public static bool Include(ServiceSpec spec, SecretOrConfig file)
     {
         if (Of(spec, ReferenceKind.FileVersion).Contains(file.Id.Value))

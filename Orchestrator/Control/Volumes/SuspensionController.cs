@@ -4,7 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Keeps tasks suspended while a backup, restore or move has locked their volume, and then resumes them. A
-/// <see cref="Suspension"/> is a lease: the node resumes the task unless it is renewed. Keys are node IDs.</summary>
+/// <see cref="Suspension"/> is a lease: the node resumes the task unless it is renewed. Keys are node IDs.
+/// <see cref="StopPermit"/> makes all changes to a task's suspension or eviction, and returns the task.</summary>
 public sealed class SuspensionController : IController
 {
     private static readonly TimeSpan RenewalInterval = Suspensions.Lease / 6;
@@ -32,7 +33,7 @@ public sealed class SuspensionController : IController
 
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
-        var suspended = context.State.TasksOn(new NodeId(key)).Values
+        var suspended = context.State.TasksOn(new NodeId(key)).Values // omits tasks that ended or are being replaced
             .Where(task => task.Suspension is not null && Suspensions.KeepsSlot(task)).ToArray();
         var changes = suspended.Select(task => RenewOrResume(context.State, task, context.Now)).OfType<ServiceTask>()
             .Select(Change.Update).ToImmutableArray();
@@ -45,7 +46,7 @@ public sealed class SuspensionController : IController
     private static ServiceTask? RenewOrResume(StateSnapshot state, ServiceTask task, DateTimeOffset now)
     {
         var (suspension, node) = (task.Suspension!, state.Node(task.NodeId!.Value));
-        var volumes = Suspensions.CopiesOf(state, task);
+        var volumes = Suspensions.CopiesOf(state, task); // the suspension's volumes that are still active on the node
         // The task cannot resume if one of its volumes was replaced, or if the agent was downgraded.
         if (volumes.Length < suspension.Volumes.Length || !Suspensions.AreSupportedBy(node))
             return StopPermit.Unconditional(state, StopCause.VolumeCutover, now).Evict(task, suspension.Reason);
@@ -53,7 +54,7 @@ public sealed class SuspensionController : IController
         if (locks.Length > 0)
             return WithRenewedLease(task, locks.Min(item => item.MaxDowntime), now);
         // Resume only after the node has begun the suspension. Until then, the task looks ready but may be stopping.
-        if (suspension.PhaseIn(task.Status) is null && !node!.IsDown)
+        if (suspension.PhaseIn(task.Status) is null && !node!.IsDown) // the node has reported no phase yet
             return null;
         return StopPermit.Resume(task, now);
     }
@@ -62,11 +63,12 @@ public sealed class SuspensionController : IController
     private static ServiceTask? WithRenewedLease(ServiceTask task, TimeSpan? maxDowntime, DateTimeOffset now)
     {
         var suspension = task.Suspension!;
-        var limit = now - suspension.At + Suspensions.Lease; // measured from the start of the suspension
-        if (limit < suspension.Limit + RenewalInterval)
+        var currentDuration = suspension.Limit; // all durations count from the start of the suspension
+        var newDuration = now - suspension.At + Suspensions.Lease;
+        if (newDuration < currentDuration + RenewalInterval)
             return null;
-        if (maxDowntime < limit)
-            limit = maxDowntime.Value;
-        return limit > suspension.Limit ? StopPermit.ExtendSuspension(task, limit) : null;
+        if (maxDowntime < newDuration)
+            newDuration = maxDowntime.Value;
+        return newDuration > currentDuration ? StopPermit.ExtendSuspension(task, newDuration) : null;
     }
 }

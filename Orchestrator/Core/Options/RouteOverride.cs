@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Options;
 
-/// <summary>A gateway option that applies to one host or path: an item of <see cref="RouteOptions.Overrides"/>.</summary>
+/// <summary>A gateway option for one host or path: an item of <see cref="RouteOptions.Overrides"/>.</summary>
 /// <param name="Host">empty for all hosts of the service</param>
 /// <param name="Path">a prefix; empty for all paths</param>
 /// <param name="Text">the option's label value; null removes the inherited one</param>
@@ -12,7 +12,7 @@ public sealed record RouteOverride(string Host, string Path, ServiceOption Optio
     public string Route => Host.Length + Path.Length == 0 ? "/" : Host + Path;
 
     /// <summary>Identifies the item in a list: a route has one value per option, or one per header name.</summary>
-    internal string Key => Option.Type.AllowsCommas && Text is not null
+    internal string Key => Option.Type.AllowsCommas && Text is not null // only the header options allow commas
         ? $"{Route} {NameOf(Option)}={Option.Type.ItemKey!(Text)}"
         : $"{Route} {NameOf(Option)}";
 
@@ -20,13 +20,13 @@ public sealed record RouteOverride(string Host, string Path, ServiceOption Optio
         Text is null ? $"{Route} {Negation}{NameOf(Option)}" : $"{Route} {NameOf(Option)}={Text}";
 
     internal static OptionType<ImmutableArray<RouteOverride>> ListType(int max) =>
-        new("'route option'", text => ParseList(text, max))
+        new(Name: "'route option'", Parse: text => ParseList(text, max)) // Name is the placeholder in the help
         {
             Empty = [],
             FlagKind = FlagKind.EditableList,
             AllowsCommas = true,
             ItemKey = item => ParseLine(item)?.Key ?? item,
-            Normalize = text => ParseList(text, max).Expected is { } expected
+            Normalize = text => ParseList(text, max).Expected is { } expected // null if the text is valid
                 ? throw new FormatException($"expected {expected}")
                 : text,
         };
@@ -35,16 +35,16 @@ public sealed record RouteOverride(string Host, string Path, ServiceOption Optio
     {
         var lines = OptionTypes.SplitItems(text, allowsCommas: true);
         if (lines.Length > max)
-            return new([], $"at most {max} items");
+            return new([], Expected: $"at most {max} items");
         ImmutableArray<RouteOverride> items = [.. lines.Select(ParseLine).OfType<RouteOverride>()];
         if (items.IsEmpty || items.Length < lines.Length)
             return new([], "'[HOST][/PATH] OPTION=VALUE' or '[HOST][/PATH] no-OPTION' on each line, with one of "
                 + $"the options {string.Join(", ", RouteOptions.PerRoute.Select(NameOf))}");
         foreach (var item in items)
             if (item.Option.Validate(item.Text) is { } error)
-                return new([], $"a valid value for {item.Route} ({error})");
+                return new([], Expected: $"a valid value for {item.Route} ({error})");
         var duplicate = items.CountBy(item => item.Key).FirstOrDefault(key => key.Value > 1).Key;
-        return duplicate is null ? new(items) : new([], $"only one line for '{duplicate}'");
+        return duplicate is null ? new(items) : new([], Expected: $"only one line for '{duplicate}'");
     }
 
     private static string NameOf(ServiceOption option) => option.Flag[FlagPrefix.Length..];

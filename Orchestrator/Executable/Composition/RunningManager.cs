@@ -15,7 +15,8 @@ using Orchestrator.Raft.Transport;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>A running manager: its Raft replica and its listener on the cluster port.</summary>
+/// <summary>A running manager: its Raft replica and its listener on the cluster port. For logs and exec, it sends an
+/// agent a dial-back, which tells the agent to open a stream to this manager.</summary>
 internal sealed class RunningManager : IAsyncDisposable
 {
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(3);
@@ -43,7 +44,7 @@ internal sealed class RunningManager : IAsyncDisposable
             Replica.Dispatcher?.Logs.ReadAsync(tasks, options, ct) ?? relay.ReadAsync(tasks, options, ct)));
     }
 
-    public ManagerReplica Replica => _replica ?? throw new InvariantException(
+    public ManagerReplica Replica => _replica ?? throw new InvariantException( // OpenAsync sets it before it returns
         "a manager's role starts right after its listener");
 
     public TaskOutput Output { get; }
@@ -67,16 +68,16 @@ internal sealed class RunningManager : IAsyncDisposable
         IEndpointRouteBuilder routes, StateStore store, Func<RunningManager?> self, HostContext context)
     {
         var logger = context.Logging.For("Roles.RunningManager");
-        DispatchingEndpoints.Map(routes, store,
+        DispatchingEndpoints.Map(routes, store, // agent sessions
             () => self()?._replica?.Dispatcher, () => self()?._replica?.LeaderAddress ?? "", context.Time);
-        LeaderEndpoint.Map(
+        LeaderEndpoint.Map( // notifies agents of a new leader
             routes, (term, ct) => self()?._replica?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderInfo?>(null));
-        StreamEndpoint.Map(routes, () => self()?._streams);
-        GroupEndpoints.Map(routes, () => self()?._replica?.Admission);
-        HistoryEndpoint.Map(
+        StreamEndpoint.Map(routes, () => self()?._streams); // the streams that agents dial back
+        GroupEndpoints.Map(routes, () => self()?._replica?.Admission); // Raft membership changes
+        HistoryEndpoint.Map( // the history of resource usage, for other managers
             routes, () => self()?._replica?.History, peer => self()?._replica?.IsManager(peer) ?? false);
-        PeerEndpoint.Map(routes, () => self()?._replica?.Receiver, logger);
-        PeerLinksEndpoint.Map(routes, () => self()?._replica?.Node.Status,
+        PeerEndpoint.Map(routes, () => self()?._replica?.Receiver, logger); // the Raft transport
+        PeerLinksEndpoint.Map(routes, () => self()?._replica?.Node.Status, // which Raft peers this manager can reach
             peer => self()?._replica?.IsManager(peer) ?? false, context.Time);
     }
 

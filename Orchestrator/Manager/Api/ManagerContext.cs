@@ -16,6 +16,7 @@ using Orchestrator.Manager.Leader;
 namespace Orchestrator.Manager.Api;
 
 /// <summary>The components that only an active manager has, and the caller whose request they serve.</summary>
+/// <param name="Group">the managers' Raft group</param>
 public sealed record ManagerContext(
     StateStore Store, IProposer Proposer, IManagerGroup Group, ITaskLogs Logs, TimeProvider Time, IdSource Ids)
 {
@@ -25,12 +26,12 @@ public sealed record ManagerContext(
 
     public IPlugins Plugins { get; init; } = NoPlugins.Instance;
 
-    public OneOffSessions OneOffs { get; init; } = new();
+    public OneOffSessions OneOffs { get; init; } = new(); // sessions of "exec --new", each with a temporary job
 
     /// <summary>Resource usage; null where none is collected.</summary>
     public IUsageSource? Usage { get; init; }
 
-    /// <summary>This manager's copy of the usage history; null where none is kept.</summary>
+    /// <summary>This manager's time series of resource usage; null where none are kept.</summary>
     public IUsageTimelines? History { get; init; }
 
     /// <summary>Resolves the host names of services' domains in DNS, for diagnosis.</summary>
@@ -46,13 +47,14 @@ public sealed record ManagerContext(
     /// <summary>The stored name of the request's namespace.</summary>
     internal string Namespace => Namespaces.ToStored(Caller.Namespace);
 
-    /// <summary>Limits the state to one namespace. False for the daemon's loops and cluster-wide routes.</summary>
+    /// <summary>Limits the state to one namespace. False for the daemon's loops, and for routes that need a permission
+    /// that only a cluster-wide role binding can grant.</summary>
     internal bool IsScoped { get; private init; }
 
-    /// <summary>The store is a scratch copy, and nothing outside of it may change.</summary>
+    /// <summary>The store is a private copy, and nothing outside of it may change.</summary>
     internal bool IsDryRun { get; init; }
 
-    /// <summary>This dry run stages a real deployment. Its writes are then committed together, or not at all.</summary>
+    /// <summary>The copy stages a real deployment. All its writes are later committed as one transaction.</summary>
     internal bool IsSubmission { get; init; }
 
     /// <summary>Set for each request by <see cref="ApiContext.RequireManager"/>.</summary>
@@ -63,7 +65,6 @@ public sealed record ManagerContext(
     /// <summary>Receives the name of the changed object; null outside of audited requests.</summary>
     internal AuditTarget? Audit { get; init; }
 
-    /// <inheritdoc cref="ApiContext.TlsPort"/>
     internal int? TlsPort { get; init; }
 
     /// <summary>A lock per namespace with a quota. Without it, concurrent writes would conflict.</summary>
@@ -74,7 +75,7 @@ public sealed record ManagerContext(
         Caller = Caller.Of(http),
         UserAgent = IsDryRun ? UserAgent : http.Request.Headers.UserAgent.ToString(),
         IsScoped = http.RequiredPermission() is not { } permission || PermissionCatalog.IsNamespaced(permission)
-            || PermissionCatalog.Find(permission.ToString()) is null,
+            || PermissionCatalog.Find(permission.ToString()) is null, // no role can grant this permission
     };
 
     /// <param name="condition">receives the state of all namespaces</param>
@@ -98,7 +99,6 @@ public sealed record ManagerContext(
         return false;
     }
 
-    /// <param name="reason">why the permission is needed</param>
     internal void Require(Permission permission, string reason)
     {
         if (!Caller.Has(permission))

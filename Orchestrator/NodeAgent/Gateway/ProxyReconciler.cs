@@ -6,10 +6,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>
-/// Runs and configures the node's proxy process, which serves domains (ingress) and the service mesh. A proxy outlives
-/// the daemon, and a replaced one drains its connections, so several may run at once.
-/// </summary>
+/// <summary>Runs and configures the node's proxy process, which serves domains (ingress) and the service mesh. A proxy
+/// outlives the daemon, and a replaced one drains its connections, so several may run at once.</summary>
 /// <param name="router">the path of the network namespace in which the node routes overlay traffic</param>
 internal sealed partial class ProxyReconciler(
     NetworkTools tools, NodeNetworkSettings settings, string router, TimeProvider time, ILogger logger)
@@ -61,10 +59,10 @@ internal sealed partial class ProxyReconciler(
     /// <inheritdoc cref="NodeNetworking.FailingRoutes"/>
     internal ImmutableArray<string> FailingRoutes { get; private set; } = [];
 
-    /// <summary>Whether the node is connected to the leader. Set it before <see cref="ApplyAsync"/>.</summary>
+    /// <summary>Whether the node is connected to the leader. <see cref="ApplyAsync"/> tells the proxies.</summary>
     internal bool IsConnected { get; set; }
 
-    private NodeContact ManagerContact => (_isShuttingDown, IsConnected) switch
+    private NodeContact ManagerConnectionState => (_isShuttingDown, IsConnected) switch
     {
         (true, _) => NodeContact.ShuttingDown,
         (false, true) => NodeContact.Connected,
@@ -91,8 +89,9 @@ internal sealed partial class ProxyReconciler(
         {
             _config = RecordSerializer.Deserialize<ProxyConfig>(await File.ReadAllBytesAsync(_configFile, ct));
 
-            // The proxies may never have received this configuration. Without callers, new tasks wait for the next one.
-            if (_launcher.IsWanted)
+            // The proxies may never have received this configuration. Clear its callers, the mesh's client tasks, so
+            // that new tasks wait until the next configuration is applied.
+            if (_launcher.IsWanted) // the previous daemon meant a proxy to run
                 await UpdateMeshAsync(_config with { Callers = [] }, ct);
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
@@ -110,8 +109,8 @@ internal sealed partial class ProxyReconciler(
         {
             if (!_isRemoved)
                 SetError(await ReconcileAsync(desired, ct));
-            QueueingProxies =
-                _config.Services.Any(service => service.Http.Hold is not null) ? ProxyProcesses.In(_directory) : [];
+            var queuesRequests = _config.Services.Any(service => service.Http.Hold is not null);
+            QueueingProxies = queuesRequests ? ProxyProcesses.In(_directory) : [];
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
@@ -203,7 +202,7 @@ internal sealed partial class ProxyReconciler(
         {
             try
             {
-                if (await _control.SendAsync(pid, request with { Contact = ManagerContact }, ct) is { } report)
+                if (await _control.SendAsync(pid, request with { Contact = ManagerConnectionState }, ct) is { } report)
                     return report;
             }
             catch (Exception e) when (e is NetworkException or InvalidDataException)
@@ -222,6 +221,7 @@ internal sealed partial class ProxyReconciler(
         return null;
     }
 
+    /// <summary>With nftables' socket match, the rules bypass the proxy while it is not listening.</summary>
     private async Task UpdateMeshAsync(ProxyConfig config, CancellationToken ct)
     {
         var mesh = ProxyConfigs.RedirectOf(config);

@@ -8,8 +8,8 @@ using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>A task's lifecycle on its node, as a pure function from the current state to the next step. A fenced task
-/// stops regardless of its desired state. <see cref="TaskRecord.IsDeleted"/> means that managers deleted it.</summary>
+/// <summary>A task's lifecycle on its node, as a pure function from the current state to the next step.
+/// <c>task.Started</c> and <c>task.Stopped</c> mean that the runtime's start or stop call has succeeded.</summary>
 public static class TaskStepper
 {
     /// <summary>How long after its start a container may take to listen. It then counts as running anyway.</summary>
@@ -18,19 +18,16 @@ public static class TaskStepper
     /// <summary>The listen timeout without published ports: an image may expose ports that are never used.</summary>
     private static readonly TimeSpan ExposedTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>How long a stopping task waits for its connections, which may be idle.</summary>
-    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan IdleDrainTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>The drain timeout for connections that a busy program has not yet accepted or read.</summary>
-    private static readonly TimeSpan UnreadTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan UnreadDrainTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Time for all nodes to learn that a task accepts no new connections. 200 ms usually suffice.</summary>
     public static TimeSpan PropagationDelay { get; } = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan SocketPollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The initial interval of listen checks, if requests may be waiting for a scale-up from zero.</summary>
-    private static readonly TimeSpan ActivationInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan ScaleFromZeroPollInterval = TimeSpan.FromMilliseconds(10);
 
     private static readonly TimeSpan LongRequestPollInterval = TimeSpan.FromMilliseconds(250);
 
@@ -85,53 +82,54 @@ public static class TaskStepper
         InspectResult.NotInspected when task.Status.State >= TaskState.Preparing => Inspect(task),
         InspectResult.Present { Container.State: ContainerState.Running } running =>
             Drain(task, running, now) ?? Stop(task),
-        InspectResult.Present { Container: var container } => new Step.Report(TerminalStatus.OnShutdown(container, now)),
-        _ => new Step.Report(TerminalStatus.OnShutdown(null, now)),
+        _ => new Step.Report(TerminalStatus.OnShutdown((observed as InspectResult.Present)?.Container, now)),
     };
 
-    /// <summary>Stops without draining, because a replacement may start soon.</summary>
+    /// <summary>A fenced task stops whatever its desired state, without draining: a replacement may start.</summary>
     private static Step Fence(TaskRecord task, InspectResult observed, DateTimeOffset now) => observed switch
     {
         InspectResult.NotInspected when task.ContainerId.Length > 0 => task.Stopped ? Inspect(task) : Stop(task),
         InspectResult.NotInspected when task.Status.State >= TaskState.Preparing => Inspect(task),
         InspectResult.Present { Container.State: ContainerState.Running } => Stop(task),
-        InspectResult.Present { Container: var container } => new Step.Report(TerminalStatus.OnFenced(task, container, now)),
-        _ => new Step.Report(TerminalStatus.OnFenced(task, null, now)),
+        _ => new Step.Report(TerminalStatus.OnFenced(task, (observed as InspectResult.Present)?.Container, now)),
     };
 
     /// <summary>Waits for open connections to finish, because many programs drop them on the stop signal. The managers
-    /// have already stopped new connections. Idle connections get <see cref="DrainTimeout"/>, those with unread data
-    /// get <see cref="UnreadTimeout"/>, and proxied requests get the stop grace period.</summary>
+    /// have already stopped new connections. Idle connections get <see cref="IdleDrainTimeout"/>, those with unread
+    /// data get <see cref="UnreadDrainTimeout"/>, and proxied requests get the stop grace period.</summary>
     /// <returns>null when the container may be stopped</returns>
     internal static Step? Drain(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
     {
         if (observed.Container.Pid == 0 || !MayDrain(task, now))
             return null;
-        if (LongRequests.Next(task, observed, now) is { } step) // a slow request must not block the service's traffic
-            return step;
+        // During a slow request, the task rejoins load balancing for a while, so that other requests are not queued.
+        if (LongRequests.Next(task, observed, now) is { } slowRequestStep)
+            return slowRequestStep;
         var waited = now - (task.DrainingSince ?? now);
-        var drain = new Step.Drain(observed.Container, now, OnlyUnread: waited >= DrainTimeout)
+        var connectionCheck = new Step.Drain(observed.Container, now, OnlyUnread: waited >= IdleDrainTimeout)
         {
-            OnlyProxied = waited >= UnreadTimeout,
-            WaitsForProxies = waited < task.StopGracePeriod,
-            ExceptPeers = task.LongRequests?.Peers ?? [],
+            OnlyProxied = waited >= UnreadDrainTimeout, // from then on, only requests through a proxy count
+            WaitsForProxies = waited < task.StopGracePeriod, // after that, those requests no longer count either
+            ExceptPeers = task.LongRequests?.Peers ?? [], // the remote addresses of slow requests already waited for
         };
-        if (task.DrainingSince is null || observed.ProbedAt is not { } probedAt)
-            return drain;
-        if (!observed.IsActive) // no connection is left
+        if (task.DrainingSince is null || observed.ProbedAt is not { } lastCheck)
+            return connectionCheck;
+        if (!observed.IsActive) // the last check found no connection
             return null;
-        var next = probedAt + (drain.OnlyProxied ? LongRequestPollInterval : SocketPollInterval);
-        return next > now ? new Step.Wait(next) { IsWatching = true } : drain;
+        var nextCheck = lastCheck + (connectionCheck.OnlyProxied ? LongRequestPollInterval : SocketPollInterval);
+        return nextCheck > now ? new Step.Wait(nextCheck) { IsWatching = true } : connectionCheck;
     }
 
-    private static bool MayDrain(TaskRecord task, DateTimeOffset now) =>
-        task is { Stopped: false, Unhealthy: false, Status.State: TaskState.Running }
-        && LocalPorts.HasOverlayAddress(task.Assignment)
-        && (task.DrainingSince is not { } since || task.Status.AwaitsLongRequest
-            || (now >= since && now < since + MaxDrain(task)));
-
-    private static TimeSpan MaxDrain(TaskRecord task) =>
-        task.StopGracePeriod > UnreadTimeout ? task.StopGracePeriod : UnreadTimeout;
+    private static bool MayDrain(TaskRecord task, DateTimeOffset now)
+    {
+        var isServing = task is { Stopped: false, Unhealthy: false, Status.State: TaskState.Running };
+        if (!isServing || !LocalPorts.HasOverlayAddress(task.Assignment))
+            return false;
+        if (task.DrainingSince is not { } since || task.Status.AwaitsLongRequest)
+            return true; // the drain has not begun, or LongRequests enforces its own timeout
+        var timeout = task.StopGracePeriod > UnreadDrainTimeout ? task.StopGracePeriod : UnreadDrainTimeout;
+        return now >= since && now < since + timeout;
+    }
 
     private static Step Advance(TaskRecord task, InspectResult observed, DateTimeOffset now) => task.Status.State switch
     {
@@ -174,16 +172,16 @@ public static class TaskStepper
     private static Step Run(TaskRecord task, InspectResult observed, DateTimeOffset now) => observed switch
     {
         InspectResult.None => new Step.Report(TerminalStatus.Vanished(task, now)),
-        InspectResult.Present { Container.State: ContainerState.Running } running => Run(task, running, now),
+        InspectResult.Present { Container.State: ContainerState.Running } running => Supervise(task, running, now),
         InspectResult.Present { Container: { } ended } => new Step.Report(TerminalStatus.OnExit(task, ended, now)),
         _ => Inspect(task),
     };
 
-    private static Step Run(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
+    private static Step Supervise(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
     {
         var running = observed.Container;
         if (task.Unhealthy || task.LivenessError.Length > 0 || running.Health == ContainerHealth.Unhealthy)
-            return LeaveLoadBalancing(task, now) ?? Stop(task) with { Unhealthy = true };
+            return LeaveLoadBalancing(task, now) ?? Stop(task) with { Unhealthy = true }; // this sets task.Unhealthy
         if (running is { Pid: 0, StartedAt: null } && NeedsDetails(task))
             return Inspect(task);
         var portCheck = PortCheck(task, observed, now);
@@ -195,14 +193,15 @@ public static class TaskStepper
     private static Step ReportOrWait(
         TaskRecord task, InspectResult.Present observed, Step.Probe? portCheck, DateTimeOffset now)
     {
-        var awaitsReadiness = !task.IsReady && HasReadyProbe(task) && task.IsStarting;
-        var isStarting = observed.Container.Health == ContainerHealth.Starting || portCheck is not null || awaitsReadiness;
-        var (state, known) = (isStarting ? TaskState.Starting : TaskState.Running, task.Status);
-        if (state < known.CurrentState) // a state never goes back
+        var awaitsReadiness = !task.IsReady && HasReadinessProbe(task) && task.IsStarting;
+        var awaitsHealth = observed.Container.Health == ContainerHealth.Starting;
+        var state = awaitsHealth || portCheck is not null || awaitsReadiness ? TaskState.Starting : TaskState.Running;
+        var known = task.Status;
+        if (state < known.CurrentState) // only an in-place restart takes CurrentState from Running back to Starting
             return new Step.Wait(null);
         var status = StatusOf(task, observed, state, MessageOf(state, awaitsReadiness, portCheck), portCheck, now);
         if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.AddsNothingTo(status))
-            return new Step.Report(status);
+            return new Step.Report(status); // the state has changed, or a detail such as the message
         if (portCheck is null) // wake for the next scan for the HTTP port, or at the end of minReadySeconds
             return TaskMinReady.LimitWait(task, PortDetector.NextScan(task, observed, now) ?? new Step.Wait(null), now);
         var next = observed.ProbedAt!.Value + PortCheckInterval(task, now - StartOf(task, observed.Container));
@@ -244,13 +243,13 @@ public static class TaskStepper
             Restarts = known.Restarts,
             IsPrimary = task.IsPrimary,
             OutOfMemoryAt = known.OutOfMemoryAt ?? (running.OutOfMemory ? now : null), // a child process was killed
-            ImageVolumes = UnmountedVolumes.Of(task, observed),
+            ImageVolumes = UnmountedVolumes.Of(task, observed), // the image's VOLUME paths that have no mount
             Ports = running.Ports.IsEmpty ? known.Ports : running.Ports,
         };
         // Load balancers send no new connections to a running task that has an error.
         if (ReadinessError(task, portCheck) is { Length: > 0 } unready)
             status = status.WithError(unready, TaskError.Of(TaskErrorKind.NotReady));
-        // A restarted task cannot return from Running to Starting, so an error keeps it out of the load balancer.
+        // During an in-place restart, State must stay Running, so an error keeps the task out of the load balancer.
         if (state < known.State)
             status = status with
             {
@@ -258,16 +257,16 @@ public static class TaskStepper
                 Error = status.Error.Length > 0 ? status.Error : $"not ready: {status.Message}",
             };
         status = PodView.AddPodStatus(task, observed, PortDetector.Apply(task, running, status, now));
-        var isChecked = observed.Container.Health != ContainerHealth.None || HasReadyProbe(task);
-        return TaskMinReady.Apply(task, status, isChecked, now);
+        var hasOwnCheck = running.Health != ContainerHealth.None || HasReadinessProbe(task);
+        return TaskMinReady.Apply(task, status, hasOwnCheck, now);
     }
 
-    private static string ReadinessError(TaskRecord task, Step.Probe? probe)
+    private static string ReadinessError(TaskRecord task, Step.Probe? portCheck)
     {
         if (task.ReadinessError.Length > 0)
             return $"not ready: {task.ReadinessError}";
-        return probe is not null && probe.At - StartOf(task, probe.Container) >= ListenTimeout
-            ? $"not ready: the task does not listen on port {string.Join(", ", probe.Ports)}, or only on localhost"
+        return portCheck is not null && portCheck.At - StartOf(task, portCheck.Container) >= ListenTimeout
+            ? $"not ready: the task does not listen on port {string.Join(", ", portCheck.Ports)}, or only on localhost"
             : "";
     }
 
@@ -276,7 +275,7 @@ public static class TaskStepper
     private static Step? LeaveLoadBalancing(TaskRecord task, DateTimeOffset now)
     {
         var (current, reason) = (task.Status, TerminalStatus.UnhealthyReason(task));
-        if (task.Unhealthy || !LocalPorts.MayServe(task))
+        if (task.Unhealthy || !LocalPorts.MayServe(task)) // the stop has already begun, or the task gets no traffic
             return null;
         if (current.Error != reason)
             return new Step.Report(current.WithError(reason) with { IsPrimary = false, Timestamp = now });
@@ -291,14 +290,14 @@ public static class TaskStepper
         var age = now - StartOf(task, running);
         if (!task.IsStarting || isListening || running.Pid == 0 || age < TimeSpan.Zero)
             return null;
-        if (running.Health == ContainerHealth.Starting || (HasReadyProbe(task) && !task.IsReady))
+        if (running.Health == ContainerHealth.Starting || (HasReadinessProbe(task) && !task.IsReady))
             return null; // the user's own checks must pass first
-        // A database passes health checks while it still initializes. Before loading a dump, wait without a timeout.
+        // A database that is being restored from a dump passes health checks before it listens. Wait without a timeout.
         if (task.Assignment.MustListen && !running.Exposed.IsEmpty)
             return new Step.Probe(running, running.Exposed, now) { AnyPortSuffices = true };
         if (!LocalPorts.HasOverlayAddress(task.Assignment))
             return null;
-        var hasOwnCheck = running.Health != ContainerHealth.None || HasReadyProbe(task);
+        var hasOwnCheck = running.Health != ContainerHealth.None || HasReadinessProbe(task);
         return hasOwnCheck || age >= ListenTimeout
             ? MinReadyPortCheck(task, running, now)
             : DefaultPortCheck(task, running, age, now);
@@ -334,7 +333,7 @@ public static class TaskStepper
             .Distinct(),
     ];
 
-    private static bool HasReadyProbe(TaskRecord task) =>
+    private static bool HasReadinessProbe(TaskRecord task) =>
         ProbeOptions.DelaysReadiness(task.Assignment.ServiceLabels);
 
     private static DateTimeOffset StartOf(TaskRecord task, ContainerObservation running) =>
@@ -346,7 +345,7 @@ public static class TaskStepper
     {
         var ticks = age.Ticks / 10;
         return TimeSpan.FromTicks(ActivationOptions.ScalesToZero(task.Assignment.ServiceLabels)
-            ? Math.Clamp(ticks, ActivationInterval.Ticks, SocketPollInterval.Ticks)
+            ? Math.Clamp(ticks, ScaleFromZeroPollInterval.Ticks, SocketPollInterval.Ticks)
             : Math.Max(ticks, SocketPollInterval.Ticks));
     }
 
@@ -392,7 +391,7 @@ public abstract record Step
 
     public sealed record Inspect(string ContainerId) : Call;
 
-    /// <summary>A cheap check whether a running container is listening; not a readiness or liveness probe.</summary>
+    /// <summary>A port check: whether a running container is listening. Not a readiness or liveness probe.</summary>
     /// <param name="Ports">TCP ports in its own network</param>
     public sealed record Probe(ContainerObservation Container, ImmutableArray<uint> Ports, DateTimeOffset At) : Call
     {
@@ -409,7 +408,7 @@ public abstract record Step
         /// <summary>Requests through a proxy count, although their connections look idle.</summary>
         public bool WaitsForProxies { get; init; }
 
-        /// <summary>Unless it is empty, only the requests of these peers count.</summary>
+        /// <summary>Unless it is empty, only the proxied requests from these remote addresses count.</summary>
         public ImmutableArray<string> OnlyPeers { get; init; } = [];
 
         public ImmutableArray<string> ExceptPeers { get; init; } = [];
@@ -441,7 +440,7 @@ public abstract record Step
     public sealed record Forget : Step;
 }
 
-/// <summary>The last observation of a task's container: not inspected, absent, or seen.</summary>
+/// <summary>The last observation of a task's container.</summary>
 public abstract record InspectResult
 {
     private InspectResult()
@@ -475,13 +474,13 @@ public abstract record InspectResult
 
     public sealed record Present(ContainerObservation Container) : InspectResult
     {
-        /// <summary>When <see cref="IsActive"/> was last determined; null if never.</summary>
+        /// <summary>The time of the last port check or connection check; null if there was none.</summary>
         public DateTimeOffset? ProbedAt { get; init; }
 
-        /// <summary>The container is listening or, while it drains, still has connections.</summary>
+        /// <summary>That check's result: the container is listening or, while it drains, has connections.</summary>
         public bool IsActive { get; init; }
 
-        /// <summary>The peers of the proxied requests that the last <see cref="Step.Drain"/> has found.</summary>
+        /// <summary>The remote addresses of the proxied requests that the last connection check has found.</summary>
         public ImmutableArray<string> Requests { get; init; } = [];
     }
 

@@ -12,19 +12,18 @@ internal sealed class LeaderState
     private readonly LeaderTransfer _transfer;
     private readonly PendingRemovals _removals;
 
-    /// <summary>The index of the no-op entry that began this term.</summary>
-    private ulong _noOpIndex;
+    private ulong _termNoOpIndex;
 
     private long _uncommittedBytes;
 
     /// <summary>The latest ReadIndex round. Followers echo it, which proves contact after the round began.</summary>
     private ulong _round;
 
-    private int _sinceHeartbeat;
+    private int _ticksSinceHeartbeat;
     private bool _hasReplacedSnapshot;
 
     /// <summary>Ticks for which this leader's current disk write has lagged behind the commit index.</summary>
-    private int _diskLag;
+    private int _diskLagTicks;
 
     public LeaderState(RaftState state)
     {
@@ -38,7 +37,7 @@ internal sealed class LeaderState
 
     public IReadOnlyList<ReplicationProgress> Members => _table.Members;
 
-    private bool HasCommittedInTerm => _state.Commit >= _noOpIndex;
+    private bool HasCommittedInTerm => _state.Commit >= _termNoOpIndex;
 
     private int ElectionTicks => _state.Options.ElectionTicks;
 
@@ -48,26 +47,25 @@ internal sealed class LeaderState
         _table.Update();
         _uncommittedBytes = _state.Log.SizeBetween(_state.Commit, _state.Log.Last.Index);
         Append(EntryKind.Empty, default);
-        _noOpIndex = _state.Log.Last.Index;
+        _termNoOpIndex = _state.Log.Last.Index;
     }
 
     public void End() => _reads.RejectAll();
 
-    /// <param name="isHostUp">see <see cref="RaftCore.Tick(Predicate{MemberId})"/></param>
     public void Tick(Predicate<MemberId> isHostUp)
     {
-        var heartbeat = ++_sinceHeartbeat >= _state.Options.HeartbeatTicks;
+        var heartbeat = ++_ticksSinceHeartbeat >= _state.Options.HeartbeatTicks;
         if (heartbeat)
-            _sinceHeartbeat = 0;
+            _ticksSinceHeartbeat = 0;
         _replication.Tick(heartbeat);
         _transfer.Tick();
         _removals.Tick();
         // The disk lags only if followers have written first. If all disks are slow, another leader would be no faster.
         if (_state.Commit > _state.Log.Durable)
-            _diskLag++;
+            _diskLagTicks++;
         if (!_table.HasActiveQuorum(isHostUp))
             _state.StepDown(StepDownCause.NoQuorum);
-        else if (_diskLag >= ElectionTicks + _state.Options.GraceTicks)
+        else if (_diskLagTicks >= ElectionTicks + _state.Options.GraceTicks)
             TransferAndStepDown(StepDownCause.SlowDisk);
     }
 
@@ -150,7 +148,7 @@ internal sealed class LeaderState
 
     public void OnDurable()
     {
-        _diskLag = 0;
+        _diskLagTicks = 0;
         Commit();
     }
 
@@ -197,13 +195,14 @@ internal sealed class LeaderState
     /// still be overwritten until an entry of this term is committed after it.</summary>
     private void Commit()
     {
-        var agreed = _table.QuorumValue(_state.Log.Durable, static progress => progress.Match);
-        if (agreed <= _state.Commit || _state.Log.TermAt(agreed) != _state.Term)
+        var quorumIndex = _table.QuorumValue(_state.Log.Durable, static progress => progress.Match);
+        if (quorumIndex <= _state.Commit || _state.Log.TermAt(quorumIndex) != _state.Term)
             return;
-        _uncommittedBytes -= _state.Log.SizeBetween(_state.Commit, agreed);
-        Invariant.Require(_uncommittedBytes >= 0, "what is committed was counted when it came");
-        _state.CommitTo(agreed);
-        if (_removals.IsAnyCommittedBy(agreed))
+        _uncommittedBytes -= _state.Log.SizeBetween(_state.Commit, quorumIndex);
+        Invariant.Require(_uncommittedBytes >= 0, "what is committed was counted when it came"); // counted by Append
+        _state.CommitTo(quorumIndex);
+        // A removed member that echoes a later round has learned that its removal is committed.
+        if (_removals.IsAnyCommittedBy(quorumIndex))
             _removals.OnCommitted(++_round);
         if (!_state.Members.HasUncommitted && !_state.IsVoter)
             TransferAndStepDown(StepDownCause.NoLongerVoter);

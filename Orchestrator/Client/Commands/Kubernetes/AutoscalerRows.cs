@@ -11,9 +11,9 @@ internal static class AutoscalerRows
     {
         var (service, target) = (workload.Service, workload.Name);
         var declared = service.Spec.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler);
-        // The manifest's autoscaler name is unique only under "swarmnet apply". Several stacks may declare the same
-        // name, so they show the service's name instead.
-        var name = (workload.Alias == target.Name ? declared : null) ?? target.Name;
+        // Alias is the name in the manifest. Objects from "swarmnet apply" are shown under that name. Several stacks
+        // may declare the same name, so a stack's autoscaler is shown under its service's name instead.
+        var name = workload.Alias == target.Name && declared is not null ? declared : target.Name;
         return new KubeRow(new(KubeKind.Autoscaler, name), service.Id, service.CreatedAt)
         {
             Alias = declared,

@@ -4,20 +4,21 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>Publishes the ports of NodePort and LoadBalancer Services in the routing mesh.</summary>
+/// <summary>Publishes the ports of NodePort and LoadBalancer Services in the routing mesh. A translation's
+/// <c>Source</c> is the Kubernetes Service, and its <c>Name</c> is the swarmnet object that it becomes.</summary>
 internal sealed class NodePorts
 {
-    private readonly Dictionary<(string Protocol, uint Port), string> _owners = [];
+    private readonly Dictionary<(string Protocol, uint Port), string> _ownerByPort = [];
 
     public static void Publish(ObjectSet set, ServiceTranslation[] services)
     {
         var ports = new NodePorts();
         if (set.Workloads.Exists(workload => workload.Options.Labels.ContainsKey(GatewayOptions.Domains.Label)))
             foreach (var port in (uint[])[set.Gateway.HttpPort, set.Gateway.HttpsPort])
-                ports._owners[("tcp", port)] = "the gateway";
+                ports._ownerByPort[("tcp", port)] = "the gateway";
         foreach (var workload in set.Workloads)
             foreach (var port in workload.Ports)
-                ports._owners[(port.Protocol!, port.PublishedPort)] = $"the hostPort of {workload.Source.Name}";
+                ports._ownerByPort[(port.Protocol!, port.PublishedPort)] = $"the hostPort of {workload.Source.Name}";
         foreach (var service in services)
             if (service.Source.Spec["type"].Text is "NodePort" or "LoadBalancer")
                 ports.Add(service);
@@ -26,7 +27,7 @@ internal sealed class NodePorts
     /// <summary>Rejects annotations that restrict clients, because ignoring them would expose the port.</summary>
     private static void CheckAnnotations(Field annotations)
     {
-        foreach (var (key, annotation) in annotations.Entries)
+        foreach (var (key, annotation) in annotations.Entries) // Flag is the value as a boolean, or null
             if (key.Contains("source-ranges", StringComparison.Ordinal)
                 || (key.Contains("internal", StringComparison.Ordinal) && annotation.Flag != false)
                 || string.Equals(annotation.Text, "internal", StringComparison.OrdinalIgnoreCase))
@@ -44,17 +45,17 @@ internal sealed class NodePorts
         if (service.Backends.Length > 1)
             type.Error("a published port leads to one workload, but the Service selects "
                 + string.Join(" and ", service.Backends.Select(backend => backend.Source.Name)));
-        var labelEntries = new List<string>();
+        var portMappings = new List<string>(); // each maps a published port to the Service's own port
         foreach (var port in service.Ports)
-            PublishPort(service, port, type, labelEntries);
-        var serviceSpec = service.Name.Spec;
-        if (labelEntries.Count > 0) // the label maps each published port to the Service's own port
-            serviceSpec.Labels = serviceSpec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
-                .SetItem(RolloutLabels.Published, string.Join(',', labelEntries));
+            PublishPort(service, port, type, portMappings);
+        var translatedSpec = service.Name.Spec;
+        if (portMappings.Count > 0) // records the mappings in a label
+            translatedSpec.Labels = translatedSpec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
+                .SetItem(RolloutLabels.Published, string.Join(',', portMappings));
     }
 
     /// <summary>Publishes the nodePort and a LoadBalancer's port. The fallback is a dynamic port (0).</summary>
-    private void PublishPort(ServiceTranslation service, ServicePort port, Field type, List<string> labelEntries)
+    private void PublishPort(ServiceTranslation service, ServicePort port, Field type, List<string> portMappings)
     {
         var nodePort = port.Field["nodePort"];
         if (service.Backends is not [var backend] || port.Target is not { } target)
@@ -64,25 +65,25 @@ internal sealed class NodePorts
         if (type.Text == "LoadBalancer" && nodePort.Number != port.Port)
             isPublished |= TryPublish(port.Port, port.Field.Warn, ", so another one is published: see service ls");
         if (!isPublished)
-            labelEntries.Add(RolloutLabels.PortEntry(0, port.Port, port.Protocol));
-        if (!isPublished && !backend.Ports.Contains(Config(0)))
-            backend.Ports.Add(Config(0));
+            portMappings.Add(RolloutLabels.PortEntry(0, port.Port, port.Protocol));
+        if (!isPublished && !backend.Ports.Contains(IngressPort(0)))
+            backend.Ports.Add(IngressPort(0));
         if (service.Name.Spec.BySource) // sessionAffinity: ClientIP, which routes each client IP to one task
             backend.Options.Set(ServiceOptions.BalanceBySource, "source", type);
 
         bool TryPublish(uint number, Action<string> report, string consequence)
         {
-            if (!_owners.TryAdd((port.Protocol, number), $"Service {service.Source.Name}"))
+            if (!_ownerByPort.TryAdd((port.Protocol, number), $"Service {service.Source.Name}"))
             {
-                report($"{_owners[(port.Protocol, number)]} has port {number} of the nodes{consequence}");
+                report($"{_ownerByPort[(port.Protocol, number)]} has port {number} of the nodes{consequence}");
                 return false;
             }
-            backend.Ports.Add(Config(number));
-            labelEntries.Add(RolloutLabels.PortEntry(number, port.Port, port.Protocol));
+            backend.Ports.Add(IngressPort(number));
+            portMappings.Add(RolloutLabels.PortEntry(number, port.Port, port.Protocol));
             return true;
         }
 
-        PortConfigDto Config(uint published) => new()
+        PortConfigDto IngressPort(uint published) => new()
         {
             Protocol = port.Protocol, TargetPort = target, PublishedPort = published,
             PublishMode = "ingress", Name = service.SlotPortName, // routes to one StatefulSet pod, or is null

@@ -35,13 +35,13 @@ internal sealed class LoadPredictor
         LoadVector.Of(Sample.Report.Host ?? Sample.Predicted!.Value),
         (rest, task) => rest - LoadVector.Of(task.Rates));
 
-    /// <summary>Subtract this from the prediction to base it on the lower of the smoothed and latest usage.</summary>
+    /// <summary>The prediction minus this is the low estimate: based on min(smoothed, latest usage).</summary>
     public LoadVector LowMargin { get; private set; }
 
-    /// <summary>Add this to the prediction to base it on the higher of the smoothed and latest usage.</summary>
+    /// <summary>The prediction plus this is the high estimate: based on max(smoothed, latest usage).</summary>
     public LoadVector HighMargin { get; private set; }
 
-    /// <summary>The part of the last prediction that is only an estimate, for services without samples.</summary>
+    /// <summary>The part of the last prediction that is a guess, because those services were never sampled.</summary>
     public LoadVector Estimated { get; private set; }
 
     public static bool HasRunSince(ServiceTask task, DateTimeOffset time) => StartOf(task) <= time.UtcTicks;
@@ -56,24 +56,23 @@ internal sealed class LoadPredictor
         if (isNewSample)
         {
             (_lastInput, _systemUsage) = (sample, null);
-            Sample = sample?.Predicted is null ? null : sample;
+            Sample = sample?.Predicted is null ? null : sample; // NodeSample.Predicted is the host's smoothed usage
             _warmCutoff = Sample is null ? long.MinValue : Sample.At.UtcTicks - WarmUp.Ticks;
         }
         // Warm tasks stay warm unless the new sample is older or missing.
-        var isIncremental = _tasks is not null && _warmCutoff >= oldWarmCutoff
+        var isNewTaskListCurrent = _tasks is not null && _warmCutoff >= oldWarmCutoff
             && (ReferenceEquals(_tasks, tasks) || TryUpdateNewTasks(_tasks, tasks, isNewSample));
         _tasks = tasks;
-        if (isIncremental && !isNewSample)
-            return true; // only new tasks have changed, and Predict adds those
-        if (isIncremental)
+        if (!isNewTaskListCurrent)
+            RebuildNewTasks(tasks);
+        else if (isNewSample)
             RemoveWarmTasks();
         else
-            Scan(tasks);
+            return true; // only new tasks have changed, and Predict adds those
         ComputeHostUsage(tasks);
         return true;
     }
 
-    /// <summary>The host's usage, without ended tasks, and with the expected usage of new ones.</summary>
     /// <param name="estimator">each service's expected usage per task; cached until another instance is passed</param>
     public LoadVector Predict(UsageEstimator estimator, StateSnapshot state)
     {
@@ -82,14 +81,14 @@ internal sealed class LoadPredictor
         {
             if (entry.Estimator != estimator)
             {
-                var measured = estimator.Measured(entry.Service);
-                (entry.Estimator, entry.IsMeasured) = (estimator, measured is not null);
-                entry.Expected = measured ?? estimator.Assumed(entry.Template ??= state.SpecOf(entry.Task).Template);
+                var average = estimator.Measured(entry.Service); // null if the service was never sampled
+                (entry.Estimator, entry.HasServiceAverage) = (estimator, average is not null);
+                entry.FullUsage = average ?? estimator.Assumed(entry.Template ??= state.SpecOf(entry.Task).Template);
             }
-            var stillToAdd = entry.Expected - entry.Sampled;
-            used += stillToAdd;
-            if (!entry.IsMeasured)
-                estimated += stillToAdd;
+            var expectedGrowth = entry.FullUsage - entry.UsageInSample;
+            used += expectedGrowth;
+            if (!entry.HasServiceAverage)
+                estimated += expectedGrowth;
         }
         Estimated = Sample is null ? default : estimated;
         return used;
@@ -135,7 +134,7 @@ internal sealed class LoadPredictor
         return true;
     }
 
-    private void Scan(SortedMap<ServiceTask> tasks)
+    private void RebuildNewTasks(SortedMap<ServiceTask> tasks)
     {
         _newTasks.Clear();
         _warmTaskCount = 0;
@@ -177,7 +176,7 @@ internal sealed class LoadPredictor
             var isMatch = entry.Index >= 0 && entry.Index < usages.Length
                 && usages[entry.Index].TaskId.Value == entry.Id;
             entry.Index = isMatch ? entry.Index : -1;
-            entry.Sampled = isMatch ? LoadVector.Of(usages[entry.Index].Rates) : default;
+            entry.UsageInSample = isMatch ? LoadVector.Of(usages[entry.Index].Rates) : default;
             sampled += isMatch ? 1 : 0;
         }
         for (var i = 0; i < usages.Length && sampled < newTasks.Length; i++)
@@ -185,7 +184,7 @@ internal sealed class LoadPredictor
             var index = IndexOfNew(usages[i].TaskId.Value);
             if (index < 0 || newTasks[index].Index >= 0)
                 continue;
-            (newTasks[index].Index, newTasks[index].Sampled) = (i, LoadVector.Of(usages[i].Rates));
+            (newTasks[index].Index, newTasks[index].UsageInSample) = (i, LoadVector.Of(usages[i].Rates));
             sampled++;
         }
         return sampled;
@@ -217,10 +216,10 @@ internal sealed class LoadPredictor
 
         /// <summary>The task's index in the sample's task list; -1 if it is not listed.</summary>
         public int Index = -1;
-        public bool IsMeasured;
+        public bool HasServiceAverage;
         public TaskTemplate? Template;
-        public LoadVector Sampled;
-        public LoadVector Expected;
+        public LoadVector UsageInSample;
+        public LoadVector FullUsage;
         public UsageEstimator? Estimator;
     }
 }

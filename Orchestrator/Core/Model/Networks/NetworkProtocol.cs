@@ -1,13 +1,10 @@
 using MessagePack;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// The state that a node needs to route task traffic and published ports: a full set (<see cref="Complete"/>), or a
-/// delta against the set numbered <see cref="AppliesTo"/>. Sent to agents that respond with a
-/// <see cref="NetworkAck"/>.
-/// </summary>
+/// <summary>The state that a node needs to route task traffic and published ports. It is a full snapshot if
+/// <see cref="Complete"/> is set, and otherwise a delta against version <see cref="AppliesTo"/>. Applying it yields
+/// version <see cref="ResultsIn"/>. Sent to agents that respond with a <see cref="NetworkAck"/>.</summary>
 [MessagePackObject]
 public sealed record NetworkUpdate : ManagerMessage
 {
@@ -124,10 +121,8 @@ public sealed record RoutedNetwork
     [Key(18)] public bool IsShared { get; init; }
 }
 
-/// <summary>
-/// A service's load balancing and DNS data, the same for all nodes. A node uses the endpoints on networks that it has
-/// not joined only for published ports.
-/// </summary>
+/// <summary>A service's load balancing and DNS data, the same for all nodes. A node uses the endpoints on networks that
+/// it has not joined only for published ports.</summary>
 [MessagePackObject]
 public sealed record RoutedService
 {
@@ -141,16 +136,14 @@ public sealed record RoutedService
     /// <summary>The ingress ports, with their assigned numbers.</summary>
     [Key(3)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
 
-    /// <summary>Session affinity: a client's connections go to the same task.</summary>
+    /// <summary>Session affinity by source IP: a client's connections go to the same task.</summary>
     [Key(4)] public bool BySource { get; init; }
 
     /// <summary>Its tasks search the networks of this stack first; empty outside of stacks.</summary>
     [Key(5)] public string Stack { get; init; } = "";
 
-    /// <summary>See <see cref="ServiceOptions.PublishNotReady"/>.</summary>
     [Key(6)] public bool PublishesNotReady { get; init; }
 
-    /// <inheritdoc cref="INamespaced.Namespace"/>
     [Key(7)] public string Namespace { get; init; } = "";
 
     /// <summary>Null if it has neither a domain nor a mesh port.</summary>
@@ -180,7 +173,6 @@ public sealed record RoutedName
     /// <summary>Without its labels.</summary>
     [Key(1)] public required ServiceNameSpec Spec { get; init; }
 
-    /// <inheritdoc cref="INamespaced.Namespace"/>
     [Key(2)] public string Namespace { get; init; } = "";
 
     /// <inheritdoc cref="ServiceNameRecord.Address"/>
@@ -225,10 +217,10 @@ public sealed record RoutedTask
 
     [Key(4)] public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
 
-    /// <summary>May get new connections: it is running, healthy, not stopping, and its node is not lost.</summary>
+    /// <summary>May get new connections. Normally: running, healthy, not stopping, and on a live node.</summary>
     [Key(5)] public bool IsReady { get; init; }
 
-    /// <summary>Overrides the target of the service's published ports for this task; 0 means none.</summary>
+    /// <summary>Ports whose target differs from the service's. Target 0 means that the task lacks the port.</summary>
     [Key(6)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
 
     /// <summary>More DNS names: short container id, host name, and an attached container's aliases.</summary>
@@ -252,10 +244,10 @@ public sealed record RoutedTask
     /// <summary>Equal to the service's <see cref="Model.Service.TemplateRevision"/> if the task is current.</summary>
     [Key(13)] public ulong Revision { get; init; }
 
-    /// <summary>See <see cref="IdentityOptions.Subdomain"/>.</summary>
     [Key(14)] public string Subdomain { get; init; } = "";
 
-    /// <summary>Temporarily stopped. It still <see cref="IsReady"/>: its node can resume it without managers.</summary>
+    /// <summary>Temporarily stopped. If no task is ready, it still counts as <see cref="IsReady"/>, because its node
+    /// may resume it while no manager can update the routes.</summary>
     [Key(15)] public bool IsSuspended { get; init; }
 
     /// <summary>A replacement that is allowed to start, and may become ready while no manager is reachable.</summary>

@@ -5,7 +5,8 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Converts backup records to API DTOs. The API calls a database replica a "member".</summary>
+/// <summary>Converts backup records to API DTOs. The API calls a database replica a "member". <c>Together</c> lists the
+/// siblings: the other volumes of the consistency group.</summary>
 internal static class BackupMapper
 {
     public static BackupStatusDto ToDto(BackupStatus status) => new()
@@ -87,7 +88,7 @@ internal static class BackupMapper
         UpdatedAt = run.Meta.UpdatedAt,
     };
 
-    /// <param name="acceptance">identifies the snapshots that were taken after the volume's data was replaced</param>
+    /// <param name="acceptance">tracks data loss that no user has accepted: a replaced or emptied volume</param>
     public static VolumeSnapshotDto ToDto(
         ResticSnapshot snapshot, BackupOwners owners, SnapshotAcceptance acceptance) => new()
     {

@@ -13,7 +13,10 @@ using Orchestrator.Manager.Api.Services.Specs;
 namespace Orchestrator.Manager.Api.Networks;
 
 /// <summary>Docker's routes for cluster networks (swarm scope) and this host's Docker networks (local scope).</summary>
-/// <remarks>A non-manager proxies a request to its own Docker engine, unless it names a cluster network.</remarks>
+/// <remarks>A local network is handled in one of two ways. A non-manager, and the API socket that tasks mount, forward
+/// the request to this host's Docker engine, unless it names a cluster network. On a manager's daemon socket, the
+/// handler builds the response itself, and calls the engine through <see cref="ILocalNetworks"/>.
+/// On a non-manager, <c>Manager</c> and <c>ManagerFor</c> are null, and <c>RequireManager</c> throws.</remarks>
 internal sealed class NetworkEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -35,12 +38,12 @@ internal sealed class NetworkEndpoints(ApiContext context)
 
     private async Task ListAsync(HttpContext http)
     {
-        if (PassthroughEngine(http) is { } host)
+        if (EngineToForwardTo(http) is { } engine)
         {
-            await HostNetworks.ListAsync(http, context, host);
+            await HostNetworks.ListAsync(http, context, engine);
             return;
         }
-        var local = LocalNetworks(http) is { } engine ? await engine.ListAsync(http.RequestAborted) : [];
+        var local = UsableLocalNetworks(http) is { } networks ? await networks.ListAsync(http.RequestAborted) : [];
         IReadOnlyList<NetworkDto> list = [.. NetworkList.Find(context.ManagerFor(http)?.State, local, http)];
         await Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListNetworkDto);
     }
@@ -49,10 +52,10 @@ internal sealed class NetworkEndpoints(ApiContext context)
     {
         var (name, scope) = (http.RouteText("id"), http.Argument("scope"));
         // A client looks up a predefined network in swarm scope before it attaches a service to it.
-        var isLocalLookup = context.Manager is null || scope != PredefinedNetworks.SwarmScope;
-        if (PassthroughEngine(http) is { } host && !IsInCluster(http, name) && isLocalLookup)
+        var isSwarmLookupOnManager = context.Manager is not null && scope == PredefinedNetworks.SwarmScope;
+        if (EngineToForwardTo(http) is { } target && !IsClusterNetwork(http, name) && !isSwarmLookupOnManager)
         {
-            await HostNetworks.InspectAsync(http, context, host);
+            await HostNetworks.InspectAsync(http, context, target);
             return;
         }
         var network = PredefinedNetworks.Find(name, scope)
@@ -72,10 +75,10 @@ internal sealed class NetworkEndpoints(ApiContext context)
 
     private async Task<NetworkDto?> FindLocalAsync(HttpContext http, string text)
     {
-        if (LocalNetworks(http) is not { } engine
+        if (UsableLocalNetworks(http) is not { } localNetworks
             || (context.ManagerFor(http) is { } manager && Lookups.HasNetwork(manager.State, text)))
             return null;
-        return (await engine.ListAsync(http.RequestAborted)).FirstOrDefault(network => network.Name == text
+        return (await localNetworks.ListAsync(http.RequestAborted)).FirstOrDefault(network => network.Name == text
             || (text.Length >= PredefinedNetworks.ShortId && network.Id.StartsWith(text, StringComparison.Ordinal)));
     }
 
@@ -94,20 +97,20 @@ internal sealed class NetworkEndpoints(ApiContext context)
         var isLocal = NetworkMapper.IsEngineLocal(network);
         if (isLocal)
             NetworkPrivileges.RequireLocal(Caller.Of(http));
-        if (isLocal && context.ManagerFor(http) is { IsDryRun: true })
+        if (isLocal && context.ManagerFor(http) is { IsDryRun: true }) // deployments are staged in a dry run
             throw ApiException.Bad("a deployment cannot create a network of one engine: set Scope to swarm");
         if (network.Name?.Split('/', 2) is [var node, _] && context.Engines.For(http).Find(node) is not null)
             throw ApiException.Bad($"Name: a network cannot be created on another node: create it on {node} itself, "
                 + "or use an overlay network");
-        if (PassthroughEngine(http) is { } host && isLocal && !IsInCluster(http, network.Name ?? ""))
+        if (EngineToForwardTo(http) is { } engine && isLocal && !IsClusterNetwork(http, network.Name ?? ""))
         {
             var body = JsonSerializer.SerializeToNode(network, WireJson.Default.NetworkCreateDto)!;
             body["CheckDuplicate"] = true; // implied only from Engine 25 on
-            await host.ForwardAsync(http, body: body);
+            await engine.ForwardAsync(http, body: body);
             return;
         }
-        var created = context.Node.Networks is { } engine && isLocal
-            ? await CreateLocalAsync(http, engine, network)
+        var created = context.Node.Networks is { } localNetworks && isLocal
+            ? await CreateLocalAsync(http, localNetworks, network)
             : await CreateInClusterAsync(http, network);
         await Respond.JsonAsync(
             http, StatusCodes.Status201Created, created, WireJson.Default.NetworkCreateResponseDto);
@@ -118,7 +121,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
     {
         if (!string.IsNullOrEmpty(network.Driver) || network.Scope == PredefinedNetworks.SwarmScope || network.Ingress)
             return network;
-        var isLocal = PassthroughEngine(http) is not null || network.Scope == PredefinedNetworks.LocalScope;
+        var isLocal = EngineToForwardTo(http) is not null || network.Scope == PredefinedNetworks.LocalScope;
         return isLocal ? network with { Driver = "bridge" } : network with { Attachable = true };
     }
 
@@ -130,18 +133,18 @@ internal sealed class NetworkEndpoints(ApiContext context)
         var warning = SpecWarnings.Of(spec, manager.State);
 
         // The caller's next command may be `docker run --network`.
-        if (spec is { Attachable: true, Driver: NetworkSpec.Overlay } && context.Node.Networks is { } engine
-            && !manager.IsDryRun && !await engine.WaitForAsync(id, manager.Time, ct))
+        if (spec is { Attachable: true, Driver: NetworkSpec.Overlay } && context.Node.Networks is { } localNetworks
+            && !manager.IsDryRun && !await localNetworks.WaitForAsync(id, manager.Time, ct))
             warning += (warning.Length > 0 ? "; " : "")
                 + "this host's Docker engine does not have the network yet: run 'swarmnet doctor'";
         return new NetworkCreateResponseDto { Id = id.Value, Warning = warning };
     }
 
     private Task<NetworkCreateResponseDto> CreateLocalAsync(
-        HttpContext http, ILocalNetworks engine, NetworkCreateDto network) =>
+        HttpContext http, ILocalNetworks localNetworks, NetworkCreateDto network) =>
         context.ManagerFor(http) is { } manager && Lookups.HasNetwork(manager.State, network.Name ?? "")
             ? throw ApiException.Conflict($"network with name {network.Name} already exists")
-            : engine.CreateAsync(network, http.RequestAborted);
+            : localNetworks.CreateAsync(network, http.RequestAborted);
 
     private async Task RemoveAsync(HttpContext http)
     {
@@ -149,10 +152,10 @@ internal sealed class NetworkEndpoints(ApiContext context)
         if (PredefinedNetworks.NameOf(name) is { } predefined)
             throw ApiException.Forbidden(
                 $"{predefined} is a pre-defined network and cannot be removed", ErrorCodes.PredefinedNetwork);
-        if (PassthroughEngine(http) is { } host && !IsInCluster(http, name)
-            && !await BacksClusterNetworkAsync(host, name, http))
+        if (EngineToForwardTo(http) is { } engine && !IsClusterNetwork(http, name)
+            && !await IsCopyOfClusterNetworkAsync(engine, name, http)) // a worker has no state to look it up in
         {
-            await host.ForwardAsync(http);
+            await engine.ForwardAsync(http);
             return;
         }
         if (await FindLocalAsync(http, name) is { } local)
@@ -174,9 +177,9 @@ internal sealed class NetworkEndpoints(ApiContext context)
 
     private async Task PruneAsync(HttpContext http)
     {
-        if (context.Node.Status.Role == LocalNodeRole.Inactive && PassthroughEngine(http) is { } host)
+        if (context.Node.Status.Role == LocalNodeRole.Inactive && EngineToForwardTo(http) is { } target)
         {
-            await host.ForwardAsync(http);
+            await target.ForwardAsync(http);
             return;
         }
         var filters = ListFilters.Of(http, "label", "label!", "until", "dangling", EngineFilters.Node);
@@ -214,21 +217,20 @@ internal sealed class NetworkEndpoints(ApiContext context)
         return found.IsEmpty ? null : local;
     }
 
-    /// <summary>The engine to proxy the request to: this host's, on a non-manager or if the request came through the
-    /// API socket that is mounted in tasks. Otherwise null.</summary>
-    private NodeEngine? PassthroughEngine(HttpContext http) =>
+    /// <summary>This host's engine, if it has one that the caller may use. Null on a manager's daemon socket.</summary>
+    private NodeEngine? EngineToForwardTo(HttpContext http) =>
         MayUseEngine(http) && context.Engines.For(http) is { IsCluster: false, Engines: [var engine] } ? engine : null;
 
-    private ILocalNetworks? LocalNetworks(HttpContext http) => MayUseEngine(http) ? context.Node.Networks : null;
+    private ILocalNetworks? UsableLocalNetworks(HttpContext http) => MayUseEngine(http) ? context.Node.Networks : null;
 
     private static bool MayUseEngine(HttpContext http) => HttpMethods.IsGet(http.Request.Method)
         ? NetworkPrivileges.MayReadLocal(Caller.Of(http))
         : NetworkPrivileges.MayChangeLocal(Caller.Of(http));
 
-    private bool IsInCluster(HttpContext http, string name) =>
-        NetworkIds.InCluster(context.ManagerFor(http)?.State, name) is not null;
+    private bool IsClusterNetwork(HttpContext http, string nameOrIdPrefix) =>
+        NetworkIds.InCluster(context.ManagerFor(http)?.State, nameOrIdPrefix) is not null;
 
-    private static async Task<bool> BacksClusterNetworkAsync(NodeEngine engine, string name, HttpContext http) =>
+    private static async Task<bool> IsCopyOfClusterNetworkAsync(NodeEngine engine, string name, HttpContext http) =>
         (await engine.ListNetworksAsync(http.RequestAborted)).Any(
             network => network.ClusterId.Length > 0 && network.IsNamed(name));
 }

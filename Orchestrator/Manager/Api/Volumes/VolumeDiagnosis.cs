@@ -39,7 +39,7 @@ internal static class VolumeDiagnosis
             return new(Severity.Error, Check, $"volume {name} is missing on node {copy.Node}",
                 $"task {copy.UsedBy[0]} does not start without it", copy.Advice!);
         var isBeingMovedOff = node is { IsDown: false } && Draining.MoveRequestOf(node) is not null;
-        if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty && !isBeingMovedOff)
+        if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty && !isBeingMovedOff) // it has a replica's data
             return new(Severity.Warn, Check, $"volume {name} is on node {copy.Node}, which is {copy.NodeState}",
                 $"task {copy.UsedBy[0]} is waiting for that node", copy.Advice
                 ?? $"make the node active again; or {VolumeAdvice.Movable(EngineNames.Arguments(volume.Name))}");
@@ -50,15 +50,16 @@ internal static class VolumeDiagnosis
         return null;
     }
 
-    /// <summary>Finds Docker volumes on the node that duplicate a volume whose tasks all use one other copy, and that
-    /// the cluster state does not know. They may have the newest data, so the advice is never to delete them.</summary>
+    /// <summary>Finds unused copies of a volume: Docker volumes on the node that the cluster state has no record of.
+    /// They may have the newest data, so the advice is never to delete them.</summary>
     private static IEnumerable<Finding> UnknownCopies(StateSnapshot state, Node node)
     {
         var host = node.Description.Hostname;
         foreach (var found in node.Description.Volumes?.Volumes ?? [])
-            if (found.IsLocal && !state.Volumes.ContainsKey($"{found.CopyOf}/{node.Key}/{found.Name}")
-                && CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } current]
-                && !state.Volumes.StartingWith($"{current.Name}/").Any(copy => copy.Value.Id == found.Id))
+            if (found.IsLocal // CopyOf is the name under which services mount the volume
+                && !state.Volumes.ContainsKey($"{found.CopyOf}/{node.Key}/{found.Name}") // unknown by name
+                && CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } current] // all tasks use this one copy
+                && !state.Volumes.StartingWith($"{current.Name}/").Any(copy => copy.Value.Id == found.Id)) // and by ID
                 yield return new(Severity.Warn, Check, $"node {host} has an unused volume named {NameOf(current)}",
                     $"tasks use Docker volume {current.EngineName} on node {current.Hostname}, which may be older "
                     + "after a restore or an upgrade",

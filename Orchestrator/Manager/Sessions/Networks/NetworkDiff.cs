@@ -3,19 +3,18 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>The routing state (nodes, services, tasks, DNS names, certificates) as sent to an agent.</summary>
-/// <param name="Networks">the networks that were sent to the agent</param>
 internal sealed record RouteView(Routes Routes, ImmutableArray<NetworkId> Networks)
 {
     public static RouteView Empty { get; } = new(Routes.None, []);
 }
 
-/// <summary>Compares the routes last sent to an agent with the current ones. Pure.</summary>
+/// <summary>Computes the delta between the routing state last sent to an agent and the current one. Pure.</summary>
 internal static class NetworkDiff
 {
     /// <returns>the changes to send, without the session's sequence numbers</returns>
     public static NetworkUpdate Between(RouteView sent, RouteView now)
     {
-        var (services, tasks) = (new Rows<RoutedService>(), new Rows<RoutedTask>());
+        var (services, tasks) = (new Delta<RoutedService>(), new Delta<RoutedTask>());
         foreach (var service in ChangedServices(sent, now))
         {
             var before = service.Before?.IsVisibleTo(sent.Networks) == true ? service.Before : ServiceRoutes.None;
@@ -25,33 +24,33 @@ internal static class NetworkDiff
         }
         foreach (var container in Changed(sent, now, static routes => routes.Containers))
             tasks.Add(new(container.Key, IfVisible(container.Before, sent), IfVisible(container.After, now)));
-        var names = new Rows<RoutedName>();
+        var names = new Delta<RoutedName>();
         foreach (var name in Changed(sent, now, static routes => routes.Names))
             names.Add(new(name.Key, IfVisible(name.Before, sent), IfVisible(name.After, now)));
-        var networks = new Rows<RoutedNetwork>();
+        var networks = new Delta<RoutedNetwork>();
         foreach (var network in sent.Networks.Union(now.Networks))
-            networks.Add(new(network.Value, RowOf(sent, network), RowOf(now, network)));
-        var nodes = new Rows<RoutedNode>();
+            networks.Add(new(network.Value, IfVisible(network, sent), IfVisible(network, now)));
+        var nodes = new Delta<RoutedNode>();
         nodes.AddRange(MapDifference.Between(sent.Routes.Nodes, now.Routes.Nodes));
         var (old, gateway) = (sent.Routes.Gateway, now.Routes.Gateway);
-        var certificates = new Rows<ServedCertificate>();
+        var certificates = new Delta<ServedCertificate>();
         certificates.AddRange(MapDifference.Between(old.Certificates, gateway.Certificates));
         return new NetworkUpdate
         {
             DataPort = now.Routes.DataPort,
-            Nodes = nodes.Put,
-            Networks = networks.Put,
-            Services = services.Put,
-            Tasks = tasks.Put,
-            // A released node number may have been reused at once.
-            RemovedNodes = [.. nodes.Removed.Select(node => node.Number).Except(nodes.Put.Select(node => node.Number))],
+            Nodes = nodes.Upserted.ToImmutableArray(),
+            Networks = networks.Upserted.ToImmutableArray(),
+            Services = services.Upserted.ToImmutableArray(),
+            Tasks = tasks.Upserted.ToImmutableArray(),
+            // Agents identify nodes by number, and a new node may already have reused the number of a removed one.
+            RemovedNodes = [.. nodes.Removed.Select(n => n.Number).Except(nodes.Upserted.Select(n => n.Number))],
             RemovedNetworks = [.. networks.Removed.Select(network => network.Id)],
             RemovedServices = [.. services.Removed.Select(service => service.Id)],
             RemovedTasks = [.. tasks.Removed.Select(task => task.Id)],
             Proxy = ReferenceEquals(old.Settings, gateway.Settings) ? null : gateway.Settings ?? new ProxySettings(),
-            Certificates = certificates.Put,
+            Certificates = certificates.Upserted.ToImmutableArray(),
             RemovedCertificates = [.. certificates.Removed.Select(certificate => certificate.Host)],
-            Names = names.Put,
+            Names = names.Upserted.ToImmutableArray(),
             RemovedNames = [.. names.Removed.Select(name => name.Id)],
         };
     }
@@ -59,7 +58,7 @@ internal static class NetworkDiff
     /// <summary>Version 0.2 has no proxy, and would store the private keys and passwords unencrypted.</summary>
     public static NetworkUpdate WithoutGateway(NetworkUpdate update) => update with
     {
-        Services = [.. update.Services.Select(service => service.Http is null ? service : service with { Http = null })],
+        Services = [.. update.Services.Select(item => item.Http is null ? item : item with { Http = null })],
         Proxy = null,
         Certificates = [],
         RemovedCertificates = [],
@@ -77,10 +76,10 @@ internal static class NetworkDiff
     }
 
     private static IEnumerable<MapChange<T>> Changed<T>(
-        RouteView sent, RouteView now, Func<Routes, SortedMap<T>> rows)
+        RouteView sent, RouteView now, Func<Routes, SortedMap<T>> mapOf)
         where T : class
     {
-        var (before, after) = (rows(sent.Routes), rows(now.Routes));
+        var (before, after) = (mapOf(sent.Routes), mapOf(now.Routes));
         return sent.Networks.AsSpan().SequenceEqual(now.Networks.AsSpan())
             ? MapDifference.Between(before, after)
             : before.Keys.Union(after.Keys, StringComparer.Ordinal).Select(
@@ -93,23 +92,21 @@ internal static class NetworkDiff
     private static RoutedName? IfVisible(RoutedName? name, RouteView view) =>
         name is not null && view.Networks.Contains(name.Spec.Network) ? name : null;
 
-    private static RoutedNetwork? RowOf(RouteView view, NetworkId network) =>
+    private static RoutedNetwork? IfVisible(NetworkId network, RouteView view) =>
         view.Networks.Contains(network) ? view.Routes.Networks.GetValueOrDefault(network.Value) : null;
 
-    private sealed class Rows<T> where T : class
+    private sealed class Delta<T> where T : class
     {
-        private readonly ImmutableArray<T>.Builder _put = ImmutableArray.CreateBuilder<T>();
+        public List<T> Upserted { get; } = [];
 
         public List<T> Removed { get; } = [];
-
-        public ImmutableArray<T> Put => _put.ToImmutable();
 
         public void Add(MapChange<T> change)
         {
             if (ReferenceEquals(change.Before, change.After))
                 return;
             if (change.After is not null)
-                _put.Add(change.After);
+                Upserted.Add(change.After);
             else
                 Removed.Add(change.Before!);
         }

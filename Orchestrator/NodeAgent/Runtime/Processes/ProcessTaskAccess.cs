@@ -5,8 +5,9 @@ using Orchestrator.NodeAgent.Runtime.TaskAccess;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Starts an <see cref="AccessHelper"/> for each command or copy, and connects the client to it.</summary>
-internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessInspector states) : ITaskAccess
+/// <summary>Implements <c>exec</c> and <c>cp</c> for tasks that run as host processes. Each request starts a helper
+/// process, and connects the client to its standard input and output.</summary>
+internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessInspector directories) : ITaskAccess
 {
     public Task ExecAsync(string containerId, ExecStreamRequest request, Stream client, CancellationToken ct) =>
         RunHelperAsync(containerId, AccessRequests.Write(request), client, ct);
@@ -15,12 +16,12 @@ internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessIn
         RunHelperAsync(containerId, AccessRequests.Write(request), client, ct);
 
     public Task<int> FindProcessAsync(string containerId, CancellationToken ct) =>
-        Task.FromResult(AccessHelper.RequireRunning(states.At(containerId)).Pid);
+        Task.FromResult(AccessHelper.RequireRunning(directories.At(containerId)).Pid);
 
     private async Task RunHelperAsync(string containerId, byte[] request, Stream client, CancellationToken ct)
     {
-        states.Require(containerId);
-        using var helper = Start(states.At(containerId));
+        directories.Require(containerId);
+        using var helper = Start(directories.At(containerId));
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var stderr = helper.Errors.ReadToEndAsync(lifetime.Token);
         var input = SendAsync(request, client, helper.Input, lifetime.Token);
@@ -35,7 +36,7 @@ internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessIn
         }
         finally
         {
-            // The helper ends its command when its input is closed, and needs no supervision for that.
+            // Cancelling closes the helper's input. The helper then ends its command by itself, so it is not killed.
             await lifetime.CancelAsync();
             await Task.WhenAll(input, stderr).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -56,7 +57,7 @@ internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessIn
     private ChildProcess Start(TaskDirectory directory)
     {
         var start = ShimLauncher.StartInfo(options.SelfPath, AccessHelper.Command, directory);
-        // A large directory tree needs more memory than a supervisor may use.
+        // The helper starts with the task shim's settings, but copying a large directory tree needs a larger heap.
         start.Environment.Remove("DOTNET_GCHeapHardLimit");
         try
         {

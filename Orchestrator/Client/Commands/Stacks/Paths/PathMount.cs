@@ -3,11 +3,12 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>The source of a relative bind mount in a Compose file. A deployment replaces it with a volume, with an
-/// upload (a secret that contains the local files), or with a volume that is populated from an upload.</summary>
+/// <summary>A relative path that a Compose file bind-mounts, such as <c>./data</c>. A deployment replaces it with a
+/// volume, an upload (a secret that contains the local files), or a volume that is populated from an upload.</summary>
 /// <param name="Volume">null for a read-only upload</param>
 internal sealed record PathRoot(string Stack, string Name, LocalTree Tree, string? Volume)
 {
+    /// <summary>Whether the path is a single file. A volume that holds a single file has a special name.</summary>
     public bool IsFile => Volume is null ? Tree.IsFile : Volume == PathNames.FileVolumeOf(Stack, Name);
 
     public ImmutableSortedDictionary<string, string> Labels => ImmutableSortedDictionary
@@ -15,7 +16,7 @@ internal sealed record PathRoot(string Stack, string Name, LocalTree Tree, strin
         .Add(UploadNames.PathLabel, Name);
 }
 
-/// <summary>A container's mount of a <see cref="PathRoot"/>, or of a subpath of it.</summary>
+/// <summary>Replaces one container's bind mount, <paramref name="Use"/>, with a mount of a root or a subpath.</summary>
 internal sealed record PathMount(ProjectMount Use, PathRoot Root, string Target, string Subpath)
 {
     /// <summary>Adds nested mount points to the upload, because Docker cannot create them if it is read-only.</summary>
@@ -56,7 +57,8 @@ internal sealed record PathMount(ProjectMount Use, PathRoot Root, string Target,
         {
             // World-writable, because the user who writes to an empty folder is unknown. An upload sets its own mode.
             Labels = Root.Labels.Add(ContainerOptions.WorldWritableLabel, "true"),
-            // Files copied from the image would be mistaken for a task's data.
+            // Docker may copy the image's files only into a writable mount of a whole volume that has no upload.
+            // The node would mistake those files for a task's data, and would not apply the upload.
             NoCopy = secret is not null || subpath.Length > 0 || Use.Mount.ReadOnly,
             Subpath = subpath.Length > 0 ? subpath : null,
         };
