@@ -84,7 +84,8 @@ public sealed class UsageAggregator
     /// would block scaling down.</summary>
     private bool HasReportedRequests(Node node) => _nodes.TryGetValue(node.Id, out var entry)
         ? !entry.Sample.Report.LacksRequests
-        : node.IsDown || (node.Description.Capabilities & (AgentCapabilities.Gateway | AgentCapabilities.UsageReports)) == 0;
+        : node.IsDown
+            || (node.Description.Capabilities & (AgentCapabilities.Gateway | AgentCapabilities.UsageReports)) == 0;
 
     /// <param name="Period">the reporting period when the report arrived</param>
     private sealed record Entry(NodeSample Sample, UsageTrend? Trend, TimeSpan Elapsed, TimeSpan Period);

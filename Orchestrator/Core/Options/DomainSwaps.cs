@@ -48,6 +48,5 @@ public static class DomainSwaps
             select name + (kept.Contains(name) ? "" : ParkingPath) + (route.Port > 0 ? $"={route.Port}" : ""));
     }
 
-    /// <summary>The labels of a service before and after a deployment.</summary>
     public sealed record Update(string Name, Labels? Stored, Labels? Desired);
 }

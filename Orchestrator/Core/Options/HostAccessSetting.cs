@@ -2,7 +2,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>Maps the kinds of host access that a daemon must allow to the agent abilities that report them.</summary>
+/// <summary>Maps each kind of host access that a daemon must allow to the agent capability that reports it.</summary>
 public static class HostAccessSetting
 {
     public const string Flag = "--allow-host-access";
@@ -27,7 +27,7 @@ public static class HostAccessSetting
             | (ServiceOptions.Devices.Read(labels).IsEmpty ? 0 : AgentCapabilities.AllowsDevices)
             | (ServiceOptions.HostPid.Read(labels) ? AgentCapabilities.AllowsHostPid : 0);
 
-    /// <returns>the values of the daemon's setting for these abilities; empty if there are none</returns>
+    /// <returns>the values of the daemon's setting for these capabilities; empty if there are none</returns>
     public static string Format(AgentCapabilities capabilities) =>
         string.Join(',', All.Where(known => capabilities.HasFlag(known.Ability)).Select(known => known.Name));
 }

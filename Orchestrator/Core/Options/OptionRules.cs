@@ -5,7 +5,7 @@ namespace Orchestrator.Core.Options;
 /// <summary>Applies the declarations in <see cref="ServiceOptions"/> to a whole spec.</summary>
 public static class OptionRules
 {
-    /// <summary>The abilities that an agent of this version reports because it implements every option.</summary>
+    /// <summary>The capabilities that an agent of this version reports because it implements every option.</summary>
     public static AgentCapabilities SupportedCapabilities => ServiceOptions.All.Aggregate(
         AgentCapabilities.None, (all, option) => all | option.RequiredCapability | option.RequiredNetworkCapability);
 
@@ -51,11 +51,12 @@ public static class OptionRules
             required |= option.ReplacesTasks ? AgentCapabilities.None : option.RequiredCapability;
         foreach (var container in revision.Template.PodContainers())
             foreach (var option in Active(revision.ViewOf(container)))
-                required |= container.Options.ContainsKey(option.Label) ? option.RequiredCapability : AgentCapabilities.None;
+                required |= container.Options.ContainsKey(option.Label)
+                    ? option.RequiredCapability : AgentCapabilities.None;
         return required;
     }
 
-    /// <summary>The label of an option that requires one of the abilities, or null. Active ones come first.</summary>
+    /// <summary>The label of an option that requires one of these flags, or null. Active ones come first.</summary>
     public static string? LabelRequiring(AgentCapabilities capabilities, ServiceSpec spec)
     {
         if (capabilities != AgentCapabilities.None)

@@ -108,7 +108,9 @@ public static class RouteOptions
     };
 
     public static ServiceOption[] All =>
-        [ForwardAuth, AuthHeaders, SignIn, RequestHeaders, Compress, BackendTls, ErrorPages, MaintenancePage, Overrides];
+    [
+        ForwardAuth, AuthHeaders, SignIn, RequestHeaders, Compress, BackendTls, ErrorPages, MaintenancePage, Overrides,
+    ];
 
     /// <summary>The options that <see cref="Overrides"/> can set.</summary>
     public static ServiceOption[] PerRoute =>

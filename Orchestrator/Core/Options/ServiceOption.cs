@@ -29,13 +29,13 @@ public abstract class ServiceOption(string label)
     /// <summary>The container label of the same name is read if the service label is absent.</summary>
     public bool AllowedOnContainer { get; init; }
 
-    /// <summary>The option is refused until all managers support this log format.</summary>
+    /// <summary>The option is rejected until all managers support this log format.</summary>
     public int RequiredFormat { get; init; }
 
     /// <summary>Tasks are placed only on nodes whose agent version supports this feature.</summary>
     public AgentCapabilities RequiredCapability { get; init; }
 
-    /// <summary>The option cannot be enabled until all nodes with cluster networking have this ability.</summary>
+    /// <summary>The option cannot be enabled until all nodes with cluster networking have this capability.</summary>
     public AgentCapabilities RequiredNetworkCapability { get; init; }
 
     /// <summary>Checks an active option against the rest of the spec. Returns an error message or null.</summary>

@@ -14,7 +14,8 @@ public static class CaRotations
     public const int KeptCrossSignatures = 16;
 
     /// <summary>Joins are rejected because the old join tokens may have been stolen along with the old key.</summary>
-    public const string JoinRejection = "the cluster's CA is being rotated, and no host can join until that is complete: "
+    public const string JoinRejection =
+        "the cluster's CA is being rotated, and no host can join until that is complete: "
         + "then get the new token with `swarmnet join-token`";
 
     /// <summary>No certificate outlives its CA, so the leader replaces the CA this long before it expires.</summary>

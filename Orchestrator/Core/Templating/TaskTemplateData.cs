@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Templating;
 
 /// <summary>
 /// The fields and functions of templates in specs, secrets and configs. A value is a string, a bool or the label map.
-/// A manager must accept only what released agents can expand: an addition needs an <see cref="AgentCapabilities"/> flag.
+/// A manager must accept only what released agents can expand: additions need an <see cref="AgentCapabilities"/> flag.
 /// </summary>
 internal sealed class TaskTemplateData(TemplateContext context) : ITemplateData<object>
 {

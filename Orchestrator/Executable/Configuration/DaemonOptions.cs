@@ -69,7 +69,6 @@ public sealed record DaemonOptions
     /// <summary>A manager's dedicated listener for deploy webhooks; null disables it.</summary>
     public IPEndPoint? WebhookAddress { get; init; }
 
-    /// <summary>Where managers listen for the cluster.</summary>
     public IPEndPoint Listen { get; init; } = new(IPAddress.Any, Defaults.ClusterPort);
 
     /// <summary>IP, IP:PORT or a network interface. If empty, the value from init or join applies.</summary>

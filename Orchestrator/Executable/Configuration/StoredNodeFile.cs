@@ -14,7 +14,6 @@ public sealed class StoredNode
 
     public string ClusterId { get; set; } = "";
 
-    /// <summary>This host replicates the cluster's state.</summary>
     public bool Manager { get; set; }
 
     /// <summary><c>ip:port</c> a manager listens on.</summary>

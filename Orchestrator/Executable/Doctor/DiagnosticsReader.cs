@@ -86,7 +86,8 @@ internal sealed class DiagnosticsReader(HostContext context, Func<ILogDisk> open
             Problem = peer.Problem,
             Probe = response is null
                 ? null
-                : new PeerProbeResult(response.Links.Reached.Contains(self.Value), response.ClockOffset, response.RoundTrip),
+                : new PeerProbeResult(
+                    response.Links.Reached.Contains(self.Value), response.ClockOffset, response.RoundTrip),
         };
     }
 

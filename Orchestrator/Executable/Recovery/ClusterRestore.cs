@@ -74,7 +74,8 @@ internal sealed class ClusterRestore(SerializedBackup serialized, StateSnapshot 
             Node = Identity.NodeId.Value,
             Address = advertise.Port == 0 ? "" : advertise.ToString(),
         };
-        var raft = new RaftContext(new StateStore(), NullLogger.Instance, context.Time) { Encryption = context.Encryption };
+        var raft =
+            new RaftContext(new StateStore(), NullLogger.Instance, context.Time) { Encryption = context.Encryption };
         NewGroup.FromState(options, raft, serialized.Index, RecordSerializer.Serialize(serialized.State));
     }
 

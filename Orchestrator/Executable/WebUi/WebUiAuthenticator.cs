@@ -10,7 +10,7 @@ using Orchestrator.Manager.Api.WebUi;
 
 namespace Orchestrator.Executable.WebUi;
 
-/// <summary>Authenticates browsers, including those on this host. Static files need <see cref="StaticFileCookie"/>.</summary>
+/// <summary>Authenticates browsers, including local ones. Static files need <see cref="StaticFileCookie"/>.</summary>
 /// <remarks>Data needs the bearer token instead, which another site cannot make a browser send.</remarks>
 internal sealed class WebUiAuthenticator(ApiContext api, FileEndpoints files) : IAuthenticator
 {

@@ -50,7 +50,6 @@ public sealed record UserCredential
     [Key(5)] public string Namespace { get; init; } = "";
 }
 
-/// <summary>Grants a role in one namespace, or in the whole cluster.</summary>
 [MessagePackObject]
 public sealed record RoleBinding
 {

@@ -3,7 +3,7 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// The HTTP paths of the cluster's TLS port. Bodies are MessagePack; a refusal is a status code with a plain text
+/// The HTTP paths of the cluster's TLS port. Bodies are MessagePack; a rejection is a status code with a plain text
 /// message: 400 malformed, 403 wrong token or not allowed, 409, 429, 503. Every manager serves
 /// <see cref="Ca"/>, <see cref="CatchUp"/>, <see cref="Leader"/> and <see cref="Streams"/>; only the leader serves the
 /// others.
@@ -57,7 +57,7 @@ public static class ClusterPaths
     /// <summary>POST without a body, managers only: the leader's usage snapshot.</summary>
     public const string Usage = "/swarmnet/v1/manager/usage";
 
-    /// <summary>Extended CONNECT to <c>Streams/{streamId}</c>, by the invited node: a duplex byte stream.</summary>
+    /// <summary>Extended CONNECT to <c>Streams/{streamId}</c>, by a node dialing back: a duplex byte stream.</summary>
     public const string Streams = "/swarmnet/v1/streams";
 
     /// <summary>
@@ -70,7 +70,6 @@ public static class ClusterPaths
     public const string AfterTerm = "after";
 }
 
-/// <summary>The current leader, as known to one manager.</summary>
 [MessagePackObject]
 public sealed record LeaderInfo
 {

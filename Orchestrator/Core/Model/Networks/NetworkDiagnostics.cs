@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>The result of an on-demand check of a host's networking.</summary>
 public sealed record NetworkDiagnostics
 {
     /// <summary>Why networking is unavailable, with a remedy; empty if it works.</summary>

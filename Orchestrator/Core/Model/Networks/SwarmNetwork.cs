@@ -110,7 +110,6 @@ public sealed record NetworkAttachment
     [Key(2)] public ImmutableSortedDictionary<string, string> DriverOptions { get; init; } = StringMap.Empty;
 }
 
-/// <summary>The predefined node-local networks.</summary>
 public static class NodeNetworks
 {
     public const string Host = "host";

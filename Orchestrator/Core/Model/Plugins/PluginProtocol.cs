@@ -18,7 +18,6 @@ public sealed record PluginStreamRequest : StreamRequest
     [Key(0)] public string Name { get; init; } = "";
 }
 
-/// <summary>The state of one plugin on one node.</summary>
 [MessagePackObject]
 public sealed record PluginReport
 {

@@ -8,11 +8,11 @@ public sealed record DialBackMessage : ManagerMessage
 {
     [Key(0)] public required string StreamId { get; init; }
 
-    /// <summary><c>ip:port</c>; empty for the manager that sends the invitation.</summary>
+    /// <summary><c>ip:port</c>; empty for the manager that sends the dial-back.</summary>
     [Key(1)] public string Manager { get; init; } = "";
 }
 
-/// <summary>Requests that the leader, which holds the agents' sessions, deliver an invitation.</summary>
+/// <summary>Requests that the leader, which holds the agents' sessions, deliver a dial-back.</summary>
 [MessagePackObject]
 public sealed record DialBackRequest
 {

@@ -28,7 +28,7 @@ public sealed record ExecStreamRequest : StreamRequest
 
     [Key(8)] public int Rows { get; init; }
 
-    /// <summary>Empty for the main container. Others only for agents with <see cref="AgentCapabilities.Pods"/>.</summary>
+    /// <summary>Empty for the main container. Others need an agent with <see cref="AgentCapabilities.Pods"/>.</summary>
     [Key(9)] public string Container { get; init; } = "";
 }
 

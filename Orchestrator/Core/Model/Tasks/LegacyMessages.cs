@@ -75,7 +75,7 @@ public static class LegacyMessages
     public static string WaitOf(UpdateStatus status) =>
         Starts(status.Message, CanaryAnalysis) ? status.Message[CanaryAnalysis.Length..].Split(" (")[0] : "";
 
-    /// <summary>Needed for the snapshots of version 0.3, which are not tagged with a data ID.</summary>
+    /// <summary>Needed for the snapshots of version 0.3, which are not tagged with a lineage ID.</summary>
     public static bool FoundReplacedVolume(BackupRun run) => Has(run.Warning, VolumeReplaced);
 
     private static string ContainerOf(TaskStatus status)

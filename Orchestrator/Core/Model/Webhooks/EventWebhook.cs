@@ -2,7 +2,6 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>An event webhook and its delivery progress.</summary>
 [MessagePackObject]
 public sealed record EventWebhook : IStoreObject
 {

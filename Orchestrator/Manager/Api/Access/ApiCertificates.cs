@@ -38,7 +38,7 @@ internal sealed class ApiCertificates(ApiContext api, WebCertificate fallback)
         lock (_lock)
         {
             var issued = _issued.GetValueOrDefault(local);
-            // A demoted manager keeps its certificate, so that clients can read why it refuses them.
+            // A demoted manager keeps its certificate, so that clients can read why it rejects them.
             if (settings is null)
                 return issued?.Context ?? fallback.Current().ServerCertificateContext;
             if (issued is not null && issued.Settings.CaCertificate == settings.CaCertificate

@@ -5,7 +5,7 @@ using Orchestrator.Manager.Api.Audit;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>Finds the objects that still use a role or namespace, in the store's secondary index (Claims).</summary>
+/// <summary>Finds the objects that still use a role or namespace, in the store's secondary index.</summary>
 internal static class RemovalBlockers
 {
     private const int MaxNamed = 5;

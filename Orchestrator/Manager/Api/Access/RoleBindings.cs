@@ -35,7 +35,7 @@ internal static class RoleBindings
     public static ApiException TooMany() => ApiException.Bad($"Roles: at most {MaxCount} role bindings are allowed");
 
     /// <summary>Checks that the roles and namespaces exist, and that the caller has all their permissions.</summary>
-    /// <returns>changes that refuse the transaction if one of them is changed or removed meanwhile</returns>
+    /// <returns>preconditions that reject the transaction if a role or namespace is changed or removed</returns>
     public static List<Change> RequireGrantable(Caller caller, StateSnapshot state, IEnumerable<RoleBinding> bindings)
     {
         List<Change> required = [];

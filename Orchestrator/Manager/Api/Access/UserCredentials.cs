@@ -16,7 +16,6 @@ internal static class UserCredentials
 
     public static CredentialCheck CheckOf(string digest) => (state, now) =>
     {
-        // Claims is the store's secondary index. This entry maps a credential's digest to its user.
         if (!state.IndexEntries.TryGetValue(IndexKey.Credential(digest), out var id))
             return null;
         var user = state.All(StoredKinds.Users)[id];

@@ -25,7 +25,8 @@ internal static class Lookups
 
     public static Config Config(StateSnapshot state, string text) => Find(state, StoredKinds.Configs, text);
 
-    public static EventWebhook EventWebhook(StateSnapshot state, string text) => Find(state, StoredKinds.EventWebhooks, text);
+    public static EventWebhook EventWebhook(StateSnapshot state, string text) =>
+        Find(state, StoredKinds.EventWebhooks, text);
 
     public static DeployWebhook DeployWebhook(StateSnapshot state, string text) =>
         Find(state, StoredKinds.DeployWebhooks, text);

@@ -85,7 +85,8 @@ internal static class NodeRoleErrors
     {
         null => LeavingManager + Suppress,
         { Members.Length: 1 } => LastManager,
-        { FaultTolerance: <= 0 } => LeavingManager + $"Removing this node leaves {Math.Max(0, group.ReachableVoters - 1)} "
+        { FaultTolerance: <= 0 } => LeavingManager
+            + $"Removing this node leaves {Math.Max(0, group.ReachableVoters - 1)} "
             + $"managers out of {group.Voters}. Without a Raft quorum your swarm will be inaccessible. The only way to "
             + "restore a swarm that has lost consensus is to reinitialize it with `--force-new-cluster`. " + Suppress,
         _ => LeavingManager + RemainingVoters.Of(group, member => member.Node != status.NodeId).Text + Suppress,

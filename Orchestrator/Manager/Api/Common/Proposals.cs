@@ -63,8 +63,8 @@ internal static class Proposals
     /// <summary>Serializes the writes under one namespace's quota, which would otherwise conflict.</summary>
     /// <inheritdoc cref="RetryAsync"/>
     private static async Task<ImmutableArray<AdmissionReview>> RetryUnderLockAsync(
-        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginAdmission admission, int attempts,
-        CancellationToken ct)
+        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginAdmission admission,
+        int attempts, CancellationToken ct)
     {
         if (!manager.IsScoped || !QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace))
             return await RetryAsync(manager, decide, admission, attempts, ct);
@@ -82,8 +82,8 @@ internal static class Proposals
 
     /// <returns>the specs that need a review before anything is proposed; empty when the write is done</returns>
     private static async Task<ImmutableArray<AdmissionReview>> RetryAsync(
-        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginAdmission admission, int attempts,
-        CancellationToken ct)
+        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginAdmission admission,
+        int attempts, CancellationToken ct)
     {
         var subject = "";
         for (var attempt = 0; attempt < attempts; attempt++)

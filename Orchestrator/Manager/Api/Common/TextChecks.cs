@@ -49,7 +49,7 @@ internal static class TextChecks
             NoNul(field, text);
     }
 
-    /// <summary>Validates a name without white space, such as a capability, sysctl or ulimit.</summary>
+    /// <summary>Validates a name without white space, such as a Linux capability, sysctl or ulimit.</summary>
     public static void Identifier(string field, string text)
     {
         if (text.Length == 0 || text.Any(c => char.IsWhiteSpace(c) || char.IsControl(c)))

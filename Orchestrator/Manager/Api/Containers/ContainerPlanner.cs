@@ -108,7 +108,8 @@ internal sealed class ContainerPlanner(
         if (request.Name.Length == 0)
             return;
         var existingId = state.Named(StoredKinds.Standalones, request.Name)?.ContainerId
-            ?? inventories.Values.Select(inventory => inventory.Named(request.Name)?.Text("Id")).FirstOrDefault(id => id != null);
+            ?? inventories.Values.Select(inventory => inventory.Named(request.Name)?.Text("Id"))
+                .FirstOrDefault(id => id != null);
         if (existingId is not null)
             throw ContainerRequest.NameConflict(request.Name, existingId);
     }
@@ -222,8 +223,8 @@ internal sealed class ContainerPlanner(
     private void RequireVolumeReports(StateSnapshot state, string name, List<Requirement> others)
     {
         var eligible = state.Nodes.Values.Where(node => node.Description.RunsContainers && IsEligible(node, others));
-        var old = eligible.FirstOrDefault(
-            node => !inventories.ContainsKey(node.Id) && !node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes));
+        var old = eligible.FirstOrDefault(node =>
+            !inventories.ContainsKey(node.Id) && !node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes));
         if (old is not null)
             throw ApiException.Conflict($"volume {name} may be on {Hostname(old)}, whose swarmnet is too old "
                 + $"to report it: upgrade that node, or add -e constraint:node!={Hostname(old)}");
