@@ -279,7 +279,10 @@ internal static class Catalog
         Children =
         [
             new("create", $"Create a {kind.Name}") { Build = () => SecretOrConfigCreate.Build(kind) },
-            new("ls", $"List the {kind.Name}s") { Aliases = ["list"], Build = () => SecretOrConfigListCommand.Build(kind) },
+            new("ls", $"List the {kind.Name}s")
+            {
+                Aliases = ["list"], Build = () => SecretOrConfigListCommand.Build(kind),
+            },
             new("inspect", $"Show the details of {kind.Name}s") { Build = () => SecretOrConfigInspect.Build(kind) },
             new("update", $"Replace the data of a {kind.Name}") { Build = () => SecretOrConfigUpdate.Build(kind) },
             new("history", $"Show the versions of a {kind.Name}") { Build = () => SecretOrConfigHistory.Build(kind) },

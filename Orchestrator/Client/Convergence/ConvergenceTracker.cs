@@ -14,7 +14,6 @@ internal enum RolloutPhase
     Ended,
 }
 
-/// <param name="Message">the explanation; "" if there is none</param>
 internal sealed record RolloutState(RolloutPhase Kind, string Message = "");
 
 /// <summary>Decides when a service has converged. Tasks must stay up briefly: they may crash at startup.</summary>
@@ -42,7 +41,8 @@ internal sealed class ConvergenceTracker(bool isRollback)
                 new RolloutState(RolloutPhase.Waiting),
             "paused" when service.IsCanary => new RolloutState(RolloutPhase.Converged, service.UpdateMessage),
             "paused" => new RolloutState(RolloutPhase.Paused, $"the update is paused: {service.UpdateMessage}"),
-            "rollback_paused" => new RolloutState(RolloutPhase.Paused, $"the rollback is paused: {service.UpdateMessage}"),
+            "rollback_paused" =>
+                new RolloutState(RolloutPhase.Paused, $"the rollback is paused: {service.UpdateMessage}"),
             "updating" or "rollback_started" => new RolloutState(RolloutPhase.Waiting),
             "rollback_completed" when progress.IsSteady && !isRollback =>
                 new RolloutState(RolloutPhase.RolledBack, service.UpdateMessage),
@@ -69,7 +69,7 @@ internal sealed class ConvergenceTracker(bool isRollback)
             return new RolloutState(RolloutPhase.Verifying);
         return progress.Failed == 0
             ? new RolloutState(RolloutPhase.Converged)
-            : new RolloutState(RolloutPhase.Ended, $"{progress.Failed} of {progress.Total} tasks failed and will not be "
-                + "restarted: the restart policy allows no more attempts");
+            : new RolloutState(RolloutPhase.Ended, $"{progress.Failed} of {progress.Total} tasks failed and will not "
+                + "be restarted: the restart policy allows no more attempts");
     }
 }

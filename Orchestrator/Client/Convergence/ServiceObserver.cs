@@ -6,7 +6,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>Polls services and their tasks while the CLI waits for them to converge.</summary>
 internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
 {
     private const int PollsBetweenNodeLists = 5;
@@ -60,7 +59,8 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
     private ServiceSnapshot Observe(ServiceDto service, IReadOnlyList<TaskDto> tasks, IEnumerable<TaskDto> outdated) =>
         Combine(service, tasks, _nodes) with { Outdated = [.. outdated.Select(Observe)] };
 
-    internal static ServiceSnapshot Combine(ServiceDto service, IReadOnlyList<TaskDto> tasks, IReadOnlyList<NodeDto> nodes)
+    internal static ServiceSnapshot Combine(
+        ServiceDto service, IReadOnlyList<TaskDto> tasks, IReadOnlyList<NodeDto> nodes)
     {
         var mode = service.Spec.Mode;
         var (kind, desired) = mode switch

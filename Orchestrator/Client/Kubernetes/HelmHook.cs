@@ -13,7 +13,6 @@ public sealed record HelmHook(ImmutableArray<string> Events, int Weight)
     /// <summary>False for a hook that runs only on test, rollback or uninstall.</summary>
     internal bool IsDeployed => IsFor(Install) || IsFor(Upgrade);
 
-    /// <returns>null for an ordinary object</returns>
     internal static HelmHook? Of(Field annotations)
     {
         if (annotations[Manifest.HookAnnotation].Text is not { } events)

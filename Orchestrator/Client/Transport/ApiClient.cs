@@ -32,7 +32,6 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     public Task<T> GetAsync<T>(string path, Func<JsonTypeInfo<T>> contract, CancellationToken ct) =>
         GetAsync(path, null, contract, ct);
 
-    /// <param name="registryAuth">credentials for a registry; null: none</param>
     public async Task<T> GetAsync<T>(
         string path, string? registryAuth, Func<JsonTypeInfo<T>> contract, CancellationToken ct)
     {
@@ -75,7 +74,6 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     public async Task<T> PostAsync<T>(string path, ApiBody? body, JsonTypeInfo<T> type, CancellationToken ct) =>
         Read(await SendAsync(Post(path, body), ct), type);
 
-    /// <returns>null if the response has no body</returns>
     public async Task<T?> PostOptionalAsync<T>(string path, ApiBody? body, JsonTypeInfo<T> type, CancellationToken ct)
         where T : class =>
         await SendAsync(Post(path, body), ct) is { IsEmpty: false } response ? Read(response, type) : null;

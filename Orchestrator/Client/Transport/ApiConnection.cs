@@ -114,7 +114,7 @@ internal static class ApiConnection
         UseCookies = false,
         AllowAutoRedirect = false,
         ConnectTimeout = ConnectTimeout,
-        // Longer than a manager waits for a leader before it refuses an upload.
+        // Longer than a manager waits for a leader before it rejects an upload.
         Expect100ContinueTimeout = TimeSpan.FromSeconds(15),
         ActivityHeadersPropagator = null,
     };

@@ -131,7 +131,7 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
         }
     }
 
-    /// <returns>null for a healthy manager, which includes one that refuses the credential</returns>
+    /// <returns>null for a healthy manager, which includes one that rejects the credential</returns>
     private async Task<ManagerFailure?> ProbeAsync(string host, string? token, CancellationToken ct)
     {
         using var request = new HttpRequestMessage();

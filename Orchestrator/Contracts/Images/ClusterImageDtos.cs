@@ -36,7 +36,7 @@ public sealed record ImagePushRequestDto
     /// <summary>Names or IDs; empty for all nodes.</summary>
     public IReadOnlyList<string> Nodes { get; set; } = [];
 
-    /// <summary>Built for the request's namespace. Refused if another namespace uses the tag.</summary>
+    /// <summary>Built for the request's namespace. Rejected if another namespace uses the tag.</summary>
     public bool IsBuild { get; set; }
 }
 
@@ -62,7 +62,7 @@ public sealed record NodeImageResultDto
     /// <summary>The number of lowest layers that a push may omit.</summary>
     public int PresentLayers { get; set; }
 
-    /// <summary>The push omitted layers and was refused; repeat it with all layers.</summary>
+    /// <summary>The push omitted layers and was rejected; repeat it with all layers.</summary>
     public bool NeedsAllLayers { get; set; }
 
     public IReadOnlyList<string>? Removed { get; set; }

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Features that an older daemon would ignore in a request, instead of refusing them.</summary>
+/// <summary>Features that an older daemon would ignore in a request, instead of rejecting them.</summary>
 public sealed record FeaturesDto
 {
     /// <summary>Init containers, sidecars, their selection, scratch volumes, and secrets as variables.</summary>

@@ -6,7 +6,7 @@ namespace Orchestrator.Contracts;
 
 public sealed record PrivilegesDto
 {
-    /// <summary>Only for Windows: refused unless it is null or empty.</summary>
+    /// <summary>Only for Windows: rejected unless it is null or empty.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public JsonElement CredentialSpec { get; set; }
 

@@ -58,7 +58,7 @@ public sealed class AutoscaleController : IController
         if (service is null || state.PolicyOf(service) is not { } policy)
         {
             _tracked.Remove(key);
-            Change[] conditions = service is null ? [] : [Change.Precondition(service)]; // fails if the service has changed
+            Change[] conditions = service is null ? [] : [Change.Precondition(service)];
             return new(record is null ? [] : [Transaction.Of([.. conditions, Change.Delete(record)])], null);
         }
         var stored = record?.Replicas ?? (int)service.Spec.Mode.Replicas;
@@ -150,7 +150,8 @@ public sealed class AutoscaleController : IController
             Port = decision is { From: > 0, To: 0 } ? TargetPorts.PortToCache(state, service) : old?.Port,
             Decisions = [.. earlier.Append(decision).TakeLast(AutoscaleRecord.KeptDecisions)],
         };
-        List<Change> changes = [Change.Precondition(service), old is null ? Change.Create(record) : Change.Update(record)];
+        List<Change> changes =
+            [Change.Precondition(service), old is null ? Change.Create(record) : Change.Update(record)];
         // Updating the namespace serializes this write with others that consume its quota.
         if (decision.To > decision.From
             && state.All(StoredKinds.Namespaces).TryGetValue(Namespaces.FromStored(service.Namespace), out var ns))

@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Identifies the cluster that took a restic snapshot, by the cluster ID in its tags. Restoring a cluster from
-/// a backup creates a fork with a new ID, and the original cluster becomes the fork's ancestor. Pure.</summary>
+/// a backup gives it a new ID, and the original cluster becomes its ancestor. Pure.</summary>
 public sealed class BackupOwners(Cluster cluster)
 {
     /// <summary>Marks the ID of a restored cluster, so that any other cluster can recognize its snapshots.</summary>
@@ -17,11 +17,11 @@ public sealed class BackupOwners(Cluster cluster)
     /// <returns>the position of the snapshot's cluster in the ancestry, from 1; 0 for an unrelated cluster</returns>
     public int RankOf(ResticSnapshot snapshot) => Array.IndexOf(_ancestry, SnapshotNames.OwnerOf(snapshot)) + 1;
 
-    /// <summary>The snapshot is from a fork outside this ancestry, which may be a real recovery or a test.</summary>
+    /// <summary>The snapshot is from a restore outside this ancestry, which may be a real recovery or a test.</summary>
     public bool IsOfUnrelatedRestore(ResticSnapshot snapshot) => RankOf(snapshot) == 0
         && SnapshotNames.OwnerOf(snapshot)?.StartsWith(RestorePrefix, StringComparison.Ordinal) == true;
 
-    /// <summary>An ancestor took the snapshot after the fork, so the data of the two clusters has diverged.</summary>
+    /// <summary>An ancestor took the snapshot after the restore, so the two clusters' data has diverged.</summary>
     public bool HasDiverged(ResticSnapshot snapshot)
     {
         var rank = RankOf(snapshot);

@@ -10,7 +10,7 @@ public enum StorageFailure
     TooLarge,
 }
 
-/// <summary>A volume or backup operation was refused, or failed permanently. The message is for the user.</summary>
+/// <summary>A volume or backup operation was rejected, or failed permanently. The message is for the user.</summary>
 public sealed class StorageException(StorageFailure failure, string message) : Exception(message)
 {
     public StorageFailure Failure { get; } = failure;

@@ -31,7 +31,7 @@ public static class RouteAdmission
     }
 
     /// <summary>Checks a stored service: version 0.2 and earlier stored these labels without validation.</summary>
-    /// <returns>why the service would be refused today, or null</returns>
+    /// <returns>why the service would be rejected today, or null</returns>
     public static string? StoredProblem(StateSnapshot state, Service service) =>
         GatewayRules.InvalidLabels(service.Spec.Labels).FirstOrDefault() ?? GatewayRules.Problem(service.Spec)
         ?? NetworkProblem(state, service.Spec) ?? CheckRoutes(state, service)?.Message;

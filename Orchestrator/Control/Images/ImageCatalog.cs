@@ -9,7 +9,6 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Control.Images;
 
-/// <summary>A node's copy of a pushed image.</summary>
 public sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
 {
     public string Tag => PushedReference.TagOf(Name);
@@ -202,7 +201,6 @@ public static class ImageCatalog
     public static string? PeerSkipReason(Node node) =>
         SkipReason(node) ?? (node.Description.EngineLabels.ContainsKey(PeerImage.SupportLabel) ? null : OlderNode);
 
-    /// <returns>null if the node can receive an image of that platform</returns>
     public static string? SkipReason(Node node, ImagePlatform image)
     {
         var required = new Platform { Os = image.Os, Architecture = image.NodeArchitecture ?? "" };

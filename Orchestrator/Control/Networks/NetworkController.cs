@@ -19,8 +19,9 @@ public sealed class NetworkController : IController
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         var after = change.Snapshot;
-        return ReferenceEquals(after.IndexEntries, before.IndexEntries) && ReferenceEquals(after.Networks, before.Networks)
-            && ReferenceEquals(after.Nodes, before.Nodes) && after.Format == before.Format ? [] : [Name];
+        return ReferenceEquals(after.IndexEntries, before.IndexEntries)
+            && ReferenceEquals(after.Networks, before.Networks) && ReferenceEquals(after.Nodes, before.Nodes)
+            && after.Format == before.Format ? [] : [Name];
     }
 
     public ControllerDecision Decide(ReconcileContext context, string key)

@@ -78,8 +78,8 @@ public sealed class StopPermit
         return created with { Desired = TaskState.Ready };
     }
 
-    public static ServiceTask Start(ServiceTask task) =>
-        task.Desired < task.TargetState ? task with { Desired = task.TargetState } : task; // Running, or Complete for a job
+    public static ServiceTask Start(ServiceTask task) => task.Desired < task.TargetState
+        ? task with { Desired = task.TargetState } : task; // Running, or Complete for a job
 
     public static ServiceTask ExtendSuspension(ServiceTask task, TimeSpan limit) =>
         task with { Suspension = task.Suspension! with { Limit = limit } };

@@ -7,9 +7,9 @@ namespace Orchestrator.Control.Scheduling;
 /// <summary>The scheduler's node cache, sorted by ID. It logs changes, so only changed nodes are reranked.</summary>
 /// <remarks>
 /// State snapshots share unchanged objects, so reference equality detects changes. Each <see cref="NodeRanking"/> reads
-/// the <see cref="ChangeLog"/> from its own position, so an unused pool costs nothing. Adding or removing a node shifts
-/// the indexes and requires a new table. <see cref="NodeAllocation"/> holds reservations, like Kubernetes' requests;
-/// <see cref="UsageSnapshot"/> and <see cref="Loads"/> hold measured consumption.
+/// the <see cref="ChangeLog"/> from its own position, so an unused ranking costs nothing. Adding or removing a node
+/// shifts the indexes and requires a new table. <see cref="NodeAllocation"/> holds reservations, like Kubernetes'
+/// requests; <see cref="UsageSnapshot"/> and <see cref="Loads"/> hold measured consumption.
 /// </remarks>
 internal sealed class CandidateTable
 {
@@ -58,7 +58,8 @@ internal sealed class CandidateTable
         {
             while (hasAllocation && string.CompareOrdinal(allocations.Current.Key, node.Key) < 0)
                 hasAllocation = allocations.MoveNext();
-            var reserved = hasAllocation && allocations.Current.Key == node.Key ? allocations.Current.Value : NodeAllocation.None;
+            var reserved = hasAllocation && allocations.Current.Key == node.Key
+                ? allocations.Current.Value : NodeAllocation.None;
             if (!TryUpdate(at++, node, reserved))
                 return false;
         }

@@ -65,14 +65,14 @@ internal readonly record struct GroupRank(int Failures, int SoftViolations, int 
             : CachedRank.CompareTo(other.CachedRank);
     }
 
-    /// <summary>Compares the criteria that take precedence over spreading across branches.</summary>
+    /// <summary>Compares the criteria that take precedence over spreading across topology domains.</summary>
     public int ComparePenalties(GroupRank other) => Failures != other.Failures
         ? Failures.CompareTo(other.Failures)
         : SoftViolations.CompareTo(other.SoftViolations);
 }
 
-/// <summary>The rank of a branch: the nodes with one label value of a spread preference, such as a zone.</summary>
-/// <param name="Tasks">the service's task count in the branch</param>
+/// <summary>The rank of a topology domain of a spread preference, such as a zone.</summary>
+/// <param name="Tasks">the service's task count in the domain</param>
 internal readonly record struct TopologyRank(GroupRank Best, int Tasks) : IComparable<TopologyRank>
 {
     public int CompareTo(TopologyRank other)

@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>An indexed binary min-heap of nodes, which supports rank updates.</summary>
-/// <param name="positions">by node index, shared by all heaps of a pool: each node is in one of them at most</param>
+/// <param name="positions">by node index, shared by all heaps of a ranking: each node is in one of them at most</param>
 internal sealed class RankedNodes(int[] positions)
 {
     /// <summary>The position of a node that is in no heap.</summary>

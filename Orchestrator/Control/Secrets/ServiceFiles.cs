@@ -6,7 +6,6 @@ namespace Orchestrator.Control.Secrets;
 /// <summary>The secrets and configs that a service references. Pure.</summary>
 public static class ServiceFiles
 {
-    /// <summary>The services that reference the secret or config, from the store's secondary index (claims).</summary>
     public static IEnumerable<Service> UsersOf(StateSnapshot state, SecretOrConfig file) =>
         state.IndexEntries.StartingWith(IndexKey.OnFile(file.Id)).Select(entry => state.Services[entry.Value]);
 

@@ -64,7 +64,7 @@ public sealed class ServiceController : IController
     private static bool IsStillRunning(ServiceTask task, ServiceTask old) =>
         task.Status.State == TaskState.Running && old.Status.State == TaskState.Running
         && task.Status.Error == old.Status.Error && task.Status.AwaitsMinReady == old.Status.AwaitsMinReady
-        // Ignores the grant (allocated resources), addresses and restart record, which are fixed once assigned.
+        // Ignores the allocation, addresses and restart record, which are fixed once assigned.
         && task == old with
         {
             Meta = task.Meta, Status = task.Status, Allocation = task.Allocation, Addresses = task.Addresses,

@@ -40,7 +40,6 @@ public static class Pruning
         return takesData || takesPort || mayTakeUndeclaredPort;
     }
 
-    /// <summary>The volumes and host paths that the tasks can write to.</summary>
     public static IEnumerable<string> WritableSourcesOf(ServiceSpec? spec) => (spec?.Template.AllMounts() ?? [])
         .Where(mount => mount is { ReadOnly: false, Source.Length: > 0 } && !mount.IsScratch())
         .Select(mount => Path.TrimEndingDirectorySeparator(mount.Source));
@@ -80,7 +79,8 @@ public static class Pruning
 
         // Tasks that are stopping release their resources without a further removal.
         bool FitsWithout(List<Service> removed) => UpdateDeadlocks.Placeable(
-            state.AllNamespaces, context.Now, unscheduled, removed.SelectMany(service => state.TasksOf(service.Id).Values)
+            state.AllNamespaces, context.Now, unscheduled,
+            removed.SelectMany(service => state.TasksOf(service.Id).Values)
                 .Union(state.Tasks.Values.Where(task => RollingUpdate.IsStopping(state, task)))).Count > 0;
     }
 

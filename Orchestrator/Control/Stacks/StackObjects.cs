@@ -25,9 +25,9 @@ public sealed class StackObjects(StateSnapshot state, string stack)
     public IEnumerable<IStoreObject> All =>
         state.Networks.Values.Where(Owns).Concat<IStoreObject>(Services).Concat(ServiceNames).Concat(Files);
 
-    private IEnumerable<SecretOrConfig> Files => state.Secrets.Values.Concat<SecretOrConfig>(state.Configs.Values).Where(Owns);
+    private IEnumerable<SecretOrConfig> Files =>
+        state.Secrets.Values.Concat<SecretOrConfig>(state.Configs.Values).Where(Owns);
 
-    /// <returns>null if the object belongs to no stack</returns>
     public static string? StackOf(IStoreObject? value)
     {
         var labels = value switch

@@ -30,7 +30,8 @@ public sealed class EventLog
     public static EventLog After(ulong index, DateTimeOffset at) =>
         new(ArraySegment<ClusterEvent>.Empty, EventCursor.After(index), at);
 
-    public static EventLog Of(SerializedEvents serialized) => new(serialized.Events.ToArray(), serialized.LastDropped, serialized.LastDroppedAt);
+    public static EventLog Of(SerializedEvents serialized) =>
+        new(serialized.Events.ToArray(), serialized.LastDropped, serialized.LastDroppedAt);
 
     public SerializedEvents ToSerialized() =>
         new() { Events = [.. _events], LastDropped = LastDropped, LastDroppedAt = LastDroppedAt };
@@ -99,7 +100,6 @@ public sealed class EventLog
     }
 }
 
-/// <summary>The events in a snapshot.</summary>
 [MessagePackObject]
 public sealed record SerializedEvents
 {

@@ -4,14 +4,13 @@ namespace Orchestrator.Control.Store;
 /// <param name="Address">the listen address; empty = all addresses</param>
 public readonly record struct HostPort(PortProtocol Protocol, uint Number, string Address = "") : IComparable<HostPort>
 {
-    /// <summary>The fixed host-mode ports of a service.</summary>
     public static IEnumerable<HostPort> Of(ServiceSpec spec) =>
         from port in spec.Endpoint?.Ports ?? []
         where port.Mode == PublishMode.Host && port.Published != 0 && port.PublishedEnd == 0
         select Of(port);
 
     /// <summary>The ephemeral host ports that the task's node chose. Other tasks cannot use them. The result excludes
-    /// the ports that the scheduler granted from a range.</summary>
+    /// the ports that the scheduler allocated from a range.</summary>
     public static IEnumerable<HostPort> DynamicOf(ServiceTask task, ServiceSpec spec) =>
         task.Status.Ports.IsEmpty || spec.Endpoint is not { } endpoint
             ? []

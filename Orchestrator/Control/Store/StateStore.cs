@@ -43,11 +43,11 @@ public sealed class StateStore : IStateMachine
     }
 
     /// <summary>A dry run: the state that would result from the transaction.</summary>
-    /// <returns>the unscoped state, even for a namespace's view; null if the transaction would be rejected</returns>
+    /// <returns>all namespaces, even for a namespace's view; null if the transaction would be rejected</returns>
     public static StateSnapshot? After(StateSnapshot state, Transaction transaction, out Rejection? rejection) =>
         After(state.AllNamespaces, state.Index + 1, transaction, out rejection);
 
-    /// <summary>Only for a scratch store, which has no log and no watchers.</summary>
+    /// <summary>Only for a dry-run store, which has no log and no watchers.</summary>
     public void Reset(StateSnapshot state) => _current = state;
 
     internal Applied Apply(ulong index, Transaction transaction)
@@ -72,8 +72,9 @@ public sealed class StateStore : IStateMachine
     {
         var serialized = RecordSerializer.Deserialize<SerializedState>(snapshot);
         if (serialized.Format is < 1 or > SerializedState.CurrentFormat)
-            throw new InvalidDataException($"snapshot {index} has format {serialized.Format}; this version supports formats "
-                + $"up to {SerializedState.CurrentFormat}: start the version that wrote it, or a newer one");
+            throw new InvalidDataException($"snapshot {index} has format {serialized.Format}; this version "
+                + $"supports formats up to {SerializedState.CurrentFormat}: start the version that wrote it, or a "
+                + "newer one");
         var builder = new StateBuilder(StateSnapshot.Empty, serialized.Objects.Length)
         {
             Format = Math.Max(serialized.Format, Formats.Lowest),
@@ -83,7 +84,8 @@ public sealed class StateStore : IStateMachine
         var state = builder.Build(index);
         state.Events = serialized.Events is { } events
             ? EventLog.Of(events)
-            : EventLog.After(index, serialized.Objects.Max(static item => (DateTimeOffset?)item.Meta.UpdatedAt) ?? default);
+            : EventLog.After(index,
+                serialized.Objects.Max(static item => (DateTimeOffset?)item.Meta.UpdatedAt) ?? default);
         return () => Publish(state, () => _history.Reset(index));
     }
 

@@ -4,7 +4,6 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Store;
 
 /// <summary>Builds the next state snapshot's task table, and updates the task indexes by node and by service.</summary>
-/// <remarks>A task's grant lists what the scheduler allocated to it: resource units, ports and shared tasks.</remarks>
 public sealed class TaskTable(StateSnapshot state, ServiceObjectIndex byService)
 {
     private readonly SortedMapBuilder<ServiceTask> _all = state.Tasks.ToBuilder();
@@ -46,7 +45,8 @@ public sealed class TaskTable(StateSnapshot state, ServiceObjectIndex byService)
     {
         if (old?.NodeId is { } oldNode && oldNode != task.NodeId)
             _byNode.Open(oldNode.Value).Remove(old.Key);
-        if (old is null || AllocationInputsOf(old) != AllocationInputsOf(task) || !ReferenceEquals(old.Allocation, task.Allocation)
+        if (old is null || AllocationInputsOf(old) != AllocationInputsOf(task)
+            || !ReferenceEquals(old.Allocation, task.Allocation)
             || !old.Status.Ports.AsSpan().SequenceEqual(task.Status.Ports.AsSpan()))
         {
             AddAllocation(old, objects, -1);
@@ -126,7 +126,8 @@ public sealed class TaskTable(StateSnapshot state, ServiceObjectIndex byService)
             return;
         var node = task.NodeId!.Value;
         ref var allocated = ref CollectionsMarshal.GetValueRefOrAddDefault(_allocated, node.Value, out _);
-        allocated = (allocated ?? state.AllocatedOn(node)).WithTask(objects.Revisions.Find(task.Revision)!.Spec, task, sign);
+        allocated = (allocated ?? state.AllocatedOn(node))
+            .WithTask(objects.Revisions.Find(task.Revision)!.Spec, task, sign);
         objects.CountPlaced(node.Value, sign);
     }
 }

@@ -26,8 +26,8 @@ public sealed record Transaction
 
     public static Transaction Of(params ReadOnlySpan<Change> changes) => new() { Changes = [.. changes] };
 
-    /// <summary>Joins transactions that a scratch copy of the state has accepted one after another.</summary>
-    /// <param name="start">the index before the first one; later versions exist only in the scratch copy</param>
+    /// <summary>Joins transactions that a dry-run copy of the state has accepted one after another.</summary>
+    /// <param name="start">the index before the first one; later versions exist only in the dry-run copy</param>
     public static Transaction Join(IEnumerable<Transaction> steps, ulong start) => new()
     {
         Format = Formats.Version05,
@@ -35,7 +35,8 @@ public sealed record Transaction
         [
             .. steps.SelectMany(step => step.Changes)
                 .Where(change => change.BaseVersion <= start || change.Kind != ChangeKind.Precondition)
-                .Select(change => change.BaseVersion > start ? change with { BaseVersion = Change.SameTransaction } : change),
+                .Select(change => change.BaseVersion > start
+                    ? change with { BaseVersion = Change.SameTransaction } : change),
         ],
     };
 }
@@ -65,7 +66,6 @@ public sealed record Change
     /// <summary>The object version that the change requires; 0 if the object must not exist yet.</summary>
     [Key(3)] public ulong BaseVersion { get; init; }
 
-    /// <summary>The new object of a put.</summary>
     [Key(4)] public IStoreObject? Value { get; init; }
 
     public static Change Create(IStoreObject value) =>
@@ -77,15 +77,18 @@ public sealed record Change
         Invariant.Require(value.Meta.Version > 0, "an update is made from a stored object");
         return new()
         {
-            Kind = ChangeKind.Put, Table = TableOf(value), Key = value.Key, BaseVersion = value.Meta.Version, Value = value,
+            Kind = ChangeKind.Put, Table = TableOf(value), Key = value.Key, BaseVersion = value.Meta.Version,
+            Value = value,
         };
     }
 
     public static Change Delete(IStoreObject value) =>
         new() { Kind = ChangeKind.Delete, Table = TableOf(value), Key = value.Key, BaseVersion = value.Meta.Version };
 
-    public static Change Precondition(IStoreObject value) =>
-        new() { Kind = ChangeKind.Precondition, Table = TableOf(value), Key = value.Key, BaseVersion = value.Meta.Version };
+    public static Change Precondition(IStoreObject value) => new()
+    {
+        Kind = ChangeKind.Precondition, Table = TableOf(value), Key = value.Key, BaseVersion = value.Meta.Version,
+    };
 
     public static Table TableOf(IStoreObject value) => StoredKinds.Of(value).Table;
 }

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Store;
 
 public static class TransactionProposals
 {
-    /// <summary>Completes when the transaction is durable and applied (or refused as a whole).</summary>
+    /// <summary>Completes when the transaction is durable and applied (or rejected as a whole).</summary>
     /// <exception cref="ProposalException">it may or may not be applied later</exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public static async ValueTask<Applied> ProposeAsync(

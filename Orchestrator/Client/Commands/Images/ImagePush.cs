@@ -57,7 +57,7 @@ internal sealed class ImagePush(Invocation cli, Stream archive, string tag, Arch
         return _reference;
     }
 
-    /// <exception cref="CliException">the manager would refuse the push</exception>
+    /// <exception cref="CliException">the manager would reject the push</exception>
     public async Task CheckAsync(CancellationToken ct)
     {
         using var api = PushedImageClient.OpenLongRunning(cli);

@@ -3,7 +3,7 @@ using Orchestrator.Client.Commands.Imports.Planning;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>Ensures that only one command at a time migrates a service from Docker Swarm. A command claims the service
+/// <summary>Ensures that only one command at a time migrates a service from Docker Swarm. A command locks the service
 /// by storing a fencing token in its <see cref="CutoverRecord"/> label. The token is the service version that the
 /// command read while planning. A newer command can take over, which makes the older one fail at its next step. A
 /// killed command therefore leaves no stale lock. Swarm's version check makes each step atomic.</summary>
@@ -24,8 +24,8 @@ internal static class CutoverLock
 
     public static Task ChangeLockedAsync(
         this OldSwarmClient swarm, OldService service, Func<JsonObject, JsonObject> change, CancellationToken ct) =>
-        swarm.ChangeServiceAsync(
-            service.Id, spec => HoldsLock(service, spec) ? WithLock(service, change(spec)) : throw LockLost(service), ct);
+        swarm.ChangeServiceAsync(service.Id,
+            spec => HoldsLock(service, spec) ? WithLock(service, change(spec)) : throw LockLost(service), ct);
 
     public static async Task<bool> HoldsLockAsync(
         this OldSwarmClient swarm, OldService service, CancellationToken ct) =>

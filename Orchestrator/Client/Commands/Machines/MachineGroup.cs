@@ -73,7 +73,6 @@ internal sealed class MachineGroup : IDisposable
         }
     }
 
-    /// <param name="consequence">describes the effect of the failure on the other hosts</param>
     public void ThrowIfFailed(string? consequence = null)
     {
         if (All.Except(Working).ToList() is [var first, ..] failed)

@@ -4,7 +4,6 @@ internal static class SecretOrConfigCreate
 {
     private const string Input = "-";
 
-    /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
     {
         var noun = kind.Name;
@@ -43,11 +42,11 @@ internal static class SecretOrConfigCreate
         return ExitCode.Ok;
     }
 
-    /// <param name="noun">secret or config</param>
     public static async Task<byte[]> ReadAsync(Invocation cli, string noun, string path, CancellationToken ct)
     {
         var data = await ReadAsync(cli, path, ct);
-        var limit = noun == SecretOrConfigClient.Secret.Name ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
+        var limit = noun == SecretOrConfigClient.Secret.Name
+            ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
         // For very large data, the daemon would close the connection before it could send this error.
         return data.Length < limit ? data : throw new CliException(
             ExitCode.Failed, $"{noun} data must be larger than 0 and less than {limit} bytes",

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Orchestrator.Client.Commands.Secrets;
 
-/// <summary>Creates new versions of secrets and configs (task files), from a file or from an older version.</summary>
+/// <summary>Creates new versions of secrets and configs, from a file or from an older version.</summary>
 internal static class SecretOrConfigUpdate
 {
     private const string Refresh = "--refresh";

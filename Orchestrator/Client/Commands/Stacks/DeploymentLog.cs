@@ -6,7 +6,7 @@ internal sealed class DeploymentLog(
 {
     private NamespaceDeploy? _current;
 
-    /// <returns>null for a request that belongs to no namespace's steps</returns>
+    /// <returns>null for a request that belongs to no namespace's changes</returns>
     public NamespaceDeploy? NamespaceOf(StackRequest request) => namespaces.GetValueOrDefault(request);
 
     public void Write(StackRequest request)

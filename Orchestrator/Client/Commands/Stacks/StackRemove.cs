@@ -114,7 +114,7 @@ internal static class StackRemove
     private static IOrderedEnumerable<StackItem> Sorted(IEnumerable<StackItem> items) =>
         items.OrderBy(item => item.Name, NaturalOrder.Instance);
 
-    /// <returns>the refusal; null if the object is gone</returns>
+    /// <returns>the rejection; null if the object is gone</returns>
     private static async Task<CliException?> TryRemoveAsync(ApiClient api, StackItem item)
     {
         try

@@ -2,7 +2,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>Finds the Helm hooks of a stack, and warns where they differ from Helm's.</summary>
 internal static class HookTranslation
 {
     /// <returns>the hooks by their <c>Kind/name</c></returns>

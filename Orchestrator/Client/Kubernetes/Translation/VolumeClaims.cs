@@ -70,7 +70,6 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
     }
 }
 
-/// <summary>Translates the PersistentVolumeClaims of a namespace into mounts.</summary>
 internal sealed class VolumeClaims
 {
     public const string Kind = "PersistentVolumeClaim";

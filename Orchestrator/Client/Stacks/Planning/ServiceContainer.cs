@@ -4,7 +4,6 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Translates a Compose service into a container spec.</summary>
 internal static class ServiceContainer
 {
     private const string Latest = "latest";

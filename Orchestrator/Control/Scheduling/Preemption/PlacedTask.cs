@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Scheduling.Preemption;
 
 /// <summary>A task that holds resources on a node, and so is a possible victim of preemption.</summary>
-/// <param name="PriorityLevel">the highest priority of the task and of the tasks that share its network or volumes</param>
+/// <param name="PriorityLevel">the highest priority of the task and of those that share its network or volumes</param>
 internal sealed record PlacedTask(ServiceTask Task, ServiceSpec Spec, int PriorityLevel)
 {
     /// <summary>How long the scheduler waits for a stopping task beyond its grace period.</summary>

@@ -8,7 +8,7 @@ internal sealed class PlacedTaskCache(StateSnapshot state)
     private readonly Dictionary<string, ImmutableArray<PlacedTask>> _byNode = new(StringComparer.Ordinal);
     private readonly Dictionary<ServiceId, int> _priorities = [];
 
-    /// <summary>Lowest priority first, then youngest. Excludes tasks placed in this scheduler pass.</summary>
+    /// <summary>Lowest priority first, then youngest. Excludes tasks placed in this scheduler cycle.</summary>
     public ImmutableArray<PlacedTask> Of(Node node)
     {
         if (!_byNode.TryGetValue(node.Key, out var placedTasks))
@@ -16,7 +16,7 @@ internal sealed class PlacedTaskCache(StateSnapshot state)
         return placedTasks;
     }
 
-    /// <summary>Marks occupants as evicted, so their resources count as free soon.</summary>
+    /// <summary>Marks the victims as evicted, so their resources count as free soon.</summary>
     public void MarkStopping(Node node, ImmutableArray<PlacedTask> victims, Func<ServiceTask, ServiceTask> evict) =>
         _byNode[node.Key] = [.. Of(node).Select(placed => victims.Contains(placed)
             ? placed with { Task = evict(placed.Task) }

@@ -2,15 +2,15 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 
-/// <summary>Finds the fewest tasks (occupants) to preempt on a node. Ties are broken by eviction order.</summary>
+/// <summary>Finds the fewest tasks to preempt on a node. Ties are broken by eviction order.</summary>
 internal static class VictimSearch
 {
     /// <summary>Limits the sets tried per node. Beyond it, the largest tasks are chosen greedily.</summary>
     private const int MaxAttempts = 4096;
 
     /// <param name="placedTasks">the possible victims, in eviction order</param>
-    /// <param name="allocated">the node's usage with all of them</param>
-    /// <param name="fits">whether the pending task fits with a given usage; must be monotonic</param>
+    /// <param name="allocated">the node's allocation with all of them</param>
+    /// <param name="fits">whether the pending task fits with a given allocation; must be monotonic</param>
     /// <returns>null if evicting all of them is not enough</returns>
     public static ImmutableArray<PlacedTask>? Find(
         IReadOnlyList<PlacedTask> placedTasks, NodeAllocation allocated, Func<NodeAllocation, bool> fits)
@@ -69,7 +69,7 @@ internal static class VictimSearch
         return [.. chosen];
     }
 
-    /// <summary>The occupant's share of the node's reserved CPU and memory.</summary>
+    /// <summary>The task's share of the node's reserved CPU and memory.</summary>
     private static double SizeOf(PlacedTask placed, NodeAllocation allocated)
     {
         var left = placed.SubtractFrom(allocated);

@@ -15,7 +15,7 @@ internal static class MoveReason
     private const long MinShareGain = 50_000; // in millionths, which is 5%
 
     /// <param name="domains">task counts per topology domain, such as a zone; one level per preference</param>
-    /// <param name="source">its usage already excludes the task</param>
+    /// <param name="source">its allocation already excludes the task</param>
     /// <param name="isShared">other tasks move with this one, so the effect on node load is unknown</param>
     /// <param name="byLoad">replaces the last two criteria under the usage strategy; otherwise null</param>
     /// <returns>the reason for the move; null if the task should stay</returns>
@@ -51,8 +51,8 @@ internal static class MoveReason
     {
         if (request is { NanoCpus: 0, MemoryBytes: 0 })
             return source.Allocated.Tasks <= target.Allocated.Tasks ? null
-                : $"{source.Allocated.Tasks + 1} tasks of all services on {Hostname(source)}, {target.Allocated.Tasks} on "
-                    + Hostname(target);
+                : $"{source.Allocated.Tasks + 1} tasks of all services on {Hostname(source)}, "
+                    + $"{target.Allocated.Tasks} on " + Hostname(target);
         var (cpu, targetCpu) = (NodeRank.CpuAfter(request, source), NodeRank.CpuAfter(request, target));
         var (memory, targetMemory) = (NodeRank.MemoryAfter(request, source), NodeRank.MemoryAfter(request, target));
         if ((request.NanoCpus > 0 && cpu - targetCpu <= MinShareGain)

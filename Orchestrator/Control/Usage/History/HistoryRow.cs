@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Usage.History;
 
 /// <summary>
 /// One sample of a time series. It holds either the resource usage of a service or node during one interval, or a
-/// <see cref="ChartAnnotation"/>: a chart annotation for a service's deployments and scaling in that interval. The 32 bytes
+/// <see cref="ChartAnnotation"/> for a service's deployments and scaling in that interval. The 32 bytes
 /// are stored and sent as they are in memory, little-endian: never change the layout.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
@@ -27,7 +27,8 @@ public struct HistoryRow
     /// <summary>Identifies the series. Usage has an even key. A service's annotations have that key plus 1.</summary>
     public readonly ulong Key => _key;
 
-    public readonly ChartAnnotation Annotation => MemoryMarshal.Read<ChartAnnotation>(MemoryMarshal.AsBytes<ushort>(_payload));
+    public readonly ChartAnnotation Annotation =>
+        MemoryMarshal.Read<ChartAnnotation>(MemoryMarshal.AsBytes<ushort>(_payload));
 
     /// <summary>NaN if it is unknown.</summary>
     public readonly float this[UsageMetric metric] => _payload[(int)metric] switch

@@ -22,7 +22,6 @@ public sealed record HistoryTier(int Step, int Retention, int SegmentSpan)
 
     public static HistoryTier? WithStep(int step) => All.FirstOrDefault(tier => tier.Step == step);
 
-    /// <summary>The finest resolution that retains samples of this age.</summary>
     public static HistoryTier Covering(long age) => All.FirstOrDefault(tier => age <= tier.Retention) ?? Coarsest;
 
     public static long Floor(long time, long step) => time - (((time % step) + step) % step);

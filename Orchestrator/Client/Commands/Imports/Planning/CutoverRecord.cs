@@ -34,7 +34,7 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
     /// </summary>
     public const string StopConstraint = "node.id==swarmnet-import";
 
-    /// <summary>A fencing token: the Swarm service version read by the last command that claimed the service.</summary>
+    /// <summary>A fencing token: the Swarm service version read by the last command that locked the service.</summary>
     public ulong? Owner { get; init; }
 
     /// <summary>The number of tasks that ran before the cutover.</summary>
