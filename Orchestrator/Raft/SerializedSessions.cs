@@ -7,7 +7,7 @@ namespace Orchestrator.Raft;
 [MessagePackObject]
 public sealed record SerializedSessions
 {
-    /// <summary>The highest log index that an evicted client used.</summary>
+    /// <summary>The highest log index that the client of an expired session used.</summary>
     [Key(0)] public ulong ExpiredThrough { get; init; }
 
     /// <summary>Least recently used first.</summary>
@@ -22,7 +22,7 @@ public sealed record SerializedClient
 
     [Key(1)] public ulong Low { get; init; }
 
-    [Key(2)] public ulong LastUsed { get; init; }
+    [Key(2)] public ulong LastUsed { get; init; } // a log index
 
     /// <summary>Results below this sequence number were dropped.</summary>
     [Key(3)] public ulong LowWatermark { get; init; }
@@ -58,7 +58,7 @@ public sealed record SerializedResult
     /// <summary>Why the state machine rejected the command; null if it accepted it.</summary>
     [Key(2)] public RefusalKind? Refusal { get; init; }
 
-    [Key(3)] public string Subject { get; init; } = "";
+    [Key(3)] public string Subject { get; init; } = ""; // the object that caused the rejection, as table/key
 
     internal static SerializedResult Of(ulong sequence, Applied applied) => new()
     {

@@ -5,17 +5,18 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// The state machine of a run: the backup or restore of one volume. The runs for volumes that the same tasks use are
-/// members of one consistency group, and advance together. Each method returns the changes of one transition. Pure; one
-/// instance per decision.
-/// <para>A run locks each node's copy of the volume. Locks change in the same transaction as the phase.</para>
-/// <para>Every run begins with Queued and Preparing. The phases after that are:</para>
-/// <para>Backup: Precopying and Stopping if it stops the tasks, then Saving and Pruning.</para>
-/// <para>Restore of files: Restoring into a new copy, then Stopping, which ends with the cutover to that copy.</para>
-/// <para>Restore of a dump into the running task: Importing.</para>
-/// <para>Restore of a dump into a new copy: Stopping, optionally Restoring, then Starting and Importing.</para>
-/// </summary>
+/// <summary>The state machine of a <see cref="BackupRun"/>: the backup or restore of one volume. Each method returns
+/// the changes of one transition. Pure; one instance per decision.</summary>
+/// <remarks>Volumes that the same tasks use form a consistency group, whose runs (members) advance together. A run
+/// locks each node's copy of its volume, in the transaction that changes its phase. After Queued and Preparing come:
+/// <code>
+/// Backup                            Precopying and Stopping (only in a cold backup), Saving, Pruning
+/// Restore of files                  Restoring into a new copy, Stopping, which ends with the cutover to that copy
+/// Restore of a database dump        Importing into the running task
+/// Dump with LoadsIntoNewVolume      Stopping, Restoring (only if CopiesFiles keeps the old files), Starting, Importing
+/// </code>
+/// A lineage ID identifies a volume's data, and changes when the volume is wiped. The snapshots of the earlier data are
+/// then kept until the user accepts the new data with <c>--accept</c>.</remarks>
 public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeOffset now)
 {
     private const string ReplacedError = "the volume was replaced during the restore";
@@ -29,7 +30,12 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         && Runs.Any(member => member.Snapshot.Length == 0)
         && Runs.SelectMany(ActiveCopies).Any(copy => copy.Lock is { IsBroken: true });
 
-    private Volume? LoadingCopy => Array.Find(ActiveCopies(run), c => DumpLoads.IsLoading(c) && IsLockedBy(c, run));
+    /// <summary>The database has one volume per replica, and one chosen replica runs the dump command.</summary>
+    private bool IsReplicatedDatabase => run.Replica is not null;
+
+    private Volume? DumpTarget => Array.Find(ActiveCopies(run), c => DumpLoads.IsLoading(c) && IsLockedBy(c, run));
+
+    private static bool IsDump(BackupRun member) => !member.Settings.Command.IsEmpty;
 
     public static bool IsLockedBy(Volume copy, BackupRun run) =>
         copy.Lock is { Table: Table.BackupRuns } volumeLock && volumeLock.Operation == LockOf(run).Operation;
@@ -52,22 +58,21 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         [.. Runs.Where(member => member.Waiting != reason)
             .Select(member => Change.Update(member with { Waiting = reason }))];
 
-    /// <summary>Leaves the phase Queued by locking the copies of all runs.</summary>
-    /// <param name="runs">from <see cref="RunGroups.Create"/></param>
-    public ImmutableArray<Change> Admit(BackupRun[] runs)
+    /// <summary>Leaves the phase Queued by locking the copies of all members.</summary>
+    public ImmutableArray<Change> Admit(BackupRun[] members)
     {
-        if (run.Replica is not null)
-            return AssignReplica();
-        if (runs.Length > RunGroups.MaxVolumes)
+        if (IsReplicatedDatabase)
+            return AssignReplica(); // locks nothing, because another replica can take over
+        if (members.Length > RunGroups.MaxVolumes)
             return Fail($"more than {RunGroups.MaxVolumes} volumes would have to be saved in one stop");
-        if (LockConflictOf(runs) is { } reason)
+        if (LockConflictOf(members) is { } reason)
             return Wait(reason);
-        if (Array.Find(runs, member => ActiveCopies(member).Length > 1) is { } withSeveralCopies)
+        if (Array.Find(members, member => ActiveCopies(member).Length > 1) is { } withSeveralCopies)
             return Fail(MultipleCopiesError(withSeveralCopies.Volume));
         // A restore into a new copy has its own target node. Any other run of a volume uses the active copy's node.
-        var restoresToNewCopy = run.LoadsIntoNewVolume || (run.IsRestore && run.Settings.Command.IsEmpty);
+        var restoresToNewCopy = run.LoadsIntoNewVolume || (run.IsRestore && !IsDump(run));
         var node = run.NodeId;
-        if (!run.IsCluster && !restoresToNewCopy)
+        if (!run.IsCluster && !restoresToNewCopy) // a backup of the cluster state has no volume
         {
             if (ActiveCopies(run) is not [{ IsCreated: true } copy])
                 return Fail($"volume {run.Volume} does not exist");
@@ -75,12 +80,24 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
                 return Fail(problem);
             node = copy.NodeId;
         }
-        foreach (var member in runs)
+        foreach (var member in members)
             VolumeLocks.Lock(_volumes, ActiveCopies(member), LockOf(member));
-        // A restore that has a group has already chosen its snapshots, so it skips the phase Preparing.
+        // BeginRestore queues a group again after choosing its snapshots, so that group now skips the phase Preparing.
         return run is { IsRestore: true, Group.Length: > 0 }
-            ? BeginDownload(runs)
-            : Enter(BackupPhase.Preparing, runs.Select(member => member with { NodeId = node }));
+            ? BeginRestoreToNewCopies(members)
+            : Enter(BackupPhase.Preparing, members.Select(member => member with { NodeId = node }));
+    }
+
+    private ImmutableArray<Change> AssignReplica()
+    {
+        try
+        {
+            return Enter(BackupPhase.Preparing, [new ReplicaRun(state, run).Assign()]);
+        }
+        catch (StorageException e)
+        {
+            return Fail(e.Message);
+        }
     }
 
     /// <summary>Stops the tasks and continues once they are down. All members must be in the phase Stopping.</summary>
@@ -98,127 +115,6 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         return active.All(copy => VolumeLocks.AreUsersStopped(state, copy))
             ? RequeueIfVolumeAdded() ?? Enter(BackupPhase.Saving, Runs)
             : [];
-    }
-
-    /// <summary>Evicts the suspended tasks, so that they restart on the new copy, and then cuts over to it.</summary>
-    private ImmutableArray<Change> CutOverWhenStopped(Volume[] active)
-    {
-        // Tasks on a down node are not awaited: they can only write to the copy that is being replaced.
-        var reachable = Array.FindAll(active, IsReachable);
-        if (reachable.Any(copy => !copy.Lock!.IsBroken && !VolumeLocks.AreUsersStopped(state, copy)))
-            return [];
-        var evictions = Suspensions.EvictMountingTasks(state, active, now);
-        if (!evictions.IsEmpty || reachable.Any(copy => VolumeLocks.UsersOf(state, copy).Any()))
-            return evictions;
-        if (run.LoadsIntoNewVolume)
-            return run.CopiesFiles ? Enter(BackupPhase.Restoring, Runs) : BeginDumpLoad();
-        foreach (var member in Runs)
-            VolumeCutover.Complete(_volumes, NewCopyOf(member)!, ActiveCopies(member));
-        return EndRestore(Runs);
-    }
-
-    /// <summary>In the phase Starting: waits until the task on the new copy can load the dump.</summary>
-    public ImmutableArray<Change> AwaitTask()
-    {
-        if (LoadingCopy is not { } copy)
-            return Fail(ReplacedError);
-        var readiness = new LoadReadiness(state, run, copy, now);
-        if (readiness.ReasonToWait() is not { } reason)
-            return Enter(BackupPhase.Importing, [run]);
-        return readiness.FailureReason() is { } error ? Fail(error) : Wait(reason);
-    }
-
-    /// <summary>Lets the tasks start once every volume of the group has its snapshot.</summary>
-    public ImmutableArray<Change> EndSaving() =>
-        Runs.All(member => member.Snapshot.Length > 0) ? ReleaseAndEnter(BackupPhase.Pruning, Runs) : [];
-
-    /// <summary>Advances the run after the restic command of its current phase has ended.</summary>
-    /// <param name="listings">the snapshots of each volume, from <see cref="StepPlan"/></param>
-    public ImmutableArray<Change> AfterStep(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
-    {
-        // The backup is retried if a replica's dump has failed, or if the volume's data appears to have been wiped.
-        if (run.Replica is not null && new ReplicaRun(state, run).Retry(result) is { } retry)
-            return Enter(retry.Phase, [retry]);
-        if (result.IsEmptied && ActiveCopies(run) is [var emptied] && IsLockedBy(emptied, run))
-            return RestartWithNewLineageId(emptied, result.Error);
-        var next = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
-        if (result.Note.Length > 0 && state.Format >= Formats.Version05)
-            next = next with { Note = result.Note };
-        next = next.WithWarning(result.Warning);
-        return result.Error.Length > 0 ? AfterError(next, result.Error) : AfterSuccess(next, result, listings);
-    }
-
-    private ImmutableArray<Change> AfterSuccess(
-        BackupRun next, ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
-    {
-        var done = result.Bytes > 0 ? next with { BytesDone = result.Bytes, BytesTotal = result.Bytes } : next;
-        return run.Phase switch
-        {
-            BackupPhase.Preparing when run.IsRestore => BeginRestore(new(state, run.Namespace, listings)),
-            BackupPhase.Preparing => BeginBackup(new(state, run.Namespace, listings)),
-            BackupPhase.Precopying =>
-                Enter(BackupPhase.Stopping, [next with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
-            BackupPhase.Saving when Runs.Length > 1 => [Change.Update(done)], // EndSaving advances the group
-            BackupPhase.Saving => ReleaseAndEnter(BackupPhase.Pruning, [done]),
-            BackupPhase.Restoring when run.CopiesFiles =>
-                CopyProblemOf(run) is { } problem ? Fail(problem) : BeginDumpLoad(),
-            BackupPhase.Restoring => Enter(BackupPhase.Stopping, [done]),
-            BackupPhase.Importing => EndRestore([done]),
-            BackupPhase.Pruning => ReleaseAndEnter(BackupPhase.Succeeded, Runs.Select(WithPrunedSnapshots)),
-            _ => throw new UnreachableException(),
-        };
-
-        BackupRun WithPrunedSnapshots(BackupRun member)
-        {
-            var listed = listings.Where(item => item.Volume == member.Volume).SelectMany(item => item.Result.Snapshots);
-            var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
-                .Select(snapshot => new ResticSnapshot { Id = snapshot.Id[..8], Time = snapshot.Time });
-            return member.WithWarning(result.Warning)
-                with { Removed = state.Format < Formats.Version05 ? [] : [.. removed] };
-        }
-    }
-
-    /// <summary>Ends the group. A backup whose snapshots exist has succeeded, even if the pruning fails.</summary>
-    /// <remarks>No restic command of the group may be running.</remarks>
-    public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
-        ? ReleaseAndEnter(BackupPhase.Succeeded,
-            Runs.Select(member => member.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
-        : ReleaseAndEnter(BackupPhase.Failed, Runs.Select(member => member with { Error = error }));
-
-    private static VolumeLock LockOf(BackupRun member) => new()
-    {
-        Table = Table.BackupRuns, Operation = member.IsFirstInGroup ? member.Id : member.Group,
-        Reason = member.IsRestore ? "being restored" : "being backed up",
-    };
-
-    private ImmutableArray<Change> RestartWithNewLineageId(Volume emptied, string error)
-    {
-        _volumes.Put(emptied with { StoredDataId = run.Id });
-        // The other runs of a group are in progress, so a run in a group only repeats its step.
-        return run.Group.Length > 0
-            ? Enter(run.Phase, [run.WithWarning(error).WithWarning(ReplacedWarning(run))])
-            : Enter(BackupPhase.Preparing, [(run with { Warning = "" }).WithWarning(error)]);
-    }
-
-    private ImmutableArray<Change> AssignReplica()
-    {
-        try
-        {
-            return Enter(BackupPhase.Preparing, [new ReplicaRun(state, run).Assign()]);
-        }
-        catch (StorageException e)
-        {
-            return Fail(e.Message);
-        }
-    }
-
-    private ImmutableArray<Change> AfterError(BackupRun next, string error)
-    {
-        if (run.Phase is BackupPhase.Preparing or BackupPhase.Pruning)
-            return Fail(error);
-        next = next with { Error = RunGroups.ErrorOf(run, error) };
-        // The other runs' restic commands may still be running, so the planner ends the group later.
-        return Runs.Length > 1 ? [Change.Update(next)] : ReleaseAndEnter(BackupPhase.Failed, [next]);
     }
 
     private ImmutableArray<Change> BeginStop(Volume[] active)
@@ -252,22 +148,99 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             : null;
     }
 
+    /// <summary>In the phase Starting: waits until the task on the new copy can load the dump.</summary>
+    public ImmutableArray<Change> AwaitTask()
+    {
+        if (DumpTarget is not { } copy)
+            return Fail(ReplacedError);
+        var readiness = new LoadReadiness(state, run, copy, now);
+        if (readiness.ReasonToWait() is not { } reason)
+            return Enter(BackupPhase.Importing, [run]);
+        return readiness.FailureReason() is { } error ? Fail(error) : Wait(reason);
+    }
+
+    /// <summary>Lets the tasks start once every volume of the group has its snapshot.</summary>
+    public ImmutableArray<Change> EndSaving() =>
+        Runs.All(member => member.Snapshot.Length > 0) ? ReleaseAndEnter(BackupPhase.Pruning, Runs) : [];
+
+    /// <summary>Advances the run after the restic command of its current phase has ended.</summary>
+    /// <param name="listings">the snapshots of each volume, from <see cref="StepPlan"/></param>
+    public ImmutableArray<Change> AfterStep(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
+    {
+        // The backup is retried if a replica's dump has failed, or if the volume's data appears to have been wiped.
+        if (IsReplicatedDatabase && new ReplicaRun(state, run).Retry(result) is { } retry)
+            return Enter(retry.Phase, [retry]);
+        if (result.IsEmptied && ActiveCopies(run) is [var wiped] && IsLockedBy(wiped, run))
+            return RetryWithNewLineageId(wiped, result.Error);
+        var updated = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
+        if (result.Note.Length > 0 && state.Format >= Formats.Version05)
+            updated = updated with { Note = result.Note };
+        updated = updated.WithWarning(result.Warning);
+        return result.Error.Length > 0 ? AfterError(updated, result.Error) : AfterSuccess(updated, result, listings);
+    }
+
+    private ImmutableArray<Change> AfterSuccess(
+        BackupRun updated, ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
+    {
+        var bytes = result.Bytes;
+        var withSize = bytes > 0 ? updated with { BytesDone = bytes, BytesTotal = bytes } : updated;
+        return run.Phase switch
+        {
+            BackupPhase.Preparing when run.IsRestore => BeginRestore(new(state, run.Namespace, listings)),
+            BackupPhase.Preparing => BeginBackup(new(state, run.Namespace, listings)),
+            BackupPhase.Precopying => Enter(
+                BackupPhase.Stopping, [updated with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
+            BackupPhase.Saving when Runs.Length > 1 => [Change.Update(withSize)], // EndSaving advances the group
+            BackupPhase.Saving => ReleaseAndEnter(BackupPhase.Pruning, [withSize]),
+            BackupPhase.Restoring when run.CopiesFiles => // the new copy has the old files, and now gets the dump
+                CopyProblemOf(run) is { } problem ? Fail(problem) : BeginDumpLoad(),
+            BackupPhase.Restoring => Enter(BackupPhase.Stopping, [withSize]), // the files are restored
+            BackupPhase.Importing => EndRestore([withSize]),
+            BackupPhase.Pruning => ReleaseAndEnter(BackupPhase.Succeeded, Runs.Select(WithPrunedSnapshots)),
+            _ => throw new UnreachableException(),
+        };
+
+        BackupRun WithPrunedSnapshots(BackupRun member)
+        {
+            var listed = listings.Where(item => item.Volume == member.Volume).SelectMany(item => item.Result.Snapshots);
+            var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
+                .Select(snapshot => new ResticSnapshot { Id = snapshot.Id[..8], Time = snapshot.Time });
+            return member.WithWarning(result.Warning)
+                with { Removed = state.Format < Formats.Version05 ? [] : [.. removed] };
+        }
+    }
+
+    private ImmutableArray<Change> AfterError(BackupRun updated, string error)
+    {
+        if (run.Phase is BackupPhase.Preparing or BackupPhase.Pruning)
+            return Fail(error);
+        var failed = updated with { Error = RunGroups.ErrorOf(run, error) };
+        // The other runs' restic commands may still be running, so the planner ends the group later.
+        return Runs.Length > 1 ? [Change.Update(failed)] : ReleaseAndEnter(BackupPhase.Failed, [failed]);
+    }
+
+    /// <summary>Ends the group. A backup whose snapshots exist has succeeded, even if the pruning fails.</summary>
+    /// <remarks>No restic command of the group may be running.</remarks>
+    public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
+        ? ReleaseAndEnter(BackupPhase.Succeeded,
+            Runs.Select(member => member.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
+        : ReleaseAndEnter(BackupPhase.Failed, Runs.Select(member => member with { Error = error }));
+
     private ImmutableArray<Change> BeginBackup(SnapshotHistory history)
     {
         if (ActiveCopies(run) is [var active] && RunGroups.FindMissingVolume(state, Runs, history) is { } missing)
             return Fail($"volume {missing} must be saved in the same stop, but is not on node {active.Hostname}: "
                 + "restore it, start its service, or remove its backup policy");
         var catalog = new BackupCatalog(state);
-        List<BackupRun> prepared = [];
         List<string> warnings = [];
-        foreach (var member in run.Replica is null ? Runs : [new ReplicaRun(state, run).WithLineageId(history)])
-            prepared.Add(PrepareBackup(member, history, catalog, warnings));
-        var stopsTasks = SnapshotNames.KindOf(run) == SnapshotNames.Stop;
-        return Enter(stopsTasks ? BackupPhase.Precopying : BackupPhase.Saving,
+        BackupRun[] members = IsReplicatedDatabase ? [new ReplicaRun(state, run).WithLineageId(history)] : Runs;
+        var prepared = Array.ConvertAll(members, member => PrepareBackup(member, history, catalog, warnings));
+        var isColdBackup = SnapshotNames.KindOf(run) == SnapshotNames.Stop;
+        return Enter(isColdBackup ? BackupPhase.Precopying : BackupPhase.Saving,
             prepared.Select(member => member.WithWarning(string.Join("; ", warnings.Distinct()))));
     }
 
-    /// <summary>Sets the parent snapshot and the data ID of one volume's backup, and adds its warnings.</summary>
+    /// <summary>Sets the parent snapshot and the lineage ID of one volume's backup, and adds its warnings.</summary>
     private BackupRun PrepareBackup(
         BackupRun member, SnapshotHistory history, BackupCatalog catalog, List<string> warnings)
     {
@@ -277,7 +250,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
                 + "new one was created");
         var lineageId = CheckLineageId(member, history, warnings);
-        // Only the snapshots of this cluster, and of the clusters that it was restored from, can be a parent.
+        // A parent must be from this cluster, or from one that it was restored from. Other clusters have rank 0.
         var related = history.SnapshotsOf(member.Volume).Where(item => history.Owners.RankOf(item) > 0).ToList();
         if (related is [.., var newest] && history.Owners.HasDiverged(newest))
             warnings.Add("the cluster that this one was restored from still backs up to this repository: if this "
@@ -291,10 +264,10 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     }
 
     /// <summary>Adds warnings if the volume was replaced, or if the backup will miss some of its data.</summary>
-    /// <returns>the ID of the volume's accepted data; empty unless there is exactly one copy</returns>
+    /// <returns>the lineage ID that the user has last accepted; empty unless there is exactly one copy</returns>
     private string CheckLineageId(BackupRun member, SnapshotHistory history, List<string> warnings)
     {
-        Volume?[] copies = run.Replica is null ? [.. ActiveCopies(member)] : [new ReplicaRun(state, member).Copy];
+        Volume?[] copies = IsReplicatedDatabase ? [new ReplicaRun(state, member).Copy] : [.. ActiveCopies(member)];
         if (copies is not [{ } copy])
             return "";
         var lineageId = member.AcceptsData
@@ -308,6 +281,15 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         return lineageId;
     }
 
+    private ImmutableArray<Change> RetryWithNewLineageId(Volume wiped, string error)
+    {
+        _volumes.Put(wiped with { StoredDataId = run.Id }); // the run's ID becomes the copy's LineageId
+        // The other runs of a group are in progress, so a run in a group only repeats its step.
+        return run.Group.Length > 0
+            ? Enter(run.Phase, [run.WithWarning(error).WithWarning(ReplacedWarning(run))])
+            : Enter(BackupPhase.Preparing, [(run with { Warning = "" }).WithWarning(error)]);
+    }
+
     private static string ReplacedWarning(BackupRun member) => RunGroups.ErrorOf(member,
         $"{LegacyMessages.VolumeReplaced}, so its earlier snapshots are kept. Restore one with --snapshot, "
         + "or accept the current data with swarmnet volume backup --accept "
@@ -315,28 +297,45 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     private ImmutableArray<Change> BeginRestore(SnapshotHistory history)
     {
-        BackupRun[] runs;
+        BackupRun[] members;
         try
         {
-            runs = new RestoreChoice(state, run, history).Decide();
+            members = new RestoreChoice(state, run, history).Decide();
         }
         catch (StorageException e)
         {
             return Fail(e.Message);
         }
-        if (runs[0] is { Settings.Command.IsEmpty: false, LoadsIntoNewVolume: false })
-            return Enter(BackupPhase.Importing, runs); // a dump for the running task needs no new copy
+        if (IsDump(members[0]) && !members[0].LoadsIntoNewVolume)
+            return Enter(BackupPhase.Importing, members);
         // A group is queued again to acquire all its locks at once, so that two operations cannot deadlock.
-        return runs.Length > 1 ? ReleaseAndEnter(BackupPhase.Queued, runs) : BeginDownload(runs);
+        return members.Length > 1 ? ReleaseAndEnter(BackupPhase.Queued, members) : BeginRestoreToNewCopies(members);
     }
 
-    private ImmutableArray<Change> BeginDownload(BackupRun[] runs)
+    private ImmutableArray<Change> BeginRestoreToNewCopies(BackupRun[] members)
     {
         if (state.Node(run.NodeId!.Value) is not { } node)
             return Fail("the node was removed");
-        foreach (var member in runs)
+        foreach (var member in members)
             VolumeCutover.Begin(_volumes, EngineNames.Of(member.Namespace, member.Volume), node, LockOf(member));
-        return Enter(runs[0].LoadsIntoNewVolume ? BackupPhase.Stopping : BackupPhase.Restoring, runs);
+        return Enter(members[0].LoadsIntoNewVolume ? BackupPhase.Stopping : BackupPhase.Restoring, members);
+    }
+
+    /// <summary>Evicts the suspended tasks, so that they restart on the new copy, and then cuts over to it.</summary>
+    private ImmutableArray<Change> CutOverWhenStopped(Volume[] active)
+    {
+        // Tasks on a down node are not awaited: they can only write to the copy that is being replaced.
+        var reachable = Array.FindAll(active, IsReachable);
+        if (reachable.Any(copy => !copy.Lock!.IsBroken && !VolumeLocks.AreUsersStopped(state, copy)))
+            return [];
+        var evictions = Suspensions.EvictMountingTasks(state, active, now);
+        if (!evictions.IsEmpty || reachable.Any(copy => VolumeLocks.UsersOf(state, copy).Any()))
+            return evictions;
+        if (run.LoadsIntoNewVolume)
+            return run.CopiesFiles ? Enter(BackupPhase.Restoring, Runs) : BeginDumpLoad();
+        foreach (var member in Runs)
+            VolumeCutover.Complete(_volumes, NewCopyOf(member)!, ActiveCopies(member));
+        return EndRestore(Runs);
     }
 
     private ImmutableArray<Change> BeginDumpLoad()
@@ -351,12 +350,12 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         return Enter(BackupPhase.Starting, [run]).AddRange(temporary);
     }
 
-    private ImmutableArray<Change> EndRestore(BackupRun[] runs)
+    private ImmutableArray<Change> EndRestore(BackupRun[] members)
     {
-        foreach (var member in runs)
+        foreach (var member in members)
             if (member.LineageId.Length > 0 && ActiveCopies(member) is [var copy] && copy.NodeId == member.NodeId)
-                _volumes.Put(copy with { StoredDataId = member.LineageId });
-        return ReleaseAndEnter(BackupPhase.Succeeded, runs.Select(WithUndoAdvice));
+                _volumes.Put(copy with { StoredDataId = member.LineageId }); // sets the copy's LineageId
+        return ReleaseAndEnter(BackupPhase.Succeeded, members.Select(WithUndoAdvice));
     }
 
     private BackupRun WithUndoAdvice(BackupRun member)
@@ -383,6 +382,12 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             : "the volume was replaced during the backup";
     }
 
+    private static VolumeLock LockOf(BackupRun member) => new()
+    {
+        Table = Table.BackupRuns, Operation = member.IsFirstInGroup ? member.Id : member.Group,
+        Reason = member.IsRestore ? "being restored" : "being backed up",
+    };
+
     private IReadOnlyList<Volume> CopiesOf(BackupRun member) =>
         member.IsCluster ? [] : _volumes.CopiesOf(EngineNames.Of(member.Namespace, member.Volume));
 
@@ -393,26 +398,26 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     private bool IsReachable(Volume copy) => state.Node(copy.NodeId) is { IsDown: false };
 
-    private string? LockConflictOf(BackupRun[] runs) => runs
+    private string? LockConflictOf(BackupRun[] members) => members
         .SelectMany(member => CopiesOf(member).Where(copy => !IsLockedBy(copy, member)))
         .Select(VolumeLocks.ReasonOf).FirstOrDefault(text => text is not null);
 
     /// <summary>Enters the phase, releases the group's locks, and completes or undoes the load of a dump.</summary>
-    private ImmutableArray<Change> ReleaseAndEnter(BackupPhase phase, IEnumerable<BackupRun> runs)
+    private ImmutableArray<Change> ReleaseAndEnter(BackupPhase phase, IEnumerable<BackupRun> members)
     {
         IEnumerable<Change> taskChanges = [];
-        if (LoadingCopy is { } loading)
+        if (DumpTarget is { } loading)
             taskChanges = phase == BackupPhase.Succeeded
                 ? DumpLoads.Complete(state, _volumes, loading, now)
                 : DumpLoads.Undo(state, _volumes, loading, now);
         var locked = Runs.SelectMany(member => CopiesOf(member).Where(copy => IsLockedBy(copy, member))).ToArray();
         foreach (var copy in locked)
             VolumeLocks.Release(_volumes, copy);
-        return Enter(phase, runs.Select(member => WithOutcome(member, hasFailed: phase == BackupPhase.Failed)))
+        return Enter(phase, members.Select(member => WithOutcome(member, hasFailed: phase == BackupPhase.Failed)))
             .AddRange(taskChanges).AddRange(TemporaryServices.Remove(state, run));
     }
 
-    /// <summary>Records the details of a failure, and the downtime. Pruning does not count as downtime.</summary>
+    /// <summary>Adds failure details and the downtime, which excludes Pruning. <c>run</c> has the old phase.</summary>
     private BackupRun WithOutcome(BackupRun member, bool hasFailed)
     {
         if (hasFailed && run is { Phase: BackupPhase.Importing, LoadsIntoNewVolume: false })
@@ -425,19 +430,17 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             : member;
     }
 
-    private ImmutableArray<Change> Enter(BackupPhase phase, IEnumerable<BackupRun> runs)
-    {
-        return [.. runs.Select(ChangeOf), .. _volumes.Changes];
+    private ImmutableArray<Change> Enter(BackupPhase phase, IEnumerable<BackupRun> members) =>
+        [.. members.Select(member => PhaseChangeOf(member, phase)), .. _volumes.Changes];
 
-        Change ChangeOf(BackupRun next)
+    private Change PhaseChangeOf(BackupRun member, BackupPhase phase)
+    {
+        if (phase == BackupPhase.Saving)
+            member = member with { BytesDone = 0, BytesTotal = 0 };
+        member = member with
         {
-            if (phase == BackupPhase.Saving)
-                next = next with { BytesDone = 0, BytesTotal = 0 };
-            next = next with
-            {
-                Phase = phase, PhaseStartedAt = now, Attempts = 0, Waiting = "", Meta = next.Meta.Touched(now),
-            };
-            return next.Meta.Version == 0 ? Change.Create(next) : Change.Update(next);
-        }
+            Phase = phase, PhaseStartedAt = now, Attempts = 0, Waiting = "", Meta = member.Meta.Touched(now),
+        };
+        return member.Meta.Version == 0 ? Change.Create(member) : Change.Update(member);
     }
 }

@@ -10,17 +10,17 @@ namespace Orchestrator.Control.Backups;
 /// data. Its ID is that of the restore's <see cref="BackupRun"/>.</remarks>
 internal static class TemporaryServices
 {
-    /// <returns>null if no task writes to the volume</returns>
+    /// <returns>the newest task that mounts the volume read-write; null if there is none</returns>
     public static ServiceTask? SourceTaskOf(StateSnapshot state, string ns, string volume) =>
         BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] ? LoadReadiness.WriterOf(state, copy) : null;
 
-    /// <returns>no changes if there is no task to copy the spec from</returns>
+    /// <returns>the changes that store the service and its first revision; none if no task can be cloned</returns>
     public static ImmutableArray<Change> Create(StateSnapshot state, BackupRun run, DateTimeOffset now)
     {
         if (SourceTaskOf(state, run.Namespace, run.Source) is not { } sourceTask)
             return [];
-        var (original, source) = (state.SpecOf(sourceTask), EngineNames.Of(run.Namespace, run.Source));
-        var sourceMounts = VolumeMounts.Of(state, sourceTask).Where(item => item.Name == source)
+        var (original, backedUpVolume) = (state.SpecOf(sourceTask), EngineNames.Of(run.Namespace, run.Source));
+        var sourceMounts = VolumeMounts.Of(state, sourceTask).Where(item => item.Name == backedUpVolume)
             .Select(item => item.Mount.Source).ToHashSet();
         var spec = new ServiceSpec
         {
@@ -35,7 +35,7 @@ internal static class TemporaryServices
             RegistryAuth = state.Service(sourceTask.ServiceId)!.RegistryAuth,
         });
 
-        // The restored volume replaces the original. Other writable data is replaced by an anonymous volume.
+        // The target (run.Volume) replaces the backed-up volume. Other writable data becomes an anonymous volume.
         Mount Isolated(Mount mount)
         {
             if (mount.Type == MountType.Volume && sourceMounts.Contains(mount.Source))

@@ -4,33 +4,33 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>A group of identical pending tasks that may preempt tasks of other fair-share queues (namespaces) to
-/// reclaim capacity.</summary>
-/// <param name="Since">when the oldest waiting task of their group began to wait</param>
+/// <summary>Identical pending tasks that may preempt tasks of other fair-share queues (namespaces).</summary>
+/// <param name="Preemptor">the tasks' priority and placement requirements</param>
+/// <param name="Since">when the oldest of the tasks began to wait</param>
 internal sealed record PendingGroup(
     Preemptor Preemptor, QueueShare Queue, ImmutableArray<ResourceAmount> Requested, DateTimeOffset Since)
 {
     /// <summary>Limits the cost of one search for victims.</summary>
     private const int MaxNodes = 100;
 
-    /// <summary>The tasks wait for their predecessors to release capacity, not for their queue's fair share.</summary>
+    /// <summary>True in a rolling update: the tasks wait for the old tasks' capacity, not for a fair share.</summary>
     public bool IsReplacement { get; init; }
 
     public TaskGroupContext Group => Preemptor.Group;
 
     /// <summary>The nodes on which a task would fit if other tasks had not reserved the resources.</summary>
     public IEnumerable<Candidate> FullNodes(CandidateTable table) =>
-        (Preemptor.OnlyNode is { } only ? [only] : Enumerable.Range(0, table.Count).Select(at => table[at]))
+        (Preemptor.OnlyNode is { } pinnedNode ? [pinnedNode] : Enumerable.Range(0, table.Count).Select(at => table[at]))
             .Where(LacksOnlyResources);
 
     /// <summary>The task would fit without others' reservations. Queues do not compete for host ports.</summary>
-    public bool LacksOnlyResources(Candidate node) => (Preemptor.OnlyNode ?? node) == node
+    public bool LacksOnlyResources(Candidate node) => (Preemptor.OnlyNode is null || Preemptor.OnlyNode == node)
         && !NodeFilters.HasResources(Group.Request, node.Allocated, node.Capacity)
         && NodeFilters.HasResources(Group.Request, NodeAllocation.None, node.Capacity)
-        && NodeFilters.Static.PassAll(Group, node) && NodeFilters.Group.PassAll(Group, node);
+        && NodeFilters.Static.PassAll(Group, node) // filters on the node's own properties
+        && NodeFilters.Group.PassAll(Group, node); // filters that depend on where the group's other tasks run
 
-    /// <summary>At most <see cref="MaxNodes"/> of <see cref="FullNodes"/>, in a window that rotates.</summary>
-    /// <param name="period">the time after which the window advances</param>
+    /// <summary>At most <see cref="MaxNodes"/> of <see cref="FullNodes"/>: a window that moves each period.</summary>
     public List<Candidate> NodesToSearch(CandidateTable table, DateTimeOffset now, TimeSpan period, out bool isPartial)
     {
         List<Candidate> all = [.. FullNodes(table)];

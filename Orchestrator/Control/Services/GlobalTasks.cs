@@ -5,10 +5,11 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// Keeps one task on each eligible node for global services and jobs. An unreachable node keeps its task, which
-/// cannot move elsewhere and may still be running.
-/// </summary>
+/// <summary>Keeps one task on each eligible node for global services and jobs. An unreachable node keeps its task,
+/// which cannot move elsewhere and may still be running.</summary>
+/// <remarks>A node is rejected if it is drained, or fails the spec's constraints, platforms or security restrictions.
+/// If a rejected node is not drained and runs a service's task, that task is "excluded": <see cref="StopExcluded"/>
+/// stops such tasks gradually. <see cref="Apply"/> stops all other tasks on rejected nodes.</remarks>
 internal static class GlobalTasks
 {
     /// <param name="run">the job's run number; 0 for a service</param>
@@ -16,7 +17,7 @@ internal static class GlobalTasks
     public static void Apply(TaskPlan plan, ServiceId service, ulong run, ulong revision)
     {
         var spec = plan.State.Revision(service, revision)!.Spec;
-        StopIneligible(plan, run, spec);
+        StopOnRemovedOrRejectedNodes(plan, run, spec);
         CreateMissing(plan, run, revision, spec);
     }
 
@@ -33,31 +34,30 @@ internal static class GlobalTasks
             && plan.State.Nodes.Values.All(node => finishedNodes.Contains(node.Id) || !IsEligible(node, spec));
     }
 
-    /// <summary>Stops the running tasks on nodes that the placement constraints exclude. Call it after the rolling
-    /// update step, so that the updated tasks receive traffic before these tasks stop.</summary>
+    /// <summary>Stops excluded tasks. Call it after the rolling update step, so that the updated tasks receive traffic
+    /// first. Tasks that an update has excluded stop within its parallelism. Tasks whose node has changed stop without
+    /// that limit, but one with a disruption budget stops only if the service has an eligible node.</summary>
     public static void StopExcluded(TaskPlan plan, Service service, UpdateProgress progress)
     {
         var state = plan.State;
-        var spec = state.Revision(service.Id, progress.RevisionFor(null))!.Spec;
+        var spec = state.Revision(service.Id, progress.RevisionFor(null))!.Spec; // the spec that a new slot would get
         var excluded = plan.Active.Where(task => ExclusionOf(state, task, spec) is not null).ToList();
         if (excluded.Count == 0)
             return;
         var hasEligibleNode = HasEligibleNode(state, service.Id, spec);
-        // A disruption budget counts a new task as unavailable only once it is stored, so evictions wait until then.
-        var isAddingTask = plan.Active.Any(task => state.Task(task.Id) is null && !WaitsForOldTask(task, progress));
-        var stopsLeft = StopsAllowedByUpdate(plan, progress, excluded, hasEligibleNode);
+        var hasUnstoredTask = plan.Active.Any(task => state.Task(task.Id) is null && !WaitsForOldTask(task, progress));
+        var updateBudget = StopsAllowedByUpdate(plan, progress, excluded, hasEligibleNode);
         foreach (var task in excluded.OrderBy(task => task.Status.IsServing).ThenBy(task => task.Status.IsPrimary))
         {
-            var reason = ExclusionOf(state, task, spec)!;
             var hasDisruptionBudget = DisruptionCheck.HasBudget(state, task);
-            if (hasDisruptionBudget && isAddingTask)
-                continue;
-            // If the task's own spec allows the node, the update has excluded it. Otherwise the node has changed.
-            var isExcludedByUpdate = NodeEligibility.Allows(state.Node(task.PinnedNode!.Value)!, state.SpecOf(task));
-            var awaitsEligibleNode = hasDisruptionBudget && !hasEligibleNode;
-            if (isExcludedByUpdate && stopsLeft > 0 && plan.TryEvict(task, StopCause.Update, reason))
-                stopsLeft--;
-            else if (!isExcludedByUpdate && !awaitsEligibleNode)
+            if (hasDisruptionBudget && hasUnstoredTask)
+                continue; // the budget cannot count the new task as unavailable until it is stored
+            var reason = ExclusionOf(state, task, spec)!;
+            // If the node meets the constraints of the task's own spec, then the update has changed them.
+            var isExcludedByUpdate = MeetsConstraints(state.Node(task.PinnedNode!.Value)!, state.SpecOf(task));
+            if (isExcludedByUpdate && updateBudget > 0 && plan.TryEvict(task, StopCause.Update, reason))
+                updateBudget--;
+            else if (!isExcludedByUpdate && (hasEligibleNode || !hasDisruptionBudget))
                 plan.TryEvict(task, StopCause.Constraints, reason);
         }
     }
@@ -69,15 +69,15 @@ internal static class GlobalTasks
     {
         var isUpdating = plan.Active.Except(excluded)
             .Any(task => progress.IsUpdating(task) && !WaitsForOldTask(task, progress));
-        // Check for an eligible node here too: ReasonToHoldUpdate misses it if the old revision also matches no node.
+        // ReasonToBlockUpdate does not report a lack of eligible nodes if the old revision also matches no node.
         if (isUpdating || (!hasEligibleNode && progress.Policy.FailureAction != FailureAction.Continue))
             return 0;
         return progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(plan.State, task));
     }
 
-    /// <summary>Nodes may share storage, so a task with writable mounts may have to wait for the old task.</summary>
+    /// <summary>Nodes may share storage, so a new task with writable mounts waits until the old one stops.</summary>
     private static bool WaitsForOldTask(ServiceTask task, UpdateProgress progress) =>
-        task is { MayStart: false, Restart: null } && progress.IsSingleWriter(task);
+        !task.MayStart && task.Restart is null && progress.IsSingleWriter(task); // a restart's old task has ended
 
     /// <summary>As with a replicated service, an update stops no task if no node meets the new constraints.</summary>
     /// <returns>why the update cannot proceed; null if it can</returns>
@@ -89,31 +89,30 @@ internal static class GlobalTasks
         if (!isReplacingTasks || state.Revision(service.Id, oldRevision)?.Spec is not { } oldSpec)
             return null;
         var excluded = state.Nodes.Values.FirstOrDefault(
-            node => !NodeEligibility.Allows(node, service.Spec) && NodeEligibility.RejectionOf(node, oldSpec) is null);
+            node => !MeetsConstraints(node, service.Spec) && !IsRejected(node, oldSpec));
         return excluded is null || HasEligibleNode(state, service.Id, service.Spec)
             ? null
             : $"no available node meets the new constraints: {NodeEligibility.RejectionOf(excluded, service.Spec)}";
     }
 
-    /// <returns>why <see cref="StopExcluded"/> has to stop the task; null for all other tasks</returns>
+    /// <returns>why the task is excluded; null if it is not, which includes the tasks of jobs (Run above 0)</returns>
     public static string? ExclusionOf(StateSnapshot state, ServiceTask task, ServiceSpec spec) =>
         task is { Run: 0, Status.State: TaskState.Running, PinnedNode: { } nodeId }
         && state.Node(nodeId) is { Spec.Availability: not Availability.Drain } node
             ? NodeEligibility.RejectionOf(node, spec)
             : null;
 
-    /// <summary>Whether any node suits the spec. A paused or full node counts if it runs the service's task.</summary>
+    /// <summary>Whether any node can run the spec. A paused or full node counts if it runs the service.</summary>
     public static bool HasEligibleNode(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
         var running = state.TasksOf(service).Values
             .Where(task => task is { Desired: <= TaskState.Complete, Status.State: TaskState.Running })
             .Select(task => task.PinnedNode).ToHashSet();
         return state.Nodes.Values.Any(node => (node.IsSchedulable || (node.IsReady && running.Contains(node.Id)))
-            && NodeEligibility.RejectionOf(node, spec) is null);
+            && !IsRejected(node, spec));
     }
 
-    /// <summary>Stops tasks on removed, drained or unsuitable nodes, unless StopExcluded handles them.</summary>
-    private static void StopIneligible(TaskPlan plan, ulong run, ServiceSpec spec)
+    private static void StopOnRemovedOrRejectedNodes(TaskPlan plan, ulong run, ServiceSpec spec)
     {
         foreach (var task in plan.Tasks)
         {
@@ -128,7 +127,7 @@ internal static class GlobalTasks
                 || NodeEligibility.RejectionOf(node, spec) is not { } reason)
                 continue;
             var isDrained = node.Spec.Availability == Availability.Drain;
-            // On a drained node, the task stops after the tasks that may need it, and within its disruption budget.
+            // A drain stops the task after the other tasks, which may need it, and within its disruption budget.
             if (isDrained && !NodeEviction.LeavesLast(plan.State, task) && !NodeEviction.WaitsForBudget(plan, task))
                 plan.TryEvict(task, StopCause.ForcedDrain, reason);
             else if (!isDrained && ExclusionOf(plan.State, task, spec) is null)
@@ -146,6 +145,10 @@ internal static class GlobalTasks
         Replacement.FillSlots(plan, missing.Take(Scaling.MaxNewTasks), revision);
     }
 
-    private static bool IsEligible(Node node, ServiceSpec spec) =>
-        node.IsSchedulable && NodeEligibility.RejectionOf(node, spec) is null;
+    private static bool IsEligible(Node node, ServiceSpec spec) => node.IsSchedulable && !IsRejected(node, spec);
+
+    private static bool IsRejected(Node node, ServiceSpec spec) => NodeEligibility.RejectionOf(node, spec) is not null;
+
+    /// <summary>Checks only the placement constraints and platforms, and ignores drains and security.</summary>
+    private static bool MeetsConstraints(Node node, ServiceSpec spec) => NodeEligibility.Allows(node, spec);
 }

@@ -6,23 +6,22 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// Decides whether tasks are up to date, like Kubernetes' pod-template-hash. Specs are normalized first: clients
-/// resubmit a service with <c>{}</c> in place of null, and that must not restart any task.
-/// </summary>
+/// <summary>Compares the task templates of service specs, like Kubernetes' pod-template-hash. Specs are normalized
+/// first: clients resubmit a service with <c>{}</c> in place of null, and that must not restart any task.</summary>
+/// <remarks>There are three comparisons, from strict to loose. An equal <see cref="Canonical"/> form lets an update
+/// reuse a stored revision. <see cref="AreEquivalent"/> decides whether a running task is up to date.
+/// <see cref="AreSameVersion"/> also ignores forced restarts, and so identifies an application version.</remarks>
 public static class TemplateIdentity
 {
     private static readonly ConditionalWeakTable<ServiceSpec, byte[]> Versions = [];
 
-    /// <summary>Like <see cref="AreEquivalent"/>, but ignores forced restarts.</summary>
     public static bool AreSameVersion(ServiceSpec first, ServiceSpec other) =>
         ReferenceEquals(first, other) || VersionOf(first).AsSpan().SequenceEqual(VersionOf(other));
 
     private static byte[] VersionOf(ServiceSpec spec) => Versions.GetValue(spec, static source =>
         Canonical(WithoutPolicies(source with { Template = source.Template with { ForceUpdate = 0 } })));
 
-    /// <summary>Finds the oldest revision with an equal <see cref="Canonical"/> form, so that it is reused.</summary>
-    /// <returns>null if there is none</returns>
+    /// <returns>the oldest revision with an equal <see cref="Canonical"/> form; null if there is none</returns>
     public static ServiceRevision? Find(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
         var desired = Canonical(spec);
@@ -41,10 +40,8 @@ public static class TemplateIdentity
         return Canonical(withoutDomains).AsSpan().SequenceEqual(desired) ? current : null;
     }
 
-    /// <summary>
-    /// Whether the tasks of both specs behave the same. Placement, restart policy and DNS aliases are ignored. For a
-    /// Kubernetes workload, routing mesh ports are also ignored, because they belong to its Services.
-    /// </summary>
+    /// <summary>Whether the tasks of both specs behave the same. Ignores placement, restart policy and DNS aliases. For
+    /// a Kubernetes workload, also ignores routing mesh ports, because they belong to its Services.</summary>
     public static bool AreEquivalent(ServiceSpec first, ServiceSpec other) =>
         Canonical(WithoutPolicies(first)).AsSpan().SequenceEqual(Canonical(WithoutPolicies(other)));
 
@@ -61,7 +58,6 @@ public static class TemplateIdentity
             : spec.Endpoint,
     };
 
-    /// <summary>Whether changing the label replaces the service's tasks.</summary>
     public static bool IsTaskLabel(string label) => ServiceOptions.Find(label) is { ReplacesTasks: true };
 
     /// <summary>The normalized template, endpoint and task labels, as bytes that can be compared.</summary>
@@ -75,7 +71,8 @@ public static class TemplateIdentity
 
     private static ImmutableSortedDictionary<string, string> TaskLabels(ServiceSpec spec)
     {
-        var labels = StringMap.Empty.AddRange(ExclusiveServices.RequestedLabels(spec).Where(label =>
+        var userLabels = ExclusiveServices.RequestedLabels(spec); // omits a label that old clients add implicitly
+        var labels = StringMap.Empty.AddRange(userLabels.Where(label => // disabled options count as absent
             ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value)));
         // The domain label matters only if it is why the tasks are on the ingress network. Its value is ignored.
         return GatewayOptions.JoinsIngressOnlyForDomain(spec) ? labels.Add(GatewayOptions.Domains.Label, "") : labels;

@@ -5,10 +5,9 @@ namespace Orchestrator.Control.Store;
 /// <summary>The store's schema: per table, its name, the log format that introduced it, and its event rules.</summary>
 public static class StoredKinds
 {
-    /// <summary>
-    /// The newest log format; each is named after a feature or release. Raise it for every new kind or field: an older
-    /// manager would skip an unknown field, and its state would diverge. Lower formats stay readable.
-    /// </summary>
+    /// <summary>The newest log format. Raise it for every new kind or field: an older manager would skip an unknown
+    /// field, and its state would diverge. Lower formats stay readable. Each format is named after a release or a
+    /// feature, such as Teams for namespaces and RBAC.</summary>
     public const int CurrentFormat = Formats.Version05;
 
     public static readonly StoredKind<Cluster> Clusters =
@@ -77,8 +76,9 @@ public static class StoredKinds
         new(Table.Standalones, "standalone container", Formats.Standalones);
 
     public static readonly StoredKind<UnplacedVolume> UnplacedVolumes =
-        new(Table.UnplacedVolumes, "unplaced volume", Formats.Standalones);
+        new(Table.UnplacedVolumes, "unplaced volume", Formats.Standalones); // defined, but not yet created on a node
 
+    /// <summary>A single row that each container placement updates, so that concurrent placements conflict.</summary>
     public static readonly StoredKind<StandaloneSequence> StandaloneSequences =
         new(Table.StandaloneSequences, "placement sequence", Formats.Standalones);
 
@@ -121,9 +121,8 @@ public static class StoredKinds
         Table.ServiceNames, "service-name", Formats.Pods)
     {
         Events = EventRules.Lifecycle<ServiceNameRecord>(name => name.Spec.Name),
-        // A single slot, as in "db.2".
-        FieldFormat = name => name.Spec.Services.Any(listed => listed.Contains('.', StringComparison.Ordinal))
-            ? Formats.DataSafety
+        FieldFormat = name => name.Spec.Services.Any(backend => backend.Contains('.', StringComparison.Ordinal))
+            ? Formats.DataSafety // a backend is a single replica, as in "db.2"
             : Formats.Pods,
     };
 
@@ -153,10 +152,10 @@ public static class StoredKinds
         new(Table.StackRevisions, "stack revision", Formats.DataSafety) { FieldFormat = FormatRules.OfStackRevision };
 
     public static readonly StoredKind<PrunedFile> PrunedFiles =
-        new(Table.PrunedFiles, "pruned file", Formats.DataSafety);
+        new(Table.PrunedFiles, "pruned file", Formats.DataSafety); // pruned secrets and configs, kept for a rollback
 
     public static readonly StoredKind<OpenProblem> Problems =
-        new(Table.Problems, ProblemEvents.Type, Formats.Version05) { Events = ProblemEvents.Rule };
+        new(Table.Problems, ProblemEvents.Type, Formats.Version05) { Events = ProblemEvents.Rule }; // active alerts
 
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
@@ -176,8 +175,7 @@ public static class StoredKinds
 
     public static StoredKind Of(IStoreObject value)
     {
-        // Fast path: most changes are task changes.
-        if (value is ServiceTask)
+        if (value is ServiceTask) // fast path: most changes are task changes
             return Tasks;
         foreach (var kind in ByTable)
             if (kind.RecordType == value.GetType())

@@ -3,18 +3,15 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// After the cluster is restored from a backup, the state may lack a node's copy of a volume. Removing the volume
-/// leaves a tombstone for that node, so that <see cref="VolumeRecovery"/> deletes the copy once the node reports it.
-/// Copies and tombstones are ordered by their generation, which is a timestamp. Pure.
-/// </summary>
+/// <summary>After the cluster is restored from a backup, the state may lack a node's copy of a volume. Removing the
+/// volume leaves a tombstone for that node, so that <see cref="VolumeRecovery"/> deletes the copy once the node reports
+/// it. Copies and tombstones are ordered by their generation, which is a timestamp. Pure.</summary>
 internal static class Tombstones
 {
     /// <summary>Adds a tombstone for each node that has a copy, or has not reported since the restore.</summary>
-    /// <param name="requestId">a unique ID for this removal</param>
-    /// <returns>version checks on those nodes, to commit together with the pending changes in the draft</returns>
+    /// <returns>version checks on those nodes, to commit together with the change set</returns>
     public static Change[] Add(
-        StateSnapshot state, VolumeChangeSet changeSet, string name, string requestId, DateTimeOffset now)
+        StateSnapshot state, VolumeChangeSet changeSet, string name, string removalId, DateTimeOffset now)
     {
         if (state.Format < Formats.Version05)
             return [];
@@ -25,12 +22,14 @@ internal static class Tombstones
         ];
         foreach (var node in nodes)
         {
-            var record = changeSet.New(name, node, requestId + node.Key);
-            changeSet.PutKeepingGeneration(changeSet.WithNextGeneration(record with
+            var record = changeSet.New(name, node, removalId + node.Key); // removalId must be unique
+            // The tombstone looks like a replaced copy that is being removed, so it binds no task to the node.
+            var tombstone = changeSet.WithNextGeneration(record with
             {
                 EngineName = $"{name}-{record.Id[..8]}", IsTombstone = true, IsStale = true, IsPerNode = true,
-                RemovalId = requestId,
-            }));
+                RemovalId = removalId,
+            });
+            changeSet.PutKeepingGeneration(tombstone); // its generation is already above those of all known copies
         }
         return [.. nodes.Select(Change.Precondition)];
     }
@@ -39,9 +38,8 @@ internal static class Tombstones
     public static Volume? NewerThan(VolumeChangeSet changeSet, Volume copy) => changeSet.CopiesOf(copy.Name)
         .Where(record => record.IsTombstone && record.Generation > copy.Generation).MaxBy(record => record.Generation);
 
-    /// <summary>Deletes the tombstone if its node was removed, or is up and has reported its volumes. Call this only
-    /// after <see cref="VolumeRecovery"/> has stored that report.</summary>
-    /// <param name="node">null if it was removed</param>
+    /// <summary>Deletes the tombstone if its node was removed (null), or is up and has reported its volumes. Call this
+    /// only after <see cref="VolumeRecovery"/> has stored that report.</summary>
     public static void DeleteIfObsolete(VolumeChangeSet changeSet, Volume tombstone, Node? node)
     {
         if (node is null || (!node.IsDown && !PendingReports.LacksReport(node)))

@@ -4,30 +4,29 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>
-/// Recovers a node that missed a CA rotation. Neither side can verify the other's TLS certificate, so only public
-/// data is exchanged: the node verifies the new CA by its predecessor's signature, and the manager signs the public
-/// key that the node had before. It does so only for the certificate of the node's latest session. That excludes a
-/// certificate forged with the old CA key after the rotation, but not one that opened a session during the rotation.
-/// </summary>
+/// <summary>Recovers a node that missed a CA rotation. Neither side can verify the other's TLS certificate, so only
+/// public data is exchanged. The node verifies the new CA by its cross-signature from the previous CA. The manager
+/// issues a new certificate for the node's existing public key.</summary>
+/// <remarks>The manager accepts only the certificate of the node's latest session. A certificate forged with the old CA
+/// key is therefore rejected, unless the attacker connected with it before the rotation completed.</remarks>
 public static class CaCatchUp
 {
-    /// <param name="find">returns the node with that id, if there is one</param>
     /// <exception cref="RejectedException">the node's certificate is unknown or has expired</exception>
     /// <exception cref="InvalidDataException">the request is malformed</exception>
     public static CatchUpResponse Respond(
-        CatchUpRequest request, Cluster cluster, Func<NodeId, Node?> find, DateTimeOffset now)
+        CatchUpRequest request, Cluster cluster, Func<NodeId, Node?> nodeOf, DateTimeOffset now)
     {
         using var leaf = PemText.ReadCertificate(request.Certificate, "the node's certificate");
-        var response = new CatchUpResponse { CrossSignatures = cluster.CrossSignatures, Roots = CaRotations.RootsOf(cluster) };
+        var roots = CaRotations.RootsOf(cluster);
+        var response = new CatchUpResponse { CrossSignatures = cluster.CrossSignatures, Roots = roots };
         foreach (var pem in response.Roots)
         {
             using var root = CertificateAuthority.ReadCertificate(pem);
             if (CertificateCheck.OfNode(leaf, root, cluster.Id, CertificateCheck.ClientAuthentication) is null)
-                return response; // the certificate is still valid, so the node only needs the roots
+                return response; // no error: the certificate is still valid, so the node only needs the roots
         }
-        if (PeerIdentity.Of(leaf) is not { } peer || peer.ClusterId != cluster.Id || find(peer.NodeId) is not { } node
-            || node.Tls?.Certificate != PemText.Fingerprint(request.Certificate)) // that of its latest session
+        if (PeerIdentity.Of(leaf) is not { } peer || peer.ClusterId != cluster.Id || nodeOf(peer.NodeId) is not { } node
+            || node.Tls?.Certificate != PemText.Fingerprint(request.Certificate)) // Tls is from the latest session
             throw Rejected("is not from the cluster's CA, and belongs to no node of the cluster");
         var remaining = Validity.Of(leaf).NotAfter - now;
         if (remaining < TimeSpan.Zero)
@@ -46,7 +45,6 @@ public static class CaCatchUp
     {
         var trusted = identity.RootPems;
         var verified = trusted.ToList();
-        // A succession is a new CA certificate, signed by the previous CA.
         foreach (var crossSignature in response.CrossSignatures.TakeLast(CaRotations.KeptCrossSignatures))
             if (verified.Exists(ca => CertificateAuthority.HasSigned(ca, crossSignature)))
                 verified.Add(crossSignature.CaCertificate);

@@ -18,20 +18,21 @@ internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> De
 {
     public static AssignmentView Empty { get; } = new(TaskMap.Empty, []);
 
-    /// <summary>The cluster's feature version when sent. A higher one can change how tasks are supervised.</summary>
+    /// <summary>The store's format version when sent. An upgrade can change how tasks are supervised.</summary>
     public int Format { get; init; }
 
     /// <summary>The port detection settings by task ID. Omits tasks with <see cref="PortDetection.None"/>.</summary>
     public SortedMap<PortDetectionInputs> Detection { get; init; } = SortedMap<PortDetectionInputs>.Empty;
 }
 
-/// <summary>The inputs of a task's port detection. Its assignment is sent again when they change.</summary>
-/// <param name="MinReadyRevision">the service's revision during a new task's <c>minReadySeconds</c>, so that a
-/// corrected port reaches the task; otherwise 0</param>
+/// <summary>Port detection makes an agent report the ports that a task listens on, so that the HTTP gateway can infer
+/// its target port. A task is resent when these inputs change.</summary>
+/// <param name="MinReadyRevision">the service's revision while an update applies <c>minReadySeconds</c> to the task,
+/// otherwise 0. Each service change then resends the task, in case it corrects the port that is awaited</param>
 internal readonly record struct PortDetectionInputs(PortDetection Mode, ulong MinReadyRevision)
 {
-    public static ulong MinReadyRevisionOf(Service? service, ulong template) =>
-        service is not null && MinReadyPeriods.AppliesTo(service, template) ? service.Revision : 0;
+    public static ulong MinReadyRevisionOf(Service? service, ulong taskRevision) =>
+        service is not null && MinReadyPeriods.AppliesTo(service, taskRevision) ? service.Revision : 0;
 }
 
 internal sealed record AssignmentDelta(
@@ -62,21 +63,22 @@ internal static class AssignmentDiff
     {
         var (tasks, delayedStops) = (state.TasksOn(node), view.DelayedStops);
         var (put, removed) = (ImmutableArray.CreateBuilder<Assignment>(), ImmutableArray.CreateBuilder<TaskId>());
-        var (detection, outdated) = DiffPortDetection(view, state, tasks);
+        var (detection, toResend) = DiffPortDetection(view, state, tasks);
         if (view.Format != state.Format)
-            outdated = outdated.Union(view.Tasks.Keys);
-        foreach (var key in KeysToCompare(view, tasks, outdated))
+            toResend = toResend.Union(view.Tasks.Keys);
+        foreach (var key in KeysToCompare(view, tasks, toResend))
         {
             var (previous, task) = (view.Tasks.GetValueOrDefault(key), tasks.GetValueOrDefault(key));
-            var sentState = StateToSend(previous, view.DelayedStops.Contains(key));
-            var keepsRunning = task is not null && IsStopPending(task) && isStopDelayed(task.Id);
-            var delayChanged = keepsRunning != view.DelayedStops.Contains(key);
-            var mustResend = outdated.Contains(key) || HasNewInstructions(previous, task, delayChanged);
-            delayedStops = keepsRunning ? delayedStops.Add(key) : delayedStops.Remove(key);
-            if (task is null && sentState is not null)
+            var wasDelayed = view.DelayedStops.Contains(key);
+            var isDelayed = task is not null && IsStopPending(task) && isStopDelayed(task.Id);
+            delayedStops = isDelayed ? delayedStops.Add(key) : delayedStops.Remove(key);
+            var (oldState, newState) = (StateToSend(previous, wasDelayed), StateToSend(task, isDelayed));
+            var mustSend = newState != oldState || toResend.Contains(key)
+                || HasNewInstructions(previous, task, delayChanged: wasDelayed != isDelayed);
+            if (task is null && oldState is not null)
                 removed.Add(new TaskId(key));
-            else if (StateToSend(task, keepsRunning) is { } desired && (desired != sentState || mustResend))
-                put.Add(ForAgent(task!, desired) with { DefersSuspension = keepsRunning });
+            else if (mustSend && newState is { } desired)
+                put.Add(ForAgent(task!, desired) with { DefersSuspension = isDelayed });
         }
         var next = new AssignmentView(tasks, delayedStops) { Detection = detection, Format = state.Format };
         return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), next);
@@ -84,18 +86,22 @@ internal static class AssignmentDiff
         Assignment ForAgent(ServiceTask assigned, TaskState desiredState)
         {
             var assignment = AssignedVolumes.AddTo(AssignmentOf(assigned, state, node), assigned, state);
-            var mustStop = desiredState < TaskState.Shutdown
-                && IsUnsupported(assigned, state, assignment.Restrictions, lacksNamespaces, lacksPods, lacksDrivers);
+            var mustStop = desiredState < TaskState.Shutdown && IsUnsupported(assigned, assignment.Restrictions);
             return assignment with { Desired = mustStop ? TaskState.Shutdown : desiredState };
         }
+
+        bool IsUnsupported(ServiceTask assigned, HostRestrictions restrictions) =>
+            (lacksNamespaces && NeedsNamespaceSupport(assigned, state.SpecOf(assigned), restrictions))
+            || (lacksPods && NeedsPods(assigned, state.SpecOf(assigned), state))
+            || (lacksDrivers && NeedsSecretDrivers(assigned, state));
     }
 
     /// <summary>Includes the delayed stops, because a delay can end without a change to the task.</summary>
     private static IEnumerable<string> KeysToCompare(
-        AssignmentView view, TaskMap tasks, ImmutableHashSet<string> outdated)
+        AssignmentView view, TaskMap tasks, ImmutableHashSet<string> toResend)
     {
         var changed = MapDifference.Between(view.Tasks, tasks).Select(change => change.Key);
-        var others = outdated.Union(view.DelayedStops);
+        var others = toResend.Union(view.DelayedStops);
         return others.IsEmpty ? changed : changed.Union(others).Order(StringComparer.Ordinal);
     }
 
@@ -104,13 +110,6 @@ internal static class AssignmentDiff
         task?.Suspension != previous?.Suspension || task?.StartsAfter != previous?.StartsAfter
         || (delayChanged && task?.Suspension is not null);
 
-    private static bool IsUnsupported(
-        ServiceTask task, StateSnapshot state, HostRestrictions restrictions, bool lacksNamespaces, bool lacksPods,
-        bool lacksDrivers) =>
-        (lacksNamespaces && NeedsNamespaceSupport(task, state.SpecOf(task), restrictions))
-        || (lacksPods && NeedsPods(task, state.SpecOf(task), state))
-        || (lacksDrivers && NeedsSecretDrivers(task, state));
-
     /// <summary>False once the task's suspension has begun: it has no connections left to drain.</summary>
     private static bool IsStopPending(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) switch
     {
@@ -118,27 +117,27 @@ internal static class AssignmentDiff
         _ => task.Desired > TaskState.Complete || task.Suspension is not null,
     };
 
-    private static (SortedMap<PortDetectionInputs> Modes, ImmutableHashSet<string> ChangedTasks) DiffPortDetection(
+    private static (SortedMap<PortDetectionInputs> ByTask, ImmutableHashSet<string> ChangedTasks) DiffPortDetection(
         AssignmentView view, StateSnapshot state, TaskMap tasks)
     {
         if (view.Detection.IsEmpty && !RouteIndex.HasRoutes(state))
             return (view.Detection, []);
-        var (modes, changed) = (view.Detection.ToBuilder(), ImmutableHashSet<string>.Empty);
+        var (byTask, changed) = (view.Detection.ToBuilder(), ImmutableHashSet<string>.Empty);
         foreach (var key in view.Detection.Keys.Where(key => !tasks.ContainsKey(key)))
-            modes.Remove(key);
+            byTask.Remove(key);
         foreach (var (key, task) in tasks)
         {
-            var mode = new PortDetectionInputs(DetectionOf(state, task),
+            var inputs = new PortDetectionInputs(DetectionOf(state, task),
                 PortDetectionInputs.MinReadyRevisionOf(state.Service(task.ServiceId), task.Revision));
-            if (task.Status.State.IsTerminal() || mode == view.Detection.GetValueOrDefault(key))
+            if (task.Status.State.IsTerminal() || inputs == view.Detection.GetValueOrDefault(key))
                 continue;
             changed = changed.Add(key);
-            if (mode == default)
-                modes.Remove(key);
+            if (inputs == default)
+                byTask.Remove(key);
             else
-                modes[key] = mode;
+                byTask[key] = inputs;
         }
-        return (modes.ToImmutable(), changed);
+        return (byTask.ToImmutable(), changed);
     }
 
     /// <summary>A task without addresses may use the host's network, where open ports belong to others too.</summary>
@@ -146,15 +145,13 @@ internal static class AssignmentDiff
         ? PortDetection.None
         : TargetPorts.DetectionOf(state, task);
 
-    /// <summary>The desired state to send to the agent. Complete is sent as Running.</summary>
-    /// <returns>null if the task is not sent</returns>
-    private static TaskState? StateToSend(ServiceTask? task, bool isStopDelayed) => task switch
+    /// <returns>the desired state for the agent, where a job's Complete is Running; null to send nothing</returns>
+    private static TaskState? StateToSend(ServiceTask? task, bool isStopDelayed)
     {
-        null => null,
-        _ when !IsAssigned(task) => null,
-        _ when isStopDelayed || task.Desired == TaskState.Complete => TaskState.Running,
-        _ => task.Desired,
-    };
+        if (task is null || !IsAssigned(task))
+            return null;
+        return isStopDelayed || task.Desired == TaskState.Complete ? TaskState.Running : task.Desired;
+    }
 
     /// <summary>An agent that was downgraded to 0.2 after the placement would create the container with the default
     /// namespace's volumes and no security settings. Such a task is shut down, so that it is rescheduled.</summary>
@@ -208,9 +205,9 @@ internal static class AssignmentDiff
             ServiceId = task.ServiceId,
             ServiceName = spec.Name,
             Namespace = spec.Namespace,
-            // The "exclusive" label makes a partitioned node fence (stop) the task. Old clients added it on their own.
-            // Such a label is dropped only once the cluster is upgraded, because a version 0.3 leader would still
-            // assume that the task was fenced, and replace it.
+            // The "exclusive" label makes a partitioned node fence (stop) the task. RequestedLabels removes that label
+            // if an old client added it implicitly. It is removed only after all managers are upgraded, because a
+            // version 0.3 leader would still assume that the task was fenced, and replace it.
             ServiceLabels = state.Format >= Formats.DataSafety ? ExclusiveServices.RequestedLabels(spec) : spec.Labels,
             InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
             Slot = task.Slot,
@@ -227,13 +224,13 @@ internal static class AssignmentDiff
             },
             HostPorts =
             [
+                // Omit port ranges, and port 0 of a task with addresses: the scheduler has allocated numbers for those.
                 .. ports.Where(port => port is { Mode: PublishMode.Host, PublishedEnd: 0 }
-                    // For a task with addresses, the scheduler has chosen the port number, which is in task.Grant.
                     && (port.Published > 0 || task.Addresses.IsEmpty)),
                 .. task.Allocation?.Ports ?? [],
             ],
-            Allocated = task.Allocation?.Generic ?? [],
-            Shared = task.Allocation?.Shared ?? [],
+            Allocated = task.Allocation?.Generic ?? [], // generic resources, such as GPUs
+            Shared = task.Allocation?.Shared ?? [], // the tasks whose network or volumes this task shares
             RegistryAuth = NeedsNoPull(task) || service is null
                 ? ""
                 : PullCredentials.For(state, service, spec.Template.AllImages()),
@@ -245,8 +242,8 @@ internal static class AssignmentDiff
             IngressPorts = [.. ports.Where(port => port.Mode == PublishMode.Ingress)],
             PortDetection = DetectionOf(state, task),
             MinReady = MinReadyPeriods.Of(state, task),
-            HasFallback = service is not null && MinReadyPeriods.UsesFallbacks(state, service),
-            MustListen = task.IsIsolated,
+            HasFallback = service is not null && MinReadyPeriods.UsesFallbacks(state, service), // old tasks stay up
+            MustListen = task.IsIsolated, // a database must listen on its port before a dump is loaded into it
             HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],
         };
     }

@@ -60,10 +60,10 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
     {
         switch (request.Operation)
         {
-            case ImageOperation.Probe:
-                var name = request.PeerTag.Length > 0 ? request.PeerTag : request.Image;
-                var present = await images.CountPresentLayersAsync(name, request.Layers, ct);
-                return new ImageReply { PresentLayers = present };
+            case ImageOperation.Probe: // counts the layers that a transfer to this node can omit
+                // PeerTag is the local tag of a registry image that the nodes copy to each other.
+                var localName = request.PeerTag.Length > 0 ? request.PeerTag : request.Image;
+                return new() { PresentLayers = await images.CountPresentLayersAsync(localName, request.Layers, ct) };
             case ImageOperation.Import:
                 if (!await images.ImportAsync(request, stream, HasSpace, ct))
                     return new ImageReply { Error = "the engine needs all layers", NeedsAllLayers = true };
@@ -71,14 +71,14 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
                 RetryWaitingTasks();
                 refresh();
                 return new ImageReply();
-            case ImageOperation.Reject:
+            case ImageOperation.Reject: // makes the tasks that wait for the image fail
                 images.Reject(request);
                 RetryWaitingTasks();
                 return new ImageReply();
             case ImageOperation.Untag:
                 await images.UntagAsync(request.Image, ct);
                 return new ImageReply();
-            default:
+            default: // Prune, or Collect (garbage collection)
                 return await PruneAsync(images, request, stream, ct);
         }
 
@@ -98,7 +98,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
         refresh();
         return reply;
 
-        // Unless a prune was requested, images go only under disk pressure, or if too many were pushed to this node.
+        // Garbage collection removes images only under disk pressure, or if too many were pushed to this node.
         bool ShouldRemove(bool isPushed) => request.Operation == ImageOperation.Prune
             || storage.Disks.Measure().Pressure.Length > 0
             || (isPushed && images.Pushed.Length > PushedImage.CollectAbove);
@@ -108,7 +108,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
         IImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
     {
         var directory = agent.Options.DataDirectory;
-        FileStream? scratch = null;
+        FileStream? tempFile = null;
         ImageExport? export = null;
         using var permit = await _export.AcquireAsync(ct);
         try
@@ -122,19 +122,19 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
         }
         finally
         {
-            if (scratch is not null)
-                await scratch.DisposeAsync();
+            if (tempFile is not null)
+                await tempFile.DisposeAsync();
         }
 
         async Task<ImageReply> SaveAsync()
         {
-            scratch = ScratchFile.Create(directory);
-            export = await images.ExportAsync(request, scratch, Reserve, ct);
+            tempFile = ScratchFile.Create(directory);
+            export = await images.ExportAsync(request, tempFile, RequireFreeSpace, ct);
             return new ImageReply { Layers = export.Layers };
         }
 
         // Filling this disk would stop the daemon. The engine's temporary copy may be on it too.
-        void Reserve(long size)
+        void RequireFreeSpace(long size)
         {
             if (!storage.Disks.HasSpace(directory, 2 * size))
                 throw new IOException($"{directory} has too little free space to export the image");

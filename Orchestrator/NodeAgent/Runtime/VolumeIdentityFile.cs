@@ -3,15 +3,13 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>
-/// Stores signed metadata about this node's copy of a volume: its name, and whether it is current or was replaced.
-/// Managers rebuild their records from it after a cluster restore. Docker labels are immutable, so it is a file beside
-/// <c>_data</c>: hidden from containers, deleted with the volume, and independent of the daemon's state and runtime.
-/// </summary>
+/// <summary>Stores a <see cref="VolumeIdentity"/>: signed metadata about this node's copy of a volume. Managers rebuild
+/// their records from it after a cluster restore. Docker labels are immutable, so it is a file beside <c>_data</c>:
+/// hidden from containers, deleted with the volume, and independent of the daemon's state and runtime.</summary>
 internal static class VolumeIdentityFile
 {
     private const string Name = "swarmnet-identity";
-    private const string RestorePrefix = "fork=";
+    private const string RestoreIdKey = "fork=";
 
     /// <summary>Limits the reported volume list, so that the node's description stays below its size limit.</summary>
     private const int MaxInventoryBytes = 160 * 1024;
@@ -58,31 +56,33 @@ internal static class VolumeIdentityFile
     /// cluster restore that issued the identity. Version 0.4 ignores the last two parts.</summary>
     private static string Format(VolumeIdentity identity) => string.Join(
         '\n', identity.Name, identity.Id, identity.StoredDataId, identity.Generation, StateOf(identity),
-        identity.IsPerNode ? "per-node" : "bound", string.Join(' ', identity.Slots), identity.Signature,
+        identity.IsPerNode ? "per-node" : "bound", // one of several independent copies, or the only active one
+        string.Join(' ', identity.Slots), identity.Signature, // Slots: the replicas whose data is here, such as db.1
         identity.Successor is { } successor ? Format(successor.ToIdentity(identity.Name)) : "")
-        + (identity.RestoreId is { } restoreId ? RestorePrefix + restoreId : "");
+        + (identity.RestoreId is { } restoreId ? RestoreIdKey + restoreId : "");
 
     private static string StateOf(VolumeIdentity identity) => identity switch
     {
-        { IsIncomplete: true } => "incomplete",
-        { IsStale: true } => "stale",
+        { IsIncomplete: true } => "incomplete", // a move or restore has not finished writing this copy
+        { IsStale: true } => "stale", // another copy has replaced this one
         _ => "current",
     };
 
     private static VolumeIdentity? Parse(string text)
     {
         if (text.Split('\n', count: 9) is not
-                [var name, var id, var origin, var number, var state, var kind, var slots, var signature, var rest]
+            [var name, var id, var lineageId, var number, var state, var kind, var slots, var signature, var rest]
             || !long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var generation))
             return null;
-        var trailer = rest.Split('\n')[^1];
+        var lastLine = rest.Split('\n')[^1];
+        var hasRestoreId = lastLine.StartsWith(RestoreIdKey, StringComparison.Ordinal);
         return new VolumeIdentity
         {
-            Name = name, Id = id, StoredDataId = origin, Generation = generation, IsStale = state != "current",
+            Name = name, Id = id, StoredDataId = lineageId, Generation = generation, IsStale = state != "current",
             IsPerNode = kind == "per-node", Slots = [.. slots.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
             IsIncomplete = state == "incomplete", Signature = signature,
             Successor = Parse(rest) is { } successor ? VolumeSuccessor.Of(successor) : null,
-            RestoreId = trailer.StartsWith(RestorePrefix, StringComparison.Ordinal) ? trailer[RestorePrefix.Length..] : null,
+            RestoreId = hasRestoreId ? lastLine[RestoreIdKey.Length..] : null,
         };
     }
 }

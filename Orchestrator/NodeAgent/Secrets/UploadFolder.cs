@@ -4,10 +4,9 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Secrets;
 
-/// <summary>
-/// Keeps one container's uploads (secrets that bundle a client's project files) in memory. Read-only mounts are
-/// unpacked. Other uploads stay packed, so that a volume can be populated while the managers are unreachable.
-/// </summary>
+/// <summary>A tmpfs folder with one container's uploads. An upload is a secret whose data is an archive of a client's
+/// project files. It is unpacked here if it is mounted read-only. Otherwise only the archive is kept, so that a volume
+/// can be populated from it while the managers are unreachable.</summary>
 internal sealed class UploadFolder(string path, ContainerSpec container)
 {
     public bool Exists => Directory.Exists(path);
@@ -15,20 +14,20 @@ internal sealed class UploadFolder(string path, ContainerSpec container)
     public ImmutableArray<FileReference> Secrets { get; } = [.. container.Secrets.Where(Uploads.IsUpload)];
 
     /// <summary>Creates the folder atomically.</summary>
-    /// <param name="bundles">the data of <see cref="Secrets"/></param>
-    public void Write(IEnumerable<ReadOnlyMemory<byte>> bundles)
+    /// <param name="archives">the data of <see cref="Secrets"/></param>
+    public void Write(IEnumerable<ReadOnlyMemory<byte>> archives)
     {
         var staging = path + ".new";
         TaskFolder.Delete(staging);
         Directory.CreateDirectory(
             staging, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        foreach (var (secret, bundle) in Secrets.Zip(bundles))
+        foreach (var (secret, archive) in Secrets.Zip(archives))
         {
-            var entries = FileBundle.Unpack(bundle.ToArray());
+            var entries = FileBundle.Unpack(archive.ToArray());
             var writer = new BundleWriter(
                 staging, TaskFileStore.ParseId(secret.User), TaskFileStore.ParseId(secret.Group));
-            File.WriteAllBytes(Path.Join(staging, NameOf(secret) + ".bundle"), bundle.Span);
-            foreach (var entry in container.VolumeFor(secret) is null ? entries : [])
+            File.WriteAllBytes(Path.Join(staging, NameOf(secret) + ".bundle"), archive.Span);
+            foreach (var entry in IsMountedReadOnly(secret) ? entries : [])
                 writer.Write(entry with { Name = Path.Join(NameOf(secret), entry.Name) });
         }
         Directory.Move(staging, path);
@@ -37,11 +36,12 @@ internal sealed class UploadFolder(string path, ContainerSpec container)
     public List<BundleEntry> EntriesOf(FileReference secret) =>
         FileBundle.Unpack(File.ReadAllBytes(Path.Join(path, NameOf(secret) + ".bundle")));
 
-    /// <summary>The read-only mounts.</summary>
     public TaskFolder Mounts() => new TaskFolder(path, [], [])
     {
-        Uploads = [.. Secrets.Where(secret => container.VolumeFor(secret) is null).Select(MountOf)],
+        Uploads = [.. Secrets.Where(IsMountedReadOnly).Select(MountOf)],
     }.DetectNoExec();
+
+    private bool IsMountedReadOnly(FileReference secret) => container.VolumeFor(secret) is null;
 
     private MountedFile MountOf(FileReference secret)
     {

@@ -7,38 +7,38 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>Finds the existing Secrets, ConfigMaps and PersistentVolumeClaims that manifests can use. Pure.</summary>
-/// <remarks>Each key of a Secret or ConfigMap is one Docker secret or config (a file) named <c>NAME.KEY</c>.</remarks>
+/// <remarks>Each key of a Secret or ConfigMap is one Docker secret or config, named <c>NAME.KEY</c>.</remarks>
 internal static class ExistingObjects
 {
-    /// <param name="stack">the stack being deployed; its objects are omitted, because its files define them</param>
+    /// <param name="stack">the stack being deployed; its objects are omitted, as its manifests define them</param>
     public static ImmutableArray<ExistingObject> In(string ns, StackState state, string stack)
     {
-        // The manifests that "swarmnet apply" has stored, by Kind/name. They form a stack of their own.
-        var applied = StoredObject.In(state).Where(_ => stack != StackNames.Applied).ToDictionary(obj => obj.Origin);
+        // The manifests that "swarmnet apply" has stored form a stack of their own. Their Origin is "Kind/name".
+        var applied = stack == StackNames.Applied ? [] : StoredObject.In(state).ToDictionary(obj => obj.Origin);
         return
         [
-            .. OfFiles(KeyFiles.Secret, state.Secrets), .. OfFiles(KeyFiles.ConfigMap, state.Configs),
+            .. OwnersOf(KeyFiles.Secret, state.Secrets), .. OwnersOf(KeyFiles.ConfigMap, state.Configs),
             .. Claims(ns, applied.Keys),
         ];
 
-        IEnumerable<ExistingObject> OfFiles(string kind, IEnumerable<TaskFileDto> files) =>
+        IEnumerable<ExistingObject> OwnersOf(string kind, IEnumerable<TaskFileDto> files) =>
             from file in files
             where StackNames.Of(file.Spec.Labels) != stack
-            let owner = ObjectOf(ns, kind, file.Spec)
+            let owner = OwnerOf(ns, kind, file.Spec)
             where owner is not null
             group file.Spec.Name! by owner into names
             select WithKeys(names.Key, [.. names], applied.GetValueOrDefault($"{kind}/{names.Key.Name}"));
     }
 
-    /// <summary>Finds the Secret or ConfigMap that owns the file, from the file's Kind/name label. For a file without
+    /// <summary>Finds the Kubernetes object that owns a Docker secret or config, from its Kind/name label. Without
     /// that label and outside any stack, the owner is the NAME in <c>NAME.KEY</c>.</summary>
-    private static ExistingObject? ObjectOf(string ns, string kind, TaskFileSpecDto file)
+    private static ExistingObject? OwnerOf(string ns, string kind, TaskFileSpecDto file)
     {
         var stack = StackNames.Of(file.Labels);
         if (StackNames.OriginOf(file.Labels)?.Split('/') is [var labelKind, var name])
-            return labelKind == kind ? new(ns, kind, name, stack == StackNames.Applied ? null : stack) : null;
+            return labelKind == kind ? new(ns, kind, name, Stack: stack == StackNames.Applied ? null : stack) : null;
         return string.IsNullOrEmpty(stack) && file.Name!.Split('.') is [var prefix, _, ..]
-            ? new(ns, kind, prefix, null)
+            ? new(ns, kind, prefix, Stack: null)
             : null;
     }
 
@@ -63,12 +63,12 @@ internal static class ExistingObjects
         }
     }
 
-    /// <summary>Empty if a PersistentVolume was applied: a claim's data may then not be in its own volume.</summary>
+    /// <returns>none if a PersistentVolume was applied: a claim may use it instead of its own volume</returns>
     private static IEnumerable<ExistingObject> Claims(string ns, IEnumerable<string> kindsAndNames)
     {
         var names = kindsAndNames.Select(text => text.Split('/')).ToLookup(parts => parts[0], parts => parts[^1]);
         return names.Contains("PersistentVolume")
             ? []
-            : names[VolumeClaims.Kind].Select(name => new ExistingObject(ns, VolumeClaims.Kind, name, null));
+            : names[VolumeClaims.Kind].Select(name => new ExistingObject(ns, VolumeClaims.Kind, name, Stack: null));
     }
 }

@@ -4,20 +4,24 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>Rows of <c>get services</c>. A Kubernetes Service is stored as a "service name": a DNS name whose backends
-/// are swarmnet services, or single replicas (slots) of them. Pure.</summary>
+/// <summary>Rows of <c>get services</c>: the Kubernetes Services (<see cref="ServiceNameDto"/>), then the swarmnet
+/// services that are not from a manifest. The backends of a Service are services or single replicas. Pure.</summary>
 internal static class KubeServiceRows
 {
-    public static IEnumerable<KubeRow> Of(IReadOnlyList<ServiceNameDto> names, IReadOnlyList<ServiceDto> services) =>
-        names.Select(name => OfServiceName(name, services)).UnionBy(
-            services.Where(service => StackNames.OriginOf(service.Spec.Labels) is null && service.JobStatus is null)
-                .Select(OfNativeService),
-            row => row.Name);
-
-    private static KubeRow OfServiceName(ServiceNameDto name, IReadOnlyList<ServiceDto> services)
+    public static IEnumerable<KubeRow> Of(
+        IReadOnlyList<ServiceNameDto> kubeServices, IReadOnlyList<ServiceDto> services)
     {
-        var spec = ServiceNameRules.WithDefaults(name.Spec);
-        // Node ports are the backends' ingress ports. A port that targets a single replica takes precedence.
+        var native = services.Where(service => !IsFromManifest(service) && service.JobStatus is null);
+        return kubeServices.Select(kubeService => OfKubeService(kubeService, services))
+            .UnionBy(native.Select(OfNativeService), row => row.Name);
+    }
+
+    private static bool IsFromManifest(ServiceDto service) => StackNames.OriginOf(service.Spec.Labels) is not null;
+
+    private static KubeRow OfKubeService(ServiceNameDto kubeService, IReadOnlyList<ServiceDto> services)
+    {
+        var spec = ServiceNameRules.WithDefaults(kubeService.Spec);
+        // Node ports are the backends' ingress ports. A port whose name limits it to one replica takes precedence.
         var published = (
             from backend in spec.Headless ? [] : spec.Services!
             join service in services on SlotTargets.ServiceOf(backend) equals service.Spec.Name
@@ -28,20 +32,20 @@ internal static class KubeServiceRows
         var ports = spec.Ports!.Select(port =>
             new KubePort(port.Port, port.TargetPort, port.Protocol!, NodePortOf(port.TargetPort, port.Protocol)));
         var shown = new KubeName(KubeKind.Service, KubeWorkload.ShownName(spec.Name, spec.Labels));
-        var row = new KubeRow(shown, name.Id, name.CreatedAt)
+        var row = new KubeRow(shown, kubeService.Id, kubeService.CreatedAt)
         {
             Alias = KubeWorkload.AliasOf(spec.Labels),
             Labels = spec.Labels,
             WideCells = [("WORKLOADS", KubeRow.List(spec.Services!))],
         };
-        var address = spec.Headless ? "None" : name.Addresses is [var first, ..] ? first : null;
+        var address = spec.Headless ? "None" : kubeService.Addresses is [var first, ..] ? first : null;
         return WithPorts(row, address, [.. ports], spec.ExternalName);
 
         uint NodePortOf(uint target, string? protocol) =>
             published.Find(port => port.TargetPort == target && port.Protocol == protocol)?.PublishedPort ?? 0;
     }
 
-    /// <summary>For a service that is not from a manifest, and so has its own DNS name and address.</summary>
+    /// <summary>A service that is not from a manifest has its own DNS name and address.</summary>
     private static KubeRow OfNativeService(ServiceDto service)
     {
         var row = new KubeRow(new KubeName(KubeKind.Service, service.Spec.Name ?? ""), service.Id, service.CreatedAt)
@@ -64,7 +68,7 @@ internal static class KubeServiceRows
             [
                 ("TYPE", type), ("CLUSTER-IP", address ?? KubeRow.None),
                 ("EXTERNAL-IP", externalName ?? (type == "NodePort" ? "<nodes>" : KubeRow.None)),
-                ("PORT(S)", KubeRow.List(ports.Select(port => KubeRow.Count(port.Port)
+                ("PORT(S)", KubeRow.List(ports.Select(port => KubeRow.Count(port.Port) // such as 80:30080/TCP
                     + (port.NodePort > 0 ? $":{KubeRow.Count(port.NodePort)}" : "")
                     + $"/{port.Protocol.ToUpperInvariant()}"))),
             ],

@@ -6,9 +6,9 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>The changes that turn a deployed stack into the one that its files describe (the plan). The steps for
-/// secrets, configs, services and Kubernetes Services also include the objects that do not change. The
-/// <c>Before</c> of a step is null if its object does not exist yet.</summary>
+/// <summary>The diff between a deployed stack and its desired state, the <see cref="StackPlan"/>. The lists of secrets,
+/// configs, services and Kubernetes Services also include the objects that do not change. The <c>Current</c> of a
+/// change is null if its object does not exist yet. Types with "File" in their name are secrets or configs.</summary>
 internal sealed record StackChanges
 {
     /// <summary>The networks to create. Existing networks cannot be changed.</summary>
@@ -26,12 +26,12 @@ internal sealed record StackChanges
     /// <summary>Only the backup policies that change.</summary>
     public ImmutableArray<BackupPolicyChange> Backups { get; init; } = [];
 
-    /// <summary>The stack's backup policies that are kept, although the files no longer declare them.</summary>
+    /// <summary>The stack's backup policies that are kept, although the plan no longer declares them.</summary>
     public ImmutableArray<BackupPolicyDto> UndeclaredBackups { get; init; } = [];
 
     public ImmutableArray<BackupPolicyDto> RemovedBackups { get; init; } = [];
 
-    /// <summary>Services that are no longer in the files.</summary>
+    /// <summary>Services that are no longer in the plan.</summary>
     public ImmutableArray<ServiceDto> Removed { get; init; } = [];
 
     public ImmutableArray<ServiceNameDto> RemovedNames { get; init; } = [];
@@ -41,13 +41,12 @@ internal sealed record StackChanges
 
     public ImmutableArray<TaskFileDto> RemovedConfigs { get; init; } = [];
 
-    /// <summary>Those of <see cref="StackPlan.LocalFolders"/> that no service mounts yet.</summary>
+    /// <summary>The bind mount sources in the project that no service mounts yet.</summary>
     public ImmutableArray<string> NewFolders { get; init; } = [];
 
-    /// <inheritdoc cref="StackPlan.Folder"/>
+    /// <summary>The folder of the first Compose file.</summary>
     public string Folder { get; init; } = "/";
 
-    /// <inheritdoc cref="StackPlan.ProjectPaths"/>
     public ImmutableSortedDictionary<string, string> ProjectPaths { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
@@ -55,7 +54,6 @@ internal sealed record StackChanges
     public IReadOnlyDictionary<string, IReadOnlyList<string>> AbsolutePaths { get; init; } =
         ImmutableDictionary<string, IReadOnlyList<string>>.Empty;
 
-    /// <inheritdoc cref="StackPlan.PopulatedVolumes"/>
     public ImmutableHashSet<string> PopulatedVolumes { get; init; } = [];
 
     public bool IsEmpty => Networks.IsEmpty && Removed.IsEmpty && Services.All(change => !change.IsChange)
@@ -63,7 +61,7 @@ internal sealed record StackChanges
         && Names.All(change => !change.IsChange) && RemovedNames.IsEmpty && RemovedSecrets.IsEmpty
         && RemovedConfigs.IsEmpty && Backups.IsEmpty && RemovedBackups.IsEmpty;
 
-    /// <param name="prunes">also remove the objects that are no longer in the files</param>
+    /// <param name="prunes">also remove the objects that are no longer in the plan</param>
     public static StackChanges Diff(StackPlan plan, StackState state, bool prunes)
     {
         var existing = state.Services.Where(service => StackNames.Of(service) == plan.Name)
@@ -75,11 +73,12 @@ internal sealed record StackChanges
             Networks =
             [
                 .. plan.Networks.Where(network => network.Request is { } request && !networks.Contains(request.Name!))
-                    .Select(network => network.IsShared ? NamespaceNetworks.WithLabel(network.Request!) : network.Request!),
+                    // The network that a namespace's stacks share gets a label that allows its later removal.
+                    .Select(item => item.IsShared ? NamespaceNetworks.WithLabel(item.Request!) : item.Request!),
             ],
-            Secrets = DiffFiles(plan.Secrets, state.Secrets, (_, file) => !state.ChangedSecrets.Contains(file.Name!)),
-            Configs = DiffFiles(plan.Configs, state.Configs, (current, file) =>
-                (current.Spec.Data ?? default).Span.SequenceEqual((file.Data ?? default).Span)),
+            Secrets = DiffData(plan.Secrets, state.Secrets, (_, spec) => !state.ChangedSecrets.Contains(spec.Name!)),
+            Configs = DiffData(plan.Configs, state.Configs, (current, desired) =>
+                (current.Spec.Data ?? default).Span.SequenceEqual((desired.Data ?? default).Span)),
             Services =
             [
                 .. plan.Services.Select(service =>
@@ -87,8 +86,8 @@ internal sealed record StackChanges
             ],
             Names =
             [
-                .. plan.ServiceNames.Select(name => new ServiceNameChange(
-                    name.Spec, state.Names.FirstOrDefault(x => x.Spec.Name == name.Spec.Name))),
+                .. plan.ServiceNames.Select(desired => new ServiceNameChange(
+                    desired.Spec, state.Names.FirstOrDefault(current => current.Spec.Name == desired.Spec.Name))),
             ],
             Backups =
             [
@@ -117,8 +116,8 @@ internal sealed record StackChanges
         {
             Removed = [.. state.Services.Where(old => IsInStack(old.Spec.Labels) && !services.Contains(old.Spec.Name))],
             RemovedNames = [.. state.Names.Where(old => IsInStack(old.Spec.Labels) && !names.Contains(old.Spec.Name))],
-            RemovedSecrets = PrunedFiles(plan.Secrets, state.Secrets),
-            RemovedConfigs = PrunedFiles(plan.Configs, state.Configs),
+            RemovedSecrets = PrunedSecretsOrConfigs(plan.Secrets, state.Secrets),
+            RemovedConfigs = PrunedSecretsOrConfigs(plan.Configs, state.Configs),
             RemovedBackups = UndeclaredPolicies(plan, state),
             UndeclaredBackups = [],
         };
@@ -127,7 +126,7 @@ internal sealed record StackChanges
         bool IsInStack(IReadOnlyDictionary<string, string>? labels) => StackNames.Of(labels) == plan.Name
             && (plan.IsFromManifests || plan.Name != StackNames.Applied || StackNames.OriginOf(labels) is null);
 
-        ImmutableArray<TaskFileDto> PrunedFiles(
+        ImmutableArray<TaskFileDto> PrunedSecretsOrConfigs(
             ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing) =>
         [
             .. existing.Where(file => plan.IsFromManifests && IsInStack(file.Spec.Labels)
@@ -137,12 +136,12 @@ internal sealed record StackChanges
         ];
     }
 
-    /// <summary>The pruned services that must stop first, because another service takes over their volumes.</summary>
+    /// <summary>The pruned services that must stop first, because another service will write to their data.</summary>
     public ImmutableArray<ServiceDto> ReplacedWriters()
     {
-        var handover = new Core.Model.WriterHandover<ServiceSpecDto>(
+        var newWriters = new Core.Model.WriterHandover<ServiceSpecDto>(
             Services.Select(change => (change.Current?.Spec, change.Desired)), WrittenVolumes);
-        return Removed.RemoveAll(service => !handover.Replaces(service.Spec));
+        return Removed.RemoveAll(service => !newWriters.Replaces(service.Spec));
 
         static IEnumerable<string> WrittenVolumes(ServiceSpecDto? spec) =>
             from mount in spec?.Mounts() ?? []
@@ -157,29 +156,28 @@ internal sealed record StackChanges
             .ExceptBy(plan.Backups.Select(backup => backup.Policy.Volume), policy => policy.Volume),
     ];
 
-    private static ImmutableArray<FileChange> DiffFiles(
+    private static ImmutableArray<FileChange> DiffData(
         ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing,
         Func<TaskFileDto, TaskFileSpecDto, bool> hasSameData)
     {
-        var known = existing.ToDictionary(file => file.Spec.Name ?? "", StringComparer.Ordinal);
-        return [.. planned.Select(file => ChangeOf(file, known.GetValueOrDefault(file.Name)))];
+        var byName = existing.ToDictionary(item => item.Spec.Name ?? "", StringComparer.Ordinal);
+        return [.. from item in planned
+                   let current = byName.GetValueOrDefault(item.Name)
+                   select new FileChange(item.Name, item.Request, current, KindOf(item.Request, current))];
 
-        FileChange ChangeOf(PlannedFile file, TaskFileDto? current) =>
-            new(file.Name, file.Request, current, KindOf(file.Request, current, hasSameData));
-    }
-
-    private static FileChangeKind KindOf(
-        TaskFileSpecDto? desired, TaskFileDto? current, Func<TaskFileDto, TaskFileSpecDto, bool> hasSameData)
-    {
-        if (desired is null)
-            return FileChangeKind.None;
-        if (current is null)
-            return FileChangeKind.Create;
-        if (!hasSameData(current, desired) || current.Spec.Templating?.Name != desired.Templating?.Name)
-            return FileChangeKind.Replace;
-        // Another owner's object with the same content keeps its labels, so that it outlives the stack.
-        var hasOtherOwner = StackNames.Of(desired.Labels) != StackNames.Of(current.Spec.Labels);
-        return hasOtherOwner || IsSame(desired.Labels, current.Spec.Labels) ? FileChangeKind.None : FileChangeKind.Label;
+        FileChangeKind KindOf(TaskFileSpecDto? desired, TaskFileDto? current)
+        {
+            if (desired is null)
+                return FileChangeKind.None;
+            if (current is null)
+                return FileChangeKind.Create;
+            if (!hasSameData(current, desired) || current.Spec.Templating?.Name != desired.Templating?.Name)
+                return FileChangeKind.Replace;
+            // Another owner's object with the same content keeps its labels, so that it outlives the stack.
+            var hasOtherOwner = StackNames.Of(desired.Labels) != StackNames.Of(current.Spec.Labels);
+            var keepsLabels = hasOtherOwner || IsSame(desired.Labels, current.Spec.Labels);
+            return keepsLabels ? FileChangeKind.None : FileChangeKind.Label;
+        }
     }
 
     public static bool IsSame(
@@ -187,7 +185,7 @@ internal sealed record StackChanges
         (first ?? ImmutableDictionary<string, string>.Empty).ToHashSet()
             .SetEquals(second ?? ImmutableDictionary<string, string>.Empty);
 
-    /// <summary>Builds the spec to send. It keeps the stored ForceUpdate counter, which files cannot specify.</summary>
+    /// <summary>Builds the spec to send. It keeps the stored ForceUpdate counter, which no plan can specify.</summary>
     /// <param name="keepsScale">a spec without a replica count keeps the current count</param>
     private static ServiceChange ChangeOf(PlannedService planned, ServiceDto? current, bool keepsScale)
     {

@@ -12,7 +12,9 @@ internal sealed record EligibleCandidate(Candidate Candidate, GroupRank Rank, Im
         UnmetSoftConstraints = Rank.SoftViolations,
         TasksInDomains = TasksInDomains,
         TasksOfService = Rank.TasksOfService,
-        ReservedPercent = group.Request.Estimate is null ? Math.Abs(Rank.CachedRank.LoadScore) / NodeRank.OnePercent : 0,
+        // The binpack strategy negates LoadScore and Tasks. Only the strategy that places by usage has an Estimate.
+        ReservedPercent =
+            group.Request.Estimate is null ? Math.Abs(Rank.CachedRank.LoadScore) / NodeRank.OnePercent : 0,
         Load = group.Request.Estimate is null ? null : LoadOf(Candidate.Load!, group.ActiveTasksOn(Candidate)),
         Tasks = Math.Abs(Rank.CachedRank.Tasks),
     };
@@ -32,17 +34,17 @@ internal sealed record EligibleCandidate(Candidate Candidate, GroupRank Rank, Im
 /// <summary>Sorts a group's eligible nodes in the scheduler's order of preference.</summary>
 internal static class EligibleOrder
 {
-    public static List<EligibleCandidate> Of(TaskGroupContext group, IEnumerable<Candidate> feasible)
+    public static List<EligibleCandidate> Of(TaskGroupContext group, IEnumerable<Candidate> eligibleNodes)
     {
-        var nodes = feasible.Select(item => new EligibleCandidate(item, group.RankOf(item), []));
+        var nodes = eligibleNodes.Select(item => new EligibleCandidate(item, group.RankOf(item), []));
         return group.Request.Strategy == SchedulingStrategy.Random
             ? [.. nodes.OrderBy(node => node.Rank.SoftViolations).ThenBy(node => node.Candidate.Index)]
-            : SortDomain(group, [.. nodes], group.GroupRanked, 0);
+            : SortDomain(group, [.. nodes], nodesWithTasks: group.GroupRanked, level: 0);
     }
 
-    /// <summary>Groups the nodes into branches (such as zones) by this level's spread preference, sorts each branch,
-    /// and merges the branches by rank.</summary>
-    /// <param name="nodesWithTasks">the nodes whose tasks count for the branch, including ineligible nodes</param>
+    /// <summary>Groups the nodes into topology domains, such as zones, by this level's spread preference. Sorts each
+    /// domain, and merges the domains by rank.</summary>
+    /// <param name="nodesWithTasks">the nodes whose tasks count for the domain, including ineligible nodes</param>
     private static List<EligibleCandidate> SortDomain(
         TaskGroupContext group, List<EligibleCandidate> nodes, IReadOnlyList<Candidate> nodesWithTasks, int level)
     {

@@ -2,8 +2,8 @@ using System.Numerics;
 
 namespace Orchestrator.Control.Scheduling.Loads;
 
-/// <summary>What one task of a service is expected to use.</summary>
-/// <param name="Size">Expected, rounded to powers of two, so that similar services share a cached node ranking</param>
+/// <summary>The estimated usage of one task of a service: CPU, memory, and network traffic In and Out.</summary>
+/// <param name="Size">the estimate rounded to powers of two, so that similar services share a node ranking</param>
 internal sealed record UsageEstimate(LoadVector Expected, LoadVector Size, bool IsMeasured)
 {
     /// <summary>A cache key for <see cref="Size"/>: its four exponents, one byte each.</summary>
@@ -12,7 +12,8 @@ internal sealed record UsageEstimate(LoadVector Expected, LoadVector Size, bool 
     private static int Bits(long value) => 64 - BitOperations.LeadingZeroCount((ulong)value);
 }
 
-/// <summary>Estimates the usage of tasks that have no samples of their own yet.</summary>
+/// <summary>Estimates the usage of tasks that have no samples of their own yet. The estimate is the measured average of
+/// their service, else their reservation, else a fallback that is derived from all measured services.</summary>
 /// <param name="averages">the measured usage of one task, by service</param>
 /// <param name="smallest">the lowest capacity of any node, for each resource</param>
 internal sealed class UsageEstimator(IReadOnlyDictionary<ServiceId, UsageRates> averages, LoadVector smallest)
@@ -27,12 +28,12 @@ internal sealed class UsageEstimator(IReadOnlyDictionary<ServiceId, UsageRates> 
 
     private static readonly LoadVector Default = new(LoadVector.Core / 10, 128 * MiB, 0, 0);
 
-    private LoadVector? _unmeasured;
+    private LoadVector? _fallback;
 
     public LoadVector? Measured(ServiceId service) =>
-        averages.TryGetValue(service, out var rates) ? LoadVector.Of(rates).AtLeast(Minimum) : null;
+        averages.TryGetValue(service, out var rates) ? LoadVector.Of(rates).AtLeast(Minimum) : null; // per resource
 
-    /// <summary>For a service without samples: its reservation, or a high estimate, capped by its limits.</summary>
+    /// <summary>For a service without samples: its reservation or the fallback, up to its limits.</summary>
     public LoadVector Assumed(TaskTemplate template)
     {
         var (assumed, limits) = (Assumed(template.TotalReservations()), template.TotalLimits());
@@ -45,11 +46,11 @@ internal sealed class UsageEstimator(IReadOnlyDictionary<ServiceId, UsageRates> 
 
     public LoadVector Assumed(NodeResources? reserved)
     {
-        var unmeasured = _unmeasured ??= EstimateUnmeasured();
-        return unmeasured with
+        var fallback = _fallback ??= ComputeFallback();
+        return fallback with
         {
-            Cpu = reserved is { NanoCpus: > 0 } ? reserved.NanoCpus : unmeasured.Cpu,
-            Memory = reserved is { MemoryBytes: > 0 } ? reserved.MemoryBytes : unmeasured.Memory,
+            Cpu = reserved is { NanoCpus: > 0 } ? reserved.NanoCpus : fallback.Cpu,
+            Memory = reserved is { MemoryBytes: > 0 } ? reserved.MemoryBytes : fallback.Memory,
         };
     }
 
@@ -69,7 +70,7 @@ internal sealed class UsageEstimator(IReadOnlyDictionary<ServiceId, UsageRates> 
     /// <summary>The mean of all services, plus one standard deviation as a margin.</summary>
     /// <remarks>Without the margin, a lightly loaded node would collect many unmeasured tasks, some of them large. It
     /// is bounded, or one huge service would make the estimates outweigh the measured loads.</remarks>
-    private LoadVector EstimateUnmeasured()
+    private LoadVector ComputeFallback()
     {
         if (averages.Count == 0)
             return Default;
@@ -81,11 +82,11 @@ internal sealed class UsageEstimator(IReadOnlyDictionary<ServiceId, UsageRates> 
             (received, sent) = (received.With(load.In), sent.With(load.Out));
         }
         return Default.AtLeast(new(
-            Estimate(cpu, smallest.Cpu), Estimate(memory, smallest.Memory),
-            Estimate(received, smallest.In), Estimate(sent, smallest.Out)));
+            MeanWithMargin(cpu, smallest.Cpu), MeanWithMargin(memory, smallest.Memory),
+            MeanWithMargin(received, smallest.In), MeanWithMargin(sent, smallest.Out)));
     }
 
-    private long Estimate(Moments moments, long capacity)
+    private long MeanWithMargin(Moments moments, long capacity)
     {
         var mean = (double)moments.Sum / averages.Count;
         var deviation = Math.Sqrt(Math.Max(0, ((double)moments.Squares / averages.Count) - (mean * mean)));

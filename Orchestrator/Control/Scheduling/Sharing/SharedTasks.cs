@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Sharing;
@@ -6,16 +7,17 @@ namespace Orchestrator.Control.Scheduling.Sharing;
 /// uses the network or volumes of a source task on the same node.</summary>
 public static class SharedTasks
 {
+    /// <summary>Finds the source tasks that new tasks may use, also those placed in this scheduling cycle.</summary>
     internal static GroupDependencies Of(
-        SchedulingRequest request, StateSnapshot state, CandidateTable table, CyclePlacements placed)
+        SchedulingRequest request, StateSnapshot state, CandidateTable nodes, CyclePlacements placed)
     {
         if (request.Dependencies.IsEmpty)
             return GroupDependencies.None;
         var existingDependents = state.TasksOf(request.Service).Values
             .Where(task => task.Revision == request.Revision && task.Eviction is null && IsActive(task)).ToArray();
-        return new GroupDependencies(request.Dependencies.Select(Find), existingDependents);
+        return new GroupDependencies(request.Dependencies.Select(SourcesOf), existingDependents);
 
-        Sources Find(Dependency dependency)
+        Sources SourcesOf(Dependency dependency)
         {
             if (state.In(request.Spec.Namespace).ResolveService(dependency.Service) is not { } service)
                 return new Sources(dependency, null);
@@ -24,15 +26,16 @@ public static class SharedTasks
                 MaxDependents = MaxDependents(service),
                 HasUnassigned =
                     state.TasksOf(service.Id).Values.Count(state.IsUnscheduled) > placed.Of(service.Id).Count(),
-                ByNode = ByNode(service.Id, state, table, placed),
+                ByNode = ActiveTasksByNode(service.Id, state, nodes, placed),
             };
         }
 
-        // The limit of dependent tasks per source task, which spreads them evenly over the sources.
+        // The limit of dependent tasks per source task, which spreads them evenly over the sources. The task that is
+        // being placed counts even beyond the replica count, because the explain API simulates an additional task.
         int MaxDependents(Service source)
         {
             var replicas = state.Service(request.Service) is { } dependent ? state.ReplicasOf(dependent) : 1;
-            var dependents = Math.Max(replicas, (ulong)existingDependents.Length + 1); // explain simulates another task
+            var dependents = Math.Max(replicas, (ulong)existingDependents.Length + 1);
             return (int)Math.Ceiling(dependents / Math.Max(1.0, state.ReplicasOf(source)));
         }
     }
@@ -74,22 +77,18 @@ public static class SharedTasks
     public static bool IsActiveFor(ServiceTask? shared, ServiceTask dependent) =>
         shared is not null && shared.NodeId == dependent.NodeId && IsActive(shared);
 
-    private static Dictionary<int, List<ServiceTask>> ByNode(
-        ServiceId service, StateSnapshot state, CandidateTable table, CyclePlacements placed)
+    private static Dictionary<int, List<ServiceTask>> ActiveTasksByNode(
+        ServiceId service, StateSnapshot state, CandidateTable nodes, CyclePlacements placed)
     {
         var byNode = new Dictionary<int, List<ServiceTask>>();
         foreach (var task in state.TasksOf(service).Values.Where(t => IsActive(t) && t.Suspension is null))
-            if (table.Find(task.NodeId!.Value.Value) is { } candidate)
+            if (nodes.Find(task.NodeId!.Value.Value) is { } candidate)
                 Add(task, candidate.Index);
         foreach (var (task, node) in placed.Of(service))
             Add(task, node);
         return byNode;
 
-        void Add(ServiceTask task, int node)
-        {
-            if (!byNode.TryGetValue(node, out var tasks))
-                byNode.Add(node, tasks = []);
-            tasks.Add(task);
-        }
+        void Add(ServiceTask task, int node) =>
+            (CollectionsMarshal.GetValueRefOrAddDefault(byNode, node, out _) ??= []).Add(task);
     }
 }

@@ -6,10 +6,8 @@ namespace Orchestrator.Manager.Api.Backups;
 
 internal sealed record RestorePreview(BackupRun Run, DateTimeOffset SnapshotTime);
 
-/// <summary>
-/// Dry runs of volume restores. The target node lists the snapshots in the restic repository, because the stored
-/// <see cref="BackupRun"/> records would not show that the repository is lost, or that it has newer snapshots.
-/// </summary>
+/// <summary>Dry runs of volume restores. The target node lists the snapshots in the restic repository, because stored
+/// <see cref="BackupRun"/> records would not show that the repository is lost, or has newer snapshots.</summary>
 internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot state)
 {
     /// <summary>Caches failures, so that an unreachable server times out only once for each node.</summary>
@@ -17,17 +15,18 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
 
     /// <returns>the volume's own restore first, and then those of the volumes that are restored with it</returns>
     /// <exception cref="ApiException">the caller may not request the restore</exception>
-    /// <exception cref="StorageException">the restore would be refused, or would fail</exception>
+    /// <exception cref="StorageException">the restore would be rejected, or would fail</exception>
     public async Task<RestorePreview[]> PreviewAsync(string volume, Node? target, CancellationToken ct)
     {
         var run = LostVolumes.UnfinishedRestoreOf(state, volume)
             ?? new RestoreRequest(manager, state, volume, new() { Node = target?.Key }).ToRun();
         if (run.NodeId is not { } id || state.Node(id) is not { } node)
             throw StorageException.Conflict("an earlier restore has lost its node: try again when it has ended");
-        run = run with { Phase = BackupPhase.Preparing, Group = "", Warning = "" }; // this phase only lists snapshots
+        // Simulate the phase Preparing, which only lists snapshots. The run leaves its consistency group for that.
+        run = run with { Phase = BackupPhase.Preparing, Group = "", Warning = "" };
         var plan = new StepPlan(state, run);
-        foreach (var call in plan.Calls())
-            call.Result = await ListAsync(node.Id, call, ct);
+        foreach (var resticCall in plan.Calls()) // the plan collects the results in its Listings and Result
+            resticCall.Result = await RunOnAgentAsync(node.Id, resticCall, ct);
         if (run.Settings.Repository is { IsFolder: true } folder && plan.Listings[0].Result.Snapshots.IsEmpty)
             throw StorageException.Conflict($"node {node.Description.Hostname} finds no backup in {folder.Location}"
                 + (plan.Result.Error.Length > 0 ? $" ({BackupWorker.Sanitize(plan.Result.Error)})" : "")
@@ -36,16 +35,16 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
             throw StorageException.Conflict(
                 $"node {node.Description.Hostname} cannot read its repository: {BackupWorker.Sanitize(error)}");
         var history = new SnapshotHistory(state, run.Namespace, plan.Listings);
-        // The caller also restores the other volumes of the same tasks, so no warning about them is needed.
+        // Choose the snapshots. The caller also restores the tasks' other volumes, so omit warnings about them.
         var restores = new RestoreChoice(state, run, history) { WarnsAboutSiblings = false }.Decide();
         return Array.ConvertAll(restores, restore => new RestorePreview(
             restore, history.SnapshotsOf(restore.Source).First(snapshot => snapshot.Id == restore.Snapshot).Time));
     }
 
-    private async Task<ResticResult> ListAsync(NodeId node, StepCall call, CancellationToken ct)
+    private async Task<ResticResult> RunOnAgentAsync(NodeId node, StepCall call, CancellationToken ct)
     {
-        if (_failures.TryGetValue((node, call.Repository), out var known))
-            return known;
+        if (_failures.TryGetValue((node, call.Repository), out var earlierFailure))
+            return earlierFailure;
         // Clear the run ID: the agent would otherwise cancel the restic operation of a restore that is in progress.
         var request = call.Request with
         {

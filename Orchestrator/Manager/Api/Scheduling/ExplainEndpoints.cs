@@ -33,22 +33,24 @@ internal sealed class ExplainEndpoints(ApiContext context)
 
     private DateTimeOffset Now => context.Time.GetUtcNow();
 
-    /// <summary>Explains pending tasks of the newest template, else of an older one, else the next task.</summary>
+    /// <summary>Explains the placement of the service's next task. That is a pending task, preferably of the current
+    /// revision. If no task is pending, it is a hypothetical new replica.</summary>
     private async Task ExplainServiceAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
         var state = manager.State;
         var service = Lookups.Service(state, http.RouteText("id"));
         PendingTasks[] all = [.. PendingTasks.Of(state, service.Id)];
-        var waiting = all.FirstOrDefault(tasks => tasks.Revision.Number == service.TemplateRevision)
+        var pending = all.FirstOrDefault(tasks => tasks.Revision.Number == service.TemplateRevision)
             ?? all.FirstOrDefault();
-        var revision = waiting?.Revision ?? state.Revision(service.Id, service.TemplateRevision)
+        var revision = pending?.Revision ?? state.Revision(service.Id, service.TemplateRevision)
             ?? throw ApiException.Missing($"service {service.Id} has no revision {service.TemplateRevision}");
         var usage = await UsagePlacement.ReadAsync(manager, [service.Spec], http.RequestAborted);
-        var explanation = ExplainMapper.ToDto(
-            state, service, waiting, new Explainer(state, Now, usage).Explain(revision),
-            FailingSlot.Of(state, service.Id, Now), UnreadyTasks(state, service));
-        var canReachData = explanation.Next.Fitting > 0 || (waiting is null && HasTaskOnLiveNode(state, service));
+        var next = new Explainer(state, Now, usage).Explain(revision);
+        var crashLoops = FailingSlot.Of(state, service.Id, Now);
+        var explanation = ExplainMapper.ToDto(state, service, pending, next, crashLoops, UnreadyTasks(state, service));
+        var hasEligibleNode = explanation.Next.Fitting > 0;
+        var canReachData = hasEligibleNode || (pending is null && HasTaskOnLiveNode(state, service));
         if (revision.Spec.Template.HasMounts() && canReachData)
             OmitVolumeAdvice(explanation.Next);
         var domains = await DomainDiagnosis.RunAsync(manager, state, [service], http.RequestAborted);
@@ -64,8 +66,9 @@ internal sealed class ExplainEndpoints(ApiContext context)
     /// <summary>While tasks can reach their data, moving or resetting a volume solves nothing.</summary>
     private static void OmitVolumeAdvice(PlacementDecisionDto next)
     {
-        foreach (var node in next.Refusals.Where(item => item.Filter == "volumes").SelectMany(item => item.Shown))
-            node.Remedy = "nothing is needed: tasks run on the node that has their data";
+        var volumeRejections = next.Refusals.Where(rejection => rejection.Filter == "volumes");
+        foreach (var rejectedNode in volumeRejections.SelectMany(rejection => rejection.Shown))
+            rejectedNode.Remedy = "nothing is needed: tasks run on the node that has their data";
         if (next.Reason is not null)
             next.Reason = $"no suitable node ({string.Join("; ", next.Refusals.Select(item => item.Summary))})";
     }
@@ -89,11 +92,9 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var next = state.IsUnscheduled(task) && revision is not null
             ? new Explainer(state, Now, usage).Explain(revision, task)
             : null;
-        await Respond.JsonAsync(
-            http,
-            ExplainMapper.ToDto(
-                state, task, Explainer.VerdictOf(state, task, Now, usage), next, FailingSlot.Of(state, task, Now)),
-            WireJson.Default.TaskExplanationDto);
+        var nodeEligibility = Explainer.VerdictOf(state, task, Now, usage);
+        var explanation = ExplainMapper.ToDto(state, task, nodeEligibility, next, FailingSlot.Of(state, task, Now));
+        await Respond.JsonAsync(http, explanation, WireJson.Default.TaskExplanationDto);
     }
 
     private async Task ExplainNodeAsync(HttpContext http)
@@ -117,8 +118,9 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var spec = ServiceSpecMapper.FromDto(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
         var (plan, changes) = ServiceWrites.Plan(
             manager, spec, await UsagePlacement.ReadAsync(manager, [spec], http.RequestAborted));
-        var warnings = PluginAdmission.Join(
-            SpecWarnings.Of(spec, manager.State), await AdmissionEndpoint.UnlessSkippedAsync(http, manager, changes));
+        var specWarnings = SpecWarnings.Of(spec, manager.State);
+        var admissionWarnings = await AdmissionEndpoint.UnlessSkippedAsync(http, manager, changes);
+        var warnings = PluginAdmission.Join(specWarnings, admissionWarnings);
         await Respond.JsonAsync(http, ExplainMapper.ToDto(plan, warnings), WireJson.Default.PlacementPlanDto);
     }
 }

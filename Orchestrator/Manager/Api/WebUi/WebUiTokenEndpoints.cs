@@ -12,7 +12,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.WebUi;
 
-/// <summary>Tokens for the web UI that belong to no user. They apply to all namespaces.</summary>
+/// <summary>Web UI tokens (<see cref="PageTokenDto"/>). They belong to no user, and apply to all namespaces.</summary>
 internal sealed class WebUiTokenEndpoints(ApiContext context)
 {
     private const string Path = "/swarmnet/v1/page/tokens";
@@ -32,23 +32,19 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var now = manager.Time.GetUtcNow();
-        IReadOnlyList<PageTokenDto> list =
-        [
-            .. manager.Store.Current.WebUiTokens.Values.Where(token => token.ExpiresAt > now)
-                .OrderBy(token => token.Meta.CreatedAt).Select(ToDto),
-        ];
-        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListPageTokenDto);
+        var tokens = manager.Store.Current.WebUiTokens.Values.Where(token => token.ExpiresAt > now)
+            .OrderBy(token => token.Meta.CreatedAt).Select(ToDto);
+        return Respond.JsonAsync(http, tokens.ToList(), WireJson.Default.IReadOnlyListPageTokenDto);
     }
 
     private async Task CreateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.PageTokenRequestDto);
-        ClusterFormat.Require(manager, Formats.Secrets, "web UI tokens");
-        AccessRole[] roles = request.LooksOnly
-            ? [AccessRole.WebUiViewer]
-            : [AccessRole.WebUiEditor, AccessRole.WebUiCommand];
-        foreach (var role in roles)
+        ClusterFormat.Require(manager, Formats.Secrets, "web UI tokens"); // fails until all managers support them
+        var isReadOnly = request.LooksOnly;
+        AccessRole[] roles = isReadOnly ? [AccessRole.WebUiViewer] : [AccessRole.WebUiEditor, AccessRole.WebUiCommand];
+        foreach (var role in roles) // prevents privilege escalation: the caller must have each role of the token
             RoleBindings.RequireCallerHas(manager.Caller, new Grant(role, Namespaces.All), "a web UI token has it");
         var lifetime = request.Seconds == 0 ? DefaultLifetime : LifetimeOf(request.Seconds);
         var webUi = context.WebUi ?? throw ApiException.Unavailable(
@@ -61,7 +57,7 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
             Meta = ObjectMeta.New(now),
             Digest = token.Digest(),
             ExpiresAt = now + lifetime,
-            IsReadOnly = request.LooksOnly,
+            IsReadOnly = isReadOnly,
         };
         await manager.CommitAsync(state =>
         {

@@ -9,7 +9,7 @@ internal static class WorkloadPorts
     /// <summary>The ports that are forwarded to a task of an older revision; the first entry for a port wins.</summary>
     public static ImmutableArray<PortConfig> Of(StateSnapshot state, ServiceTask task, Service service)
     {
-        if (!WorkloadUpdates.AppliesTo(service.Spec))
+        if (!IsKubernetesWorkload(service))
             return state.SpecOf(task).Endpoint?.Ports ?? [];
         // An update may change the image and its target port together, so old tasks keep the old ports until it ends.
         if (service.UpdateStatus is { From: { } oldRevision } update && (update.IsInProgress || update.IsPaused)
@@ -20,20 +20,21 @@ internal static class WorkloadPorts
 
     /// <summary>Whether any revision published a port. Open connections need routes even if the port moves.</summary>
     public static bool MayHaveConnections(StateSnapshot state, Service? service) =>
-        service is not null && WorkloadUpdates.AppliesTo(service.Spec) && state.RevisionsOf(service.Id).Any(
+        service is not null && IsKubernetesWorkload(service) && state.RevisionsOf(service.Id).Any(
             revision => revision.Spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true);
 
-    /// <summary>Omits the IPv6 addresses that a task lacks because it started before any port was published.</summary>
+    /// <summary>Omits the IPv6 addresses that the task lacks. On a network without the IPv6 option, only a task that
+    /// starts with a published port gets one. A Kubernetes Service may publish the first port later.</summary>
     public static ImmutableArray<NetworkAddress> ReachableAddresses(
         StateSnapshot state, ServiceTask task, Service? service, ImmutableArray<NetworkAddress> addresses)
     {
-        if (service is not { IngressPorts.IsEmpty: false } || !WorkloadUpdates.AppliesTo(service.Spec)
-            || state.SpecOf(task).Endpoint is { Ports.IsEmpty: false })
-            return addresses;
-        return
-        [
-            .. addresses.Select(address =>
-                state.Network(address.Network) is { Spec.Ipv6: true } ? address : address with { Address6 = "" }),
-        ];
+        var isPublishedAfterStart = service is { IngressPorts.IsEmpty: false } && IsKubernetesWorkload(service)
+            && state.SpecOf(task).Endpoint is null or { Ports.IsEmpty: true };
+        return isPublishedAfterStart ? [.. addresses.Select(WithoutImplicitIpv6)] : addresses;
+
+        NetworkAddress WithoutImplicitIpv6(NetworkAddress address) =>
+            state.Network(address.Network) is { Spec.Ipv6: true } ? address : address with { Address6 = "" };
     }
+
+    private static bool IsKubernetesWorkload(Service service) => WorkloadUpdates.AppliesTo(service.Spec);
 }

@@ -7,11 +7,9 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// The network namespace that routes a node's overlay traffic. A veth pair, the uplink, connects it to the host
-/// (<c>up0</c> inside, <c>sn0</c> on the host). The VXLAN device <c>vx0</c> connects it to the other nodes' routers.
-/// A partial setup left by a killed daemon is completed or recreated.
-/// </summary>
+/// <summary>The network namespace that routes a node's overlay traffic. A veth pair, the uplink, connects it to the
+/// host (<c>up0</c> inside, <c>sn0</c> on the host). The VXLAN device <c>vx0</c> connects it to the other nodes'
+/// routers. A partial setup left by a killed daemon is completed or recreated.</summary>
 internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, RouterNamespace netns)
 {
     private const string OwnerTag = "swarmnet ";
@@ -102,6 +100,7 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
     {
         await tools.RunAsync(settings.HostNetns, SetSysctls, HostSettings, ct);
         await new HostForwarding(tools, settings).EnableAsync(ct);
+        // Like route_localnet for IPv4, this lets sn0 deliver the replies to clients that use a published port on ::1.
         var loopback = settings.HasIpv6 ? "route replace local ::1 dev sn0 table local metric 4096\n" : "";
         await tools.RunAsync(settings.HostNetns, Ip, "link set sn0 up\n" + loopback, ct);
     }
@@ -137,20 +136,20 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
     internal Task DeleteVxlanAsync(CancellationToken ct) =>
         tools.RunAsync(netns.Path, ["ip", "link", "del", "vx0"], "", ct);
 
-    /// <summary>Lists the existing nftables chains, routes to other nodes, and gateway addresses.</summary>
+    /// <summary>Lists the existing nftables chains, routes to other nodes and gateway addresses, for cleanup.</summary>
     internal async Task<RouterLeftovers> ListLeftoversAsync(CancellationToken ct)
     {
         var entries = new SortedDictionary<string, KernelEntry>(StringComparer.Ordinal);
         foreach (var family in settings.HasIpv6 ? new[] { "-4", "-6" } : ["-4"])
             foreach (var route in await ReadAsync(["ip", family, "-j", "route", "show", "dev", "vx0"], ct))
                 if (Text(route, "gateway") is { Length: > 0 } hop && IPAddress.TryParse(Text(route, "dst"), out var to))
-                    entries[$"route {to}"] = new KernelEntry("", $"route del {to} via {hop} dev vx0", hop);
+                    entries[$"route {to}"] = new(Create: "", Delete: $"route del {to} via {hop} dev vx0", hop);
         foreach (var device in await ReadAsync(["ip", "-4", "-j", "addr", "show", "dev", "lo"], ct))
             foreach (var address in device.GetProperty("addr_info").EnumerateArray())
             {
                 var gateway = Text(address, "local");
                 if (gateway != OverlayAddresses.DnsAddress && gateway != "127.0.0.1")
-                    entries[$"addr {gateway}"] = new KernelEntry("", $"addr del {gateway}/32 dev lo");
+                    entries[$"addr {gateway}"] = new(Create: "", Delete: $"addr del {gateway}/32 dev lo");
             }
         return new RouterLeftovers(await ListChainsAsync(ct), entries);
     }
@@ -209,17 +208,20 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
             await AddPolicyRulesAsync(family, ct);
     }
 
-    /// <summary>Rules for marked replies precede the local table: a client's address may be a router's too.</summary>
-    /// <remarks>Table 101 leads to the host, and 100 to other nodes. <see cref="RouterRules"/> sets marks.</remarks>
+    /// <summary>Routes packets by the marks that <see cref="RouterRules"/> sets. The local table moves from priority 0
+    /// to 200. Otherwise a reply to a client with one of the router's addresses would stay in the router.</summary>
     private async Task AddPolicyRulesAsync(string family, CancellationToken ct)
     {
-        var rules = (await ReadAsync(["ip", family, "-j", "rule", "show"], ct))
+        var existing = (await ReadAsync(["ip", family, "-j", "rule", "show"], ct))
             .Select(rule => rule.GetProperty("priority").GetInt32()).ToHashSet();
         var missing = new (int Priority, string Rule)[]
         {
-            (100, "fwmark 0x20000/0x20000 lookup 101"), (101, "not fwmark 0/0xffff lookup 100"), (200, "lookup local"),
-        }.Where(rule => !rules.Contains(rule.Priority)).Select(rule => $"rule add pref {rule.Priority} {rule.Rule}\n");
-        var text = string.Concat(missing) + (rules.Contains(0) ? "rule del pref 0\n" : "");
+            (100, "fwmark 0x20000/0x20000 lookup 101"), // this bit marks packets for the host, where table 101 leads
+            (101, "not fwmark 0/0xffff lookup 100"), // the low 16 bits are a node's number; table 100 leads to nodes
+            (200, "lookup local"),
+        }.Where(rule => !existing.Contains(rule.Priority));
+        var text = string.Concat(missing.Select(rule => $"rule add pref {rule.Priority} {rule.Rule}\n"))
+            + (existing.Contains(0) ? "rule del pref 0\n" : "");
         if (text.Length > 0)
             await tools.RunAsync(netns.Path, ["ip", family, "-batch", "-"], text, ct);
     }

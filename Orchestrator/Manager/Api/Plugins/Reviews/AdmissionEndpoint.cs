@@ -12,17 +12,16 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Plugins.Reviews;
 
-/// <summary>Runs admission for a stack's service before deployment.</summary>
-/// <remarks>Unlike in other previews, the spec's networks, secrets, configs and namespace need not exist yet.</remarks>
+/// <summary>A dry run of the admission plugins for one service, which clients request before a stack deploy.</summary>
+/// <remarks>Unlike in other dry runs, the spec's networks, secrets, configs and namespace need not exist yet.</remarks>
 internal static class AdmissionEndpoint
 {
     public static void Map(IEndpointRouteBuilder routes, ApiContext context) => routes
         .MapPost("/swarmnet/v1/admission/review", http => ReviewAsync(http, context.RequireManager(http)))
-        .OnlyReads().Requires(Verb.Plan, "service");
+        .OnlyReads().Requires(Verb.Plan, "service"); // Plan is the permission for dry runs
 
-    /// <summary>Runs admission for other preview routes. A client that has used this route skips admission there,
-    /// because the specs that it sends to them are incomplete.</summary>
-    /// <inheritdoc cref="PluginAdmission.PreviewAsync"/>
+    /// <summary>Runs the admission plugins for other dry-run endpoints, and returns the warnings. A client that has
+    /// called <c>admission/review</c> sets <c>skipAdmission</c>, as its other dry runs have incomplete specs.</summary>
     public static async Task<IReadOnlyList<string>> UnlessSkippedAsync(
         HttpContext http, ManagerContext manager, IEnumerable<Change> changes) => http.Flag("skipAdmission")
         ? []
@@ -40,17 +39,17 @@ internal static class AdmissionEndpoint
             ExtensionJson.Wire.AdmissionReviewDto);
     }
 
-    /// <summary>Completes the spec as a write would.</summary>
+    /// <summary>Builds the admission request, with the spec completed as a real create or update would do.</summary>
     private static AdmissionReview? ReviewOf(ManagerContext manager, ServiceSpecDto body, string newNamespace)
     {
-        var (state, isNew) = (manager.State, newNamespace.Length > 0);
-        if (isNew)
+        var (state, isNewNamespace) = (manager.State, newNamespace.Length > 0);
+        if (isNewNamespace)
         {
             manager.Require(new Permission(Verb.Create, "namespace"), "it is needed for newNamespace");
             if (!Namespaces.IsValid(newNamespace))
                 throw ApiException.Bad("newNamespace: not a valid namespace name");
         }
-        var old = isNew ? null : state.ServiceNamed(body.Name ?? "");
+        var old = isNewNamespace ? null : state.ServiceNamed(body.Name ?? "");
         if (old is not null)
         {
             OmittedFields.Restore(body, old.Spec);
@@ -58,7 +57,7 @@ internal static class AdmissionEndpoint
         }
         var spec = ServiceSpecMapper.FromDto(body) with
         {
-            Namespace = isNew ? Namespaces.ToStored(newNamespace) : manager.Namespace,
+            Namespace = isNewNamespace ? Namespaces.ToStored(newNamespace) : manager.Namespace,
         };
         TextChecks.NoControls("Name", spec.Name);
         return AdmissionReview.OfService(
