@@ -7,9 +7,11 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Chooses the database replica that runs a backup's dump or restore command. No volume is locked, because
-/// another replica can take over. Pure; create one instance per decision.</summary>
-/// <remarks>Each replica uses one node's copy of a volume. A copy's data ID changes when its data is wiped. Snapshots
-/// carry one data ID for the whole database instead, so that it does not matter which replica was dumped.</remarks>
+/// another replica can take over. Messages call a replica a member. Pure; create one instance per decision.</summary>
+/// <remarks>A lineage ID identifies data, and changes when the data is wiped. Snapshots are tagged with it, so that the
+/// backups of a wiped database do not supersede the good ones. Each replica has its own copy of the volume, with its
+/// own lineage ID. Snapshots carry one lineage ID for the whole database instead, so that it does not matter which
+/// replica was dumped. When the database needs a new lineage ID, it takes the ID of the current run.</remarks>
 public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 {
     private const int MaxTriedReplicas = 3;
@@ -17,9 +19,9 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     /// <summary>Bounds the size of the stored <see cref="BackupRun"/>.</summary>
     private const int MaxRecordedCopies = 100;
 
-    private readonly BackupReplica _selection = run.Replica!;
+    private readonly BackupReplica _selection = run.Replica!; // the chosen replica, and the database's lineage ID
 
-    /// <summary>The chosen replica's volume, with the database's data ID; null if the volume is gone.</summary>
+    /// <summary>The chosen replica's volume, but with the database's lineage ID; null if it is gone.</summary>
     public Volume? Copy => Array.Find(Copies, copy => copy.DisplayName == _selection.Volume) is { } copy
         ? copy with { StoredDataId = _selection.LineageId }
         : null;
@@ -56,8 +58,8 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     public BackupRun Assign()
     {
         var chosen = run.IsRestore ? RestoreTarget() : EligibleReplicas.FirstOrDefault() ?? throw NotReady(run.Volume);
-        var lineageIds = Copies.Take(MaxRecordedCopies).Select(copy => copy.LineageId);
-        var selection = _selection with { Volume = chosen.Copy.DisplayName, VolumeLineageIds = [.. lineageIds] };
+        var volumeLineageIds = Copies.Take(MaxRecordedCopies).Select(copy => copy.LineageId);
+        var selection = _selection with { Volume = chosen.Copy.DisplayName, VolumeLineageIds = [.. volumeLineageIds] };
         return run with { NodeId = run.NodeId ?? ResticNodeFor(chosen.Copy), Replica = selection };
     }
 
@@ -69,8 +71,8 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         return run.IsRestore || EligibleReplicas.Any(IsChosen) ? Copy! : throw NotReady(_selection.Volume);
     }
 
-    /// <summary>Retries a failed dump on another replica. If none should be tried and the data appears to have been
-    /// wiped, retries on the same replica with a new data ID.</summary>
+    /// <summary>Retries a failed dump on another replica. If none should be tried and the database looks wiped,
+    /// retries on the same replica with a new lineage ID.</summary>
     /// <returns>the backup in the phase from which it is retried; null if the result is final</returns>
     public BackupRun? Retry(ResticResult result)
     {
@@ -81,15 +83,14 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         var withFailure = _selection with { Failed = _selection.Failed.Add(_selection.Volume) };
         if (ShouldTryAnotherReplica(result))
             return retry with { Phase = BackupPhase.Queued, NodeId = null, Replica = withFailure };
-        return result.IsEmptied
+        return result.IsEmptied // the dump is less than half as large as the last one, which indicates a wipe
             ? retry with { Phase = BackupPhase.Preparing, Replica = _selection with { LineageId = run.Id } }
             : null;
     }
 
-    /// <summary>Sets the database's data ID. The ID is new if none of the last run's replicas still runs.</summary>
     public BackupRun WithLineageId(SnapshotHistory history) => _selection.LineageId.Length > 0
         ? run
-        : run with { Replica = _selection with { LineageId = ExistingLineageId(history) ?? run.Id } };
+        : run with { Replica = _selection with { LineageId = PreviousLineageId(history) ?? run.Id } };
 
     private static StorageException NotReady(string volume) =>
         StorageException.Conflict($"no ready task writes to volume {volume}, so the command cannot run");
@@ -107,7 +108,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
             : chosen.NodeId;
     }
 
-    /// <summary>A shrunken dump proves a wipe only on the primary. Another replica may just lag behind.</summary>
+    /// <summary>A much smaller dump proves a wipe only on the primary. Another replica may just lag behind.</summary>
     private bool ShouldTryAnotherReplica(ResticResult result)
     {
         var isPrimaryWiped = result.IsEmptied && RunningReplicas.Any(replica => IsChosen(replica) && replica.IsPrimary);
@@ -115,19 +116,22 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         return !isPrimaryWiped && hasAttemptsLeft && EligibleReplicas.Any(replica => !IsChosen(replica));
     }
 
-    private string? ExistingLineageId(SnapshotHistory history)
+    /// <returns>the database's lineage ID after the last run; null if none of that run's volumes is in use</returns>
+    private string? PreviousLineageId(SnapshotHistory history)
     {
-        var last = new BackupCatalog(state).Runs[run.TargetKey]
+        var lastRun = new BackupCatalog(state).Runs[run.TargetKey]
             .Where(past => past is { Phase: BackupPhase.Succeeded, LineageId.Length: > 0 })
             .MaxBy(past => past.PhaseStartedAt);
-        if (last is not { Replica: { } earlier })
+        if (lastRun is not { Replica: { } lastSelection })
             return LineageIdOfNewestSnapshot(history);
-        var lineageId = last.IsRestore ? last.LineageId : earlier.LineageId;
-        return RunningReplicas.Any(replica => earlier.VolumeLineageIds.Contains(replica.Copy.LineageId)) ? lineageId : null;
+        if (!RunningReplicas.Any(replica => lastSelection.VolumeLineageIds.Contains(replica.Copy.LineageId)))
+            return null;
+        // A restore gives the database the lineage ID of the restored data, which is stored in the run itself.
+        return lastRun.IsRestore ? lastRun.LineageId : lastSelection.LineageId;
     }
 
-    /// <summary>The fallback if no earlier run recorded its replicas. The newest snapshot's data ID is reused only if a
-    /// running replica's volume predates that snapshot.</summary>
+    /// <summary>The fallback if no earlier run recorded its replicas. Reuses the lineage ID of the newest snapshot that
+    /// this cluster took, but only if a running replica's volume predates that snapshot.</summary>
     private string? LineageIdOfNewestSnapshot(SnapshotHistory history)
     {
         if (history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is not { } newest)

@@ -4,9 +4,10 @@ namespace Orchestrator.Control.Backups;
 
 public sealed record VolumeSnapshots(string Volume, BackupRepository Repository, ResticResult Result);
 
-/// <summary>Decides which restic snapshots are valid, for restore and retention. Sibling volumes are backed up as a
-/// consistency group, during one stop of their tasks. A volume counts as replaced if it got other data, as after a
-/// reset, and as emptied if it lost all its files; see <see cref="SnapshotAcceptance"/>. Pure.</summary>
+/// <summary>Decides which restic snapshots are valid, for restore and retention. Sibling volumes form a consistency
+/// group: their tasks are stopped once, and all of them are backed up during that stop. Pure.</summary>
+/// <remarks>A snapshot is invalid if one of its volumes was replaced, as by a reset, or had lost all its files.
+/// <see cref="SnapshotAcceptance"/> tracks whether a user has since accepted that data as intended.</remarks>
 public sealed class SnapshotHistory
 {
     private readonly Dictionary<string, VolumeSnapshots> _listings = new(StringComparer.Ordinal);
@@ -44,7 +45,6 @@ public sealed class SnapshotHistory
 
     public bool IsOwn(ResticSnapshot snapshot) => Owners.IsOwn(snapshot);
 
-    /// <returns>the sibling's snapshot in the same consistency group; null if it is missing</returns>
     public ResticSnapshot? SiblingSnapshotOf(ResticSnapshot snapshot, string sibling) =>
         SnapshotNames.GroupOf(snapshot) is { } groupId ? _byGroup.GetValueOrDefault((sibling, groupId)) : null;
 
@@ -65,13 +65,12 @@ public sealed class SnapshotHistory
             if (_acceptances[sibling].IsReplaced(match))
                 return $"was taken after volume {sibling} was replaced";
         }
-        return EmptiedIn(volume, snapshot) is [var emptied, ..]
-            ? $"was taken after volume {emptied} was emptied"
-            : null;
+        var emptied = EmptiedIn(volume, snapshot);
+        return emptied.Length > 0 ? $"was taken after volume {emptied[0]} was emptied" : null;
     }
 
-    /// <summary>The consistency group is complete, but one of its volumes was replaced or emptied. Only the user knows
-    /// whether that was intended.</summary>
+    /// <summary>Whether the consistency group is complete, but one of its volumes was replaced or emptied. Only the
+    /// user knows whether that was intended.</summary>
     public bool IsAfterDataLoss(string volume, ResticSnapshot snapshot)
     {
         if (_failedIds.Contains(snapshot.Id) || SnapshotNames.IsSafetySnapshot(snapshot))
@@ -89,7 +88,8 @@ public sealed class SnapshotHistory
             && _acceptances[name].IsEmptied(match)),
     ];
 
-    /// <returns>the newest valid snapshot, preferably of this cluster or one it was restored from; else null</returns>
+    /// <summary>The newest valid snapshot, or null. <c>RankOf</c> puts this cluster's snapshots above those of the
+    /// clusters that it was restored from, and those above the snapshots of unrelated clusters.</summary>
     public ResticSnapshot? DefaultOf(string volume) =>
         SnapshotsOf(volume).OrderBy(Owners.RankOf).LastOrDefault(snapshot => DefectOf(volume, snapshot) is null);
 }

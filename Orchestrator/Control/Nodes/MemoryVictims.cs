@@ -18,13 +18,13 @@ internal static class MemoryVictims
     /// Otherwise a task that fits nowhere would move from node to node, or displace the others one by one.</summary>
     internal static readonly TimeSpan Cooldown = TimeSpan.FromMinutes(10);
 
-    /// <summary>An eviction was recent, or its task is still stopping or still appears in the usage report.</summary>
+    /// <summary>Whether a task was just evicted, is still terminating, or still appears in the usage report.</summary>
     public static bool IsEvictionPending(ReconcileContext context, Node node) =>
-        context.State.TasksOn(node.Id).Values.Where(MemoryPressure.HasEvicted).Any(task =>
-            (context.Now - task.Eviction!.At).Duration() < MinInterval
-            || (task.Status.State.HoldsResources()
-                ? PlacedTask.Of(context.State, task).StopsSoon(context.State, context.Now)
-                : context.Usage.Of(task) is not null));
+        context.State.TasksOn(node.Id).Values.Where(MemoryPressure.HasEvicted).Any(evicted =>
+            (context.Now - evicted.Eviction!.At).Duration() < MinInterval
+            || (evicted.Status.State.HoldsResources()
+                ? PlacedTask.Of(context.State, evicted).StopsSoon(context.State, context.Now) // terminating, not hung
+                : context.Usage.Of(evicted) is not null));
 
     /// <returns>the task with its eviction, or null if no eviction is needed or would help</returns>
     public static ServiceTask? Choose(ReconcileContext context, Node node)
@@ -32,15 +32,15 @@ internal static class MemoryVictims
         if (context.Usage.Nodes.GetValueOrDefault(node.Id)?.Report is not { MemoryShortage: > 0 } report
             || IsReleasingMemory(context, node, report))
             return null;
-        var budgets = new DisruptionCheck(context.State, context.Now); // enforces disruption budgets
+        var budgets = new DisruptionCheck(context.State, context.Now);
         var victims = EligibleVictims(context, node, budgets);
         // If evicting all candidates would not free enough memory, something else causes the shortage.
         if (victims.Sum(victim => victim.Used) < report.MemoryShortage)
             return null;
         var worst = victims.OrderBy(victim => victim.Priority).ThenByDescending(victim => victim.Excess).First();
         var reserved = worst.Reserved > 0 ? $"a reservation of {Amounts.OfBytes(worst.Reserved)}" : "no reservation";
-        return StopPermit.Request(budgets, [worst.Task], StopCause.MemoryPressure, out _)?.Evict(
-            worst.Task,
+        var permit = StopPermit.Request(budgets, [worst.Task], StopCause.MemoryPressure, out _); // null if over budget
+        return permit?.Evict(worst.Task,
             $"{LegacyMessages.MemoryEvictionPrefix} on node {node.Description.Hostname}: the task used "
             + $"{Amounts.OfBytes(worst.Used)} with {reserved}");
     }
@@ -64,8 +64,9 @@ internal static class MemoryVictims
             .Where(victim => budgets.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null).ToArray();
     }
 
-    /// <summary>Tasks that share the task's network or volumes are evicted with it, so their memory counts.</summary>
-    /// <returns>null if the task cannot be evicted, as when it or a sharing task is tied to the node</returns>
+    /// <summary>Dependents, the tasks that use this task's network or volumes, are evicted with it, so their memory
+    /// counts. A dependent is never a victim itself, because it must run next to the task that it depends on.</summary>
+    /// <returns>null if the task cannot be evicted, as when it or a dependent is tied to the node</returns>
     private static Victim? AsVictim(ReconcileContext context, ServiceTask task)
     {
         var state = context.State;

@@ -5,8 +5,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>Reserves a node for a large pending task, so that small tasks cannot starve it by taking the capacity that
-/// finishing jobs free there. Such a reservation (a hold) resembles <c>nominatedNodeName</c>, but evicts nothing. Each
-/// namespace is a queue, as in Kueue, and has at most one reservation.</summary>
+/// finishing jobs free there. Each namespace is a queue, as in Kueue, and has at most one reservation.</summary>
+/// <remarks>A reservation is stored on its task as a <see cref="Nomination"/> with <c>IsHold</c> set. It resembles
+/// <c>nominatedNodeName</c>, but evicts nothing. A <see cref="Candidate"/> is a node with its allocation.</remarks>
 internal sealed class NodeReservations
 {
     private static readonly TimeSpan MinPendingTime = TimeSpan.FromMinutes(1);
@@ -27,10 +28,10 @@ internal sealed class NodeReservations
     private readonly List<(Candidate Node, ServiceSpec Spec, TaskAllocation? Allocation)> _reservedNodes = [];
     private readonly StateSnapshot _state;
 
-    public NodeReservations(StateSnapshot state, SchedulingCycle cycle, ServiceTask[] waiting)
+    public NodeReservations(StateSnapshot state, SchedulingCycle cycle, ServiceTask[] pendingTasks)
     {
         (_state, _cycle) = (state, cycle);
-        foreach (var task in waiting)
+        foreach (var task in pendingTasks)
             if (ExpiredReservationOf(task) is { } expired)
             {
                 _inCooldown.Add(state.SpecOf(task).Namespace);
@@ -42,7 +43,7 @@ internal sealed class NodeReservations
     }
 
     public bool HasReservation(ServiceTask task) => task.Nomination is { IsHold: true }
-        && _reservingTasks.TryGetValue(_state.SpecOf(task).Namespace, out var holder) && holder == task.Id;
+        && _reservingTasks.TryGetValue(_state.SpecOf(task).Namespace, out var taskId) && taskId == task.Id;
 
     /// <summary>An expired reservation stays on its task during the cooldown, so a new leader sees it too.</summary>
     private Nomination? ExpiredReservationOf(ServiceTask task)
@@ -59,8 +60,7 @@ internal sealed class NodeReservations
             _reservingTasks.Remove(_state.SpecOf(task).Namespace);
     }
 
-    /// <summary>Starts or renews the task's reservation, and claims the capacity in this scheduling run.</summary>
-    /// <param name="pending">the group of identical unschedulable tasks to which the task belongs</param>
+    /// <summary>Starts or renews the task's reservation, and sets the capacity aside in this cycle.</summary>
     public Nomination? TryReserve(PendingGroup pending, ServiceTask task)
     {
         var ns = pending.Group.Request.Spec.Namespace;
@@ -72,12 +72,11 @@ internal sealed class NodeReservations
         if (node is null)
             return null;
         var remaining = AllocatedAfterJobs(pending, node)!;
-        var allocation = NodeAllocator.Choose(pending.Group, node.Node, remaining, skipped: 0, shared: []);
+        var devicesAndPorts = NodeAllocator.Choose(pending.Group, node.Node, remaining, skipped: 0, shared: []);
         _cycle.Preemptions.ReserveCapacity(pending.Preemptor, node, remaining);
-        _reservedNodes.Add((node, pending.Group.Request.Spec, allocation));
+        _reservedNodes.Add((node, pending.Group.Request.Spec, devicesAndPorts));
         _reservingTasks.Add(ns, task.Id);
-        var since = existing?.At ?? _cycle.Now;
-        var reservation = new Nomination { Node = node.Node.Id, At = since, IsHold = true };
+        var reservation = new Nomination { Node = node.Node.Id, At = existing?.At ?? _cycle.Now, IsHold = true };
         _cycle.RequeueAt(reservation.At + MaxDuration);
         return reservation;
     }
@@ -86,7 +85,8 @@ internal sealed class NodeReservations
 
     /// <summary>Whether one of the pending tasks would fit on a reserved node without the reservation.</summary>
     public bool Blocks(PendingGroup pending) => _reservedNodes.Exists(item => pending.LacksOnlyResources(item.Node)
-        && Preemptions.FitsWith(item.Node.Allocated.With(item.Spec, item.Allocation, sign: -1), pending.Group, item.Node));
+        && Preemptions.FitsWith(
+            item.Node.Allocated.With(item.Spec, item.Allocation, sign: -1), pending.Group, item.Node));
 
     private bool MayReserve(PendingGroup pending, string ns)
     {
@@ -114,9 +114,10 @@ internal sealed class NodeReservations
 
     /// <summary>No reservation is needed if the end of any single job would free enough for the task.</summary>
     private bool NeedsReservation(PendingGroup pending, Candidate node) => JobsOn(node).Any(job =>
-        !ResourceAmount.Of(job.Spec).IsEmpty && !Preemptions.FitsWith(job.SubtractFrom(node.Allocated), pending.Group, node));
+        !ResourceAmount.Of(job.Spec).IsEmpty
+        && !Preemptions.FitsWith(job.SubtractFrom(node.Allocated), pending.Group, node));
 
-    /// <returns>the node's usage once its jobs have ended; null if the task would not fit even then</returns>
+    /// <returns>the node's allocation once its jobs have ended; null if the task would not fit even then</returns>
     private NodeAllocation? AllocatedAfterJobs(PendingGroup pending, Candidate node)
     {
         var remaining = JobsOn(node).Aggregate(node.Allocated, (allocated, job) => job.SubtractFrom(allocated));
@@ -130,7 +131,7 @@ internal sealed class NodeReservations
     private static double Shortage(SchedulingRequest request, Candidate node)
     {
         var (allocated, capacity) = (node.Allocated, node.Capacity);
-        return request.Generic.Select(requested => Missing(requested.Count, NodeAllocator.FreeOf(requested.Kind, capacity, allocated)))
+        return request.Generic.Select(each => Missing(each.Count, NodeAllocator.FreeOf(each.Kind, capacity, allocated)))
             .Append(Missing(request.NanoCpus, capacity.NanoCpus - allocated.NanoCpus))
             .Append(Missing(request.MemoryBytes, capacity.MemoryBytes - allocated.MemoryBytes)).Max();
 

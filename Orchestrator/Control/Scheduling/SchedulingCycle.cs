@@ -6,17 +6,14 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>
-/// One scheduler pass over the pending tasks, in batches of identical tasks. Each placement is visible to later ones. A
-/// refused (unschedulable) task stays pending, with a reason for the user, until one of the returned
-/// <see cref="RequeueEvents"/> occurs, as with kube-scheduler's queueing hints.
-/// </summary>
+/// <summary>One scheduler pass over the pending tasks, in batches of identical tasks. Each placement is visible to
+/// later ones. A pinned task goes to its own node, a task with local volumes to the node that has them, and any other
+/// task to the node that the strategy picks. An unschedulable task stays pending, with a reason for the user, until one
+/// of the returned <see cref="RequeueEvents"/> occurs, as with kube-scheduler's queueing hints.</summary>
 internal sealed class SchedulingCycle(
     StateSnapshot state, CycleNetworks networks, RankingCache rankings, DateTimeOffset now, ulong seed)
 {
-    private readonly CandidateTable _table = rankings.Table;
     private readonly Colocation _colocation = new(state, rankings.Table);
-    private readonly Preemptions _preemptions = new(state, rankings.Table, now);
     private readonly Dictionary<TaskId, Nomination> _nominations = [];
     private readonly Dictionary<int, string> _unschedulable = [];
     private readonly Dictionary<int, TaskAllocation> _allocations = [];
@@ -28,16 +25,16 @@ internal sealed class SchedulingCycle(
     /// <inheritdoc cref="Scheduler.StackDelay"/>
     public TimeSpan StackDelay { get; init; }
 
+    public CandidateTable Table { get; } = rankings.Table;
+
+    public Preemptions Preemptions { get; } = new(state, rankings.Table, now);
+
     public VolumeLocator Volumes => field ??= new(state, now);
 
     /// <summary>The reservations and host ports of stopped tasks, kept for their replacements.</summary>
     public RetainedResources Retained { get; } = RetainedResources.AddTo(rankings.Table, state);
 
     public DateTimeOffset Now => now;
-
-    public CandidateTable Table => _table;
-
-    public Preemptions Preemptions => _preemptions;
 
     /// <summary>If set, collects the unschedulable tasks, and leaves preemption to the caller (the queues).</summary>
     public List<BlockedTasks>? Blocked { get; set; }
@@ -62,11 +59,11 @@ internal sealed class SchedulingCycle(
 
     /// <summary>Places tasks of one service revision. If one does not fit, the remaining ones do not either.</summary>
     /// <param name="tasks">all pending tasks; the same array in every call</param>
-    /// <returns>the events that could unblock the unplaced tasks; none if all are placed</returns>
+    /// <returns>the events that could make the remaining tasks schedulable; none if all are placed</returns>
     public RequeueEvents Place(ServiceTask[] tasks, TaskGroup batch)
     {
         if (Retained.IsEmpty)
-            return PlaceGroup(tasks, batch);
+            return PlaceBatch(tasks, batch);
         var service = batch.Request.Service;
         // Free the retained resources only for replacements that do not wait for a volume.
         var ready = tasks[batch.From..batch.To]
@@ -74,21 +71,22 @@ internal sealed class SchedulingCycle(
             .Select(task => task.Id).ToHashSet();
         // Tasks of other services that share this one's network or volumes release theirs too, or they would block it.
         Retained.ReleaseFor(service, task => task.ServiceId == service ? ready.Contains(task.Id) : ready.Count > 0);
-        var events = PlaceGroup(tasks, batch);
-        // Retained resources become free without a task ending, so a task that lacks resources needs these events too.
-        return events.HasFlag(RequeueEvents.TaskEnds) ? events | RequeueEvents.TaskPlaced | RequeueEvents.Volumes : events;
+        var events = PlaceBatch(tasks, batch);
+        // Retained resources also become free when a replacement is placed, or when a volume move ends.
+        var lacksResources = events.HasFlag(RequeueEvents.TaskEnds);
+        return lacksResources ? events | RequeueEvents.TaskPlaced | RequeueEvents.Volumes : events;
     }
 
-    private RequeueEvents PlaceGroup(ServiceTask[] tasks, TaskGroup batch)
+    private RequeueEvents PlaceBatch(ServiceTask[] tasks, TaskGroup batch)
     {
         Array.Resize(ref _assigned, tasks.Length);
         var dependencies = batch.Request.Dependencies.IsEmpty ? null : _colocation.NeededBy(batch.Request);
         var group = batch.IsWholeService
-            ? new TaskGroupContext(batch.Request, _table, _colocation, networks)
+            ? new TaskGroupContext(batch.Request, Table, _colocation, networks)
             : GroupFor(batch.Request);
         var context = new BatchContext(tasks, batch, group, dependencies);
         if (tasks[batch.From].PinnedNode is not null)
-            return PlaceEachOnItsNode(context);
+            return PlacePinnedTasks(context);
         // The batch may be a slice of a larger group, so also count the tasks that earlier slices replace.
         for (var index = batch.From - batch.SliceOffset; index < batch.To; index++)
             if (NodeOfReplaced(tasks[index]) is { } node)
@@ -116,7 +114,7 @@ internal sealed class SchedulingCycle(
         var (events, withoutAffinity) = (RequeueEvents.None, new List<int>());
         for (var index = batch.From; index < batch.To; index++)
         {
-            events |= PlaceNextToData(context, index);
+            events |= PlaceOnVolumeNode(context, index);
             if (!IsPlaced(index) && !_unschedulable.ContainsKey(index))
                 withoutAffinity.Add(index);
         }
@@ -126,31 +124,31 @@ internal sealed class SchedulingCycle(
     private RequeueEvents PlaceWithoutAffinity(BatchContext context, List<int> withoutAffinity)
     {
         var placeNext = NodePickerFor(context.Group, context.Batch);
-        var (newlyBound, unschedulable) = (new List<int>(), new List<int>());
+        var (newlyBound, failed) = (new List<int>(), new List<int>());
         foreach (var index in withoutAffinity)
             if (!Volumes.Locate(context.Tasks[index]).Required.IsEmpty)
                 newlyBound.Add(index); // placing an earlier task has bound their shared volume to a node
-            else if (unschedulable.Count > 0 || !TryPlaceAnywhere(context, index, placeNext))
-                unschedulable.Add(index);
-        var events = unschedulable.Count == 0 ? RequeueEvents.None : RejectAll(context, [.. unschedulable]) | RequeueEvents.Volumes;
+            else if (failed.Count > 0 || !TryPlaceAnywhere(context, index, placeNext))
+                failed.Add(index);
+        var events = failed.Count == 0 ? RequeueEvents.None : RejectAll(context, [.. failed]) | RequeueEvents.Volumes;
         foreach (var index in newlyBound)
-            events |= PlaceNextToData(context, index);
+            events |= PlaceOnVolumeNode(context, index);
         return events;
     }
 
     /// <summary>Tries the nodes that have the task's volumes. If none accepts it, the task waits for a required node,
-    /// or for a preferred node that will be free soon. Otherwise it is neither placed nor refused.</summary>
-    private RequeueEvents PlaceNextToData(BatchContext context, int index)
+    /// or for a preferred node that will be free soon. Otherwise the caller may place it on any node.</summary>
+    private RequeueEvents PlaceOnVolumeNode(BatchContext context, int index)
     {
         var (task, group, events) = (context.Tasks[index], context.Group, RequeueEvents.None);
         var locality = group.Locality = Volumes.Locate(task); // the node filters read it
-        var nodes = locality.Nodes.Select(id => _table.Find(id.Value)).OfType<Candidate>().ToArray();
+        var nodes = locality.Nodes.Select(id => Table.Find(id.Value)).OfType<Candidate>().ToArray();
         if (nodes.Where(node => Accepts(node, task, group)).MinBy(group.RankOf) is { } best)
             PlaceOn(context, index, best);
         else if (!locality.Required.IsEmpty)
         {
             var withAllVolumes = nodes.FirstOrDefault(node => locality.MissingOn(node.Node.Id) is null);
-            events = WaitForNode(context, index, withAllVolumes, locality.ExplainRejection(group, _table));
+            events = WaitForNode(context, index, withAllVolumes, locality.ExplainRejection(group, Table));
         }
         else if (nodes.FirstOrDefault(node => IsFreeSoon(node, task, group)) is { } preferred)
         {
@@ -192,27 +190,27 @@ internal sealed class SchedulingCycle(
         return true;
     }
 
-    /// <summary>Each task is pinned to its own node, as in a global service, so each is refused separately.</summary>
-    private RequeueEvents PlaceEachOnItsNode(BatchContext context)
+    /// <summary>Each task is pinned to its own node, as in a global service, so each is placed separately.</summary>
+    private RequeueEvents PlacePinnedTasks(BatchContext context)
     {
         var events = RequeueEvents.None;
         for (var index = context.Batch.From; index < context.Batch.To; index++)
-            events |= PlacePinned(context, index);
+            events |= PlacePinnedTask(context, index);
         return events;
     }
 
-    private RequeueEvents PlacePinned(BatchContext context, int index)
+    private RequeueEvents PlacePinnedTask(BatchContext context, int index)
     {
         var (task, group) = (context.Tasks[index], context.Group);
         if (Volumes.BlockerOf(task) is { } blocker) // waits for a backup, restore, move or node report
         {
-            _unschedulable.Add(index, blocker.ExplainRejection(group, _table).Text);
+            _unschedulable.Add(index, blocker.ExplainRejection(group, Table).Text);
             return RequeueEvents.Volumes;
         }
-        var node = _table.Find(task.PinnedNode!.Value.Value);
-        // Volumes is included because the end of a restore makes the restored task preemptible.
+        var node = Table.Find(task.PinnedNode!.Value.Value);
         if (node is null || NodeFilters.All.FirstFailing(group, node) is not null)
-            return WaitForNode(context, index, node, UnschedulableReason.ForPinnedTask(group, node)) | RequeueEvents.Volumes;
+            return WaitForNode(context, index, node, UnschedulableReason.ForPinnedTask(group, node))
+                | RequeueEvents.Volumes; // the end of a restore makes the restored task preemptible
         PlaceOn(context, index, node);
         return RequeueEvents.None;
     }
@@ -221,18 +219,18 @@ internal sealed class SchedulingCycle(
     {
         if (!PassesClusterFilters(context.Group) || placeNext() is not { } node)
             return false;
-        Assign(context, index, node);
+        RecordPlacement(context, index, node);
         return true;
     }
 
     private void PlaceOn(BatchContext context, int index, Candidate node)
     {
-        _table.ChangeLog.Add(node.Index); // tells the cached node rankings that this node has changed
+        Table.ChangeLog.Add(node.Index); // tells the cached node rankings that this node has changed
         context.Group.Place(node);
-        Assign(context, index, node);
+        RecordPlacement(context, index, node);
     }
 
-    private void Assign(BatchContext context, int index, Candidate node)
+    private void RecordPlacement(BatchContext context, int index, Candidate node)
     {
         var (task, group) = (context.Tasks[index], context.Group);
         _assigned[index] = node;
@@ -244,16 +242,16 @@ internal sealed class SchedulingCycle(
         if (group.Request.Spec.Template.HasMounts())
             _volumes.Add(index, Volumes.Bind(task, node.Node));
         if (context.Dependencies is { } dependencies)
-            _preemptions.Protect(node, dependencies);
+            Preemptions.Protect(node, dependencies);
         _colocation.Placed.Add(task, node.Index);
     }
 
     /// <summary>These filters reject all nodes or none, so one node is enough to test them.</summary>
     private bool PassesClusterFilters(TaskGroupContext group) =>
-        _table.Count > 0 && NodeFilters.Cluster.PassAll(group, _table[0]);
+        Table.Count > 0 && NodeFilters.Cluster.PassAll(group, Table[0]);
 
     private RequeueEvents RejectAll(BatchContext context, int[] indexes) =>
-        RejectOrPreempt(context, indexes, UnschedulableReason.Of(context.Group, _table), requiredNode: null);
+        RejectOrPreempt(context, indexes, UnschedulableReason.Of(context.Group, Table), requiredNode: null);
 
     /// <param name="node">the only node that the task can use; if there is none, the task preempts nothing</param>
     private RequeueEvents WaitForNode(BatchContext context, int index, Candidate? node, UnschedulableReason reason)
@@ -264,7 +262,6 @@ internal sealed class SchedulingCycle(
         return reason.RequeueOn;
     }
 
-    /// <summary>Refuses the tasks, and preempts others for them if their priority allows it.</summary>
     /// <param name="requiredNode">null if the tasks may run on any node</param>
     private RequeueEvents RejectOrPreempt(
         BatchContext context, int[] indexes, UnschedulableReason reason, Candidate? requiredNode)
@@ -282,7 +279,7 @@ internal sealed class SchedulingCycle(
         if (Blocked is not null)
             Blocked.Add(new BlockedTasks(preemptor, blocked, indexes, reason.Text));
         else
-            foreach (var (index, text) in indexes.Zip(_preemptions.Preempt(preemptor, blocked, reason.Text)))
+            foreach (var (index, text) in indexes.Zip(Preemptions.Preempt(preemptor, blocked, reason.Text)))
                 _unschedulable[index] = text;
         return reason.RequeueOn;
     }
@@ -306,17 +303,17 @@ internal sealed class SchedulingCycle(
                 });
         return new(placed.DrainToImmutable(), unschedulable.ToImmutable())
         {
-            Preempted = [.. _preemptions.Planned], RequeueAt = _requeueAt,
+            Preempted = [.. Preemptions.Planned], RequeueAt = _requeueAt,
         };
     }
 
-    /// <summary>Builds the group's per-node state, including this pass's placements and reserved capacity.</summary>
+    /// <summary>Builds a batch's per-node state, including this pass's placements and reserved capacity.</summary>
     public TaskGroupContext GroupFor(SchedulingRequest request)
     {
-        var group = new TaskGroupContext(request, _table, _colocation, networks).LoadFromState(state, now);
+        var group = new TaskGroupContext(request, Table, _colocation, networks).LoadFromState(state, now);
         foreach (var (_, node) in _colocation.Placed.Of(request.Service))
-            group.AddTasks(_table[node].Node.Key, 1);
-        _preemptions.AddReservationsTo(group);
+            group.AddTasks(Table[node].Node.Key, 1);
+        Preemptions.AddReservationsTo(group);
         Retained.CountTasksIn(group);
         return group;
     }
@@ -334,15 +331,16 @@ internal sealed class SchedulingCycle(
     private Func<Candidate?> NodePickerFor(TaskGroupContext group, TaskGroup batch)
     {
         if (group.Request.Strategy == SchedulingStrategy.Random)
-            return new RandomPlacement(group, _table, seed + ((ulong)batch.SliceOffset << 32)).PlaceNext;
-        return new RankedPlacement(group, rankings.For(group), _table).PlaceNext;
+            return new RandomPlacement(group, Table, seed + ((ulong)batch.SliceOffset << 32)).PlaceNext;
+        return new RankedPlacement(group, rankings.For(group), Table).PlaceNext;
     }
 
+    /// <param name="Group">the batch's scheduling state for each node, which the filters and the ranking read</param>
     /// <param name="Dependencies">the services that the batch needs on its nodes; null if none</param>
     private readonly record struct BatchContext(
         ServiceTask[] Tasks, TaskGroup Batch, TaskGroupContext Group, IReadOnlySet<ServiceId>? Dependencies);
 }
 
 /// <summary>Identical tasks that fit nowhere now.</summary>
-/// <param name="Indexes">their positions among all waiting tasks</param>
+/// <param name="Indexes">their positions among all pending tasks</param>
 internal sealed record BlockedTasks(Preemptor Preemptor, ServiceTask[] Tasks, int[] Indexes, string Reason);

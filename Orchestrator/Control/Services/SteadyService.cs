@@ -8,16 +8,14 @@ namespace Orchestrator.Control.Services;
 /// <summary>Fast path for a service that needs no changes: one pass over its tasks instead of about ten.</summary>
 internal static class SteadyService
 {
-    /// <summary>
-    /// True if each slot has exactly one live task of the current template, no task's node is down or drained, and no
-    /// task waits for a delay or another task.
-    /// </summary>
+    /// <summary>True if each slot has exactly one live task of the current revision, no task's node is down or drained,
+    /// and no task waits for a delay or another task.</summary>
     /// <param name="historyLimit">the number of tasks kept per slot</param>
     public static bool IsSteady(StateSnapshot state, Service service, int historyLimit)
     {
         if (service.Spec.Mode.Kind != ModeKind.Replicated
             || service.UpdateStatus is { IsInProgress: true } or { IsPaused: true }
-            || OneShots.AwaitedBy(state, service) is not null)
+            || OneShots.AwaitedBy(state, service) is not null) // waits for a run-once task to complete
             return false;
         var tasks = state.TasksOf(service.Id);
         var replicas = state.ReplicasOf(service);
@@ -33,7 +31,7 @@ internal static class SteadyService
                 return false;
             if (task.Desired == TaskState.Shutdown && task.Status.State.IsTerminal())
                 continue;
-            if (isFilled[slot] || !RunsTemplate(service, task) || !FitsItsNode(state, task, constraints))
+            if (isFilled[slot] || !IsCurrentReplica(service, task) || !FitsItsNode(state, task, constraints))
                 return false;
             isFilled[slot] = true;
             filledSlots++;
@@ -45,7 +43,7 @@ internal static class SteadyService
     public static bool StaysSteady(StateSnapshot state, ServiceTask old, ServiceTask task)
     {
         if (state.Service(task.ServiceId) is not { } service || task.Slot != old.Slot
-            || !RunsTemplate(service, old) || !RunsTemplate(service, task))
+            || !IsCurrentReplica(service, old) || !IsCurrentReplica(service, task))
             return false;
         return task.NodeId == old.NodeId || FitsItsNode(state, task, ConstraintsOf(state, service));
     }
@@ -53,8 +51,8 @@ internal static class SteadyService
     private static ImmutableArray<Constraint?> ConstraintsOf(StateSnapshot state, Service service) =>
         ParsedConstraints.Of(state.Revision(service.Id, service.TemplateRevision)!.Spec).Hard;
 
-    private static bool RunsTemplate(Service service, ServiceTask task) =>
-        task is { Desired: TaskState.Running, Eviction: null, PinnedNode: null, Run: 0 }
+    private static bool IsCurrentReplica(Service service, ServiceTask task) =>
+        task is { Desired: TaskState.Running, Eviction: null, PinnedNode: null, Run: 0 } // not pinned, not a job
         && task.Revision == service.TemplateRevision && !task.Status.State.IsTerminal();
 
     private static bool FitsItsNode(StateSnapshot state, ServiceTask task, ImmutableArray<Constraint?> constraints)

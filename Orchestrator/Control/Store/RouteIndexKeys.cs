@@ -2,13 +2,13 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Key prefixes of the store's secondary index (Claims), to find services by their ingress routes.</summary>
+/// <summary>Key prefixes in the store's secondary index. Each prefix lists services by their ingress routes.</summary>
 public static class RouteIndexKeys
 {
     /// <summary>Services that use an authentication service (forward auth).</summary>
     public const string OnForwardAuth = "route-auth/";
 
-    /// <summary>Services that keep serving a route removed from their spec until its new service is ready.</summary>
+    /// <summary>Services that still serve a route that has left their spec, until its new service is ready.</summary>
     public const string OnFormerRoutes = "route-former/";
 
     /// <summary>Services that take over a route, or hand one over.</summary>
@@ -28,6 +28,7 @@ public static class RouteIndexKeys
             yield return OnEarlierRules + service.Key;
     }
 
+    /// <summary>Services whose routes take an error page or a maintenance page from this config.</summary>
     public static string OnConfig(string ns, string name) => $"route-config/{ns}/{name.ToLowerInvariant()}/";
 
     public static IEnumerable<Service> ServicesWithPrefix(StateSnapshot state, string prefix) =>

@@ -4,6 +4,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>A service being deployed, with the bind-mounted host paths that pin it to a node.</summary>
+/// <param name="paths">usually the mount sources that the Compose file gives relative to its own folder</param>
 public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> paths)
 {
     public ServiceSpec Spec => spec;
@@ -36,7 +37,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
         }
     }
 
-    /// <summary>Groups the services that must share a node because of paths, volumes or shared namespaces.</summary>
+    /// <summary>Groups the services that must be on one node: they share paths, volumes or a network stack.</summary>
     public static IEnumerable<List<ServicePaths>> Groups(IEnumerable<ServicePaths> services)
     {
         var remaining = services.ToList();
@@ -54,7 +55,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
         }
     }
 
-    /// <param name="absolute">maps each host path to the host names of the nodes that have files there</param>
+    /// <param name="absolute">more paths that pin the service if mounted, as in <see cref="NodesWithContent"/></param>
     public ServicePaths WithAbsolutePaths(IReadOnlyDictionary<string, IReadOnlyList<string>> absolute)
     {
         var mounted = HostPathPins.HostPathsOf(spec)

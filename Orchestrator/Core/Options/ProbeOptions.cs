@@ -24,26 +24,26 @@ public sealed class ProbeOptions
     internal ProbeOptions(string name, string kind, string onFailure, string startPeriod)
     {
         var isRole = name == "primary";
-        var format = name == "startup" ? Formats.Pods : Formats.Lifecycle;
+        var minVersion = name == "startup" ? Formats.Pods : Formats.Lifecycle; // Formats are cluster feature versions
         Prefix = $"{LabelNames.Prefix}{name}.";
         Targets =
         [
-            Declare("cmd", ProbeSyntax.Command, null, format,
+            Declare("cmd", ProbeSyntax.Command, null, minVersion,
                 $"Shell command of the {kind} probe; a task that fails the probe is {onFailure}"),
-            Declare("http", ProbeSyntax.Http, null, format,
+            Declare("http", ProbeSyntax.Http, null, minVersion,
                 $"Port and path of an HTTP {kind} probe, such as :8080/healthz"),
-            Declare("tcp", ProbeSyntax.Tcp, null, format, $"Port of a TCP {kind} probe"),
+            Declare("tcp", ProbeSyntax.Tcp, null, minVersion, $"Port of a TCP {kind} probe"),
             Declare("exec", ProbeSyntax.Exec, null, Formats.Pods,
                 $"Program and arguments of the {kind} probe as a JSON array; runs without a shell"),
             Declare("grpc", ProbeSyntax.Grpc, null, Formats.Pods,
                 $"Port and optional service of a gRPC {kind} probe, such as 9090 or 9090/orders"),
         ];
         var period = OptionTypes.Duration();
-        _interval = Declare("interval", period, isRole ? "1s" : "10s", format, $"Interval between {kind} probes");
-        _timeout = Declare("timeout", period, "5s", format, $"Timeout of each {kind} probe");
-        _startPeriod = Declare("start-period", period, startPeriod, format,
+        _interval = Declare("interval", period, isRole ? "1s" : "10s", minVersion, $"Interval between {kind} probes");
+        _timeout = Declare("timeout", period, "5s", minVersion, $"Timeout of each {kind} probe");
+        _startPeriod = Declare("start-period", period, startPeriod, minVersion,
             $"Time after a task starts during which {kind} probe failures are not counted");
-        _retries = Declare("retries", OptionTypes.Count(1, MaxRetries), isRole ? "1" : "3", format,
+        _retries = Declare("retries", OptionTypes.Count(1, MaxRetries), isRole ? "1" : "3", minVersion,
             $"Consecutive {kind} probe failures before the task is {onFailure}");
         _initialDelay = Declare("initial-delay", period, "0s", Formats.Pods,
             $"Time after a task starts before its first {kind} probe");
@@ -119,8 +119,8 @@ public sealed class ProbeOptions
         return null;
     }
 
-    private static AgentCapabilities CapabilityOf(int format) =>
-        format == Formats.Lifecycle ? AgentCapabilities.ProbesAndFencing : AgentCapabilities.Pods;
+    private static AgentCapabilities CapabilityOf(int since) =>
+        since == Formats.Lifecycle ? AgentCapabilities.ProbesAndFencing : AgentCapabilities.Pods;
 
     private string? Conflict(ServiceSpec spec)
     {

@@ -55,11 +55,12 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             new RaftContext(store, context.Logging.For("Consensus.RaftNode"), context.Time)
             {
                 Transport = Transport, Ids = context.Ids, InitialMember = options.InitialMember,
-                Format = Transaction.CurrentFormat, Encryption = context.Encryption,
+                Format = Transaction.CurrentFormat, // the newest version of log entries that this manager can read
+                Encryption = context.Encryption,
             });
         Keys = new KeyReconciler(store, Node, context.Encryption, context.Logging.For("Roles.KeyFollower"));
         History = new HistoryStore(context.Paths.History, context.Time, context.Logging.For("Histories.HistoryStore"));
-        Proposer = new FormatGuard(store, Node);
+        Proposer = new FormatGuard(store, Node); // rejects proposals that an older manager could not read
         Group = new LocalManagerGroup(Node, store);
         Admission = new GroupAdmission(Node, store, connector, context.Logging.For("Managers.GroupAdmission"));
         _joiner = new GroupJoiner(
@@ -79,6 +80,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     public KeyReconciler Keys { get; }
 
+    /// <summary>The time series of resource usage, which managers copy from each other outside Raft.</summary>
     public HistoryStore History { get; }
 
     /// <summary>The sessions of <c>exec --new</c> that this manager serves.</summary>
@@ -105,14 +107,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     public string LeaderAddress => RemoteLeaderAddress(Node.Status);
 
     /// <summary>The <c>ip:port</c> of the other managers, according to this manager's log.</summary>
-    public IEnumerable<string> OtherManagers
-    {
-        get
-        {
-            var status = Node.Status;
-            return status.Membership.Members.Where(member => member.Id != status.Self).Select(member => member.Address);
-        }
-    }
+    public IEnumerable<string> OtherManagers => OtherAddresses(Node.Status);
 
     /// <param name="address">the advertised <c>ip:port</c></param>
     /// <exception cref="LogException">the log cannot be used</exception>
@@ -121,13 +116,13 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         NodeStreams streams)
     {
         var replica = new ManagerReplica(store, address, options, identity, context);
-        replica._raftLoops.Start("log", replica.Node.RunAsync);
+        replica._raftLoops.Start("log", replica.Node.RunAsync); // Raft's main loop
         replica._managerLoops.Start("leadership", ct => replica.LeadAsync(streams, ct));
-        replica._managerLoops.Start("entry", replica.MaintainMembershipAsync);
+        replica._managerLoops.Start("entry", replica.MaintainMembershipAsync); // joins the Raft group
         replica._managerLoops.Start(
             "keys", new KeyRotation(replica.Node, context.Logging.For("Consensus.KeyRotation")).RunAsync);
         replica._managerLoops.Start("cluster keys", replica.Keys.RunAsync);
-        replica._managerLoops.Start("history copy", ct => replica.CopyHistoryAsync(identity, ct));
+        replica._managerLoops.Start("history copy", ct => replica.ReplicateUsageAsync(identity, ct));
         replica._managerLoops.Start("quorum alarm", ct => replica.ReportQuorumLossAsync(identity.Current.NodeId, ct));
         replica._managerLoops.Start("one-off jobs",
             ct => replica.OneOffs.SweepAsync(store, replica.Proposer, identity.Current.NodeId, context.Time, ct));
@@ -157,7 +152,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         return null;
     }
 
-    /// <summary>For a single manager: waits until its state is complete. A failed proposal is only logged.</summary>
+    /// <summary>For a single manager: waits until its log is applied. A failed proposal is only logged.</summary>
     /// <exception cref="LogException">the disk failed or an entry cannot be applied</exception>
     public async Task ReadyAsync()
     {
@@ -185,6 +180,9 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     private static string RemoteLeaderAddress(MemberStatus status) =>
         status.Leader != status.Self ? status.LeaderMember?.Address ?? "" : "";
+
+    private static IEnumerable<string> OtherAddresses(MemberStatus status) =>
+        status.Membership.Members.Where(member => member.Id != status.Self).Select(member => member.Address);
 
     private async Task MaintainMembershipAsync(CancellationToken ct)
     {
@@ -218,12 +216,14 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         }
     }
 
-    private async Task CopyHistoryAsync(LiveIdentity identity, CancellationToken ct)
+    private async Task ReplicateUsageAsync(LiveIdentity identity, CancellationToken ct)
     {
         using var client = new HistoryClient(ClusterConnector.ForNode(identity, _context.Time), _context.Time);
-        await new HistoryReplication(
-            History, () => _leaderLoops is null ? new(false, [LeaderAddress]) : new(true, [.. OtherManagers]),
-            client.FetchAsync, _context.Time, _context.Logging.For("Histories.HistoryReplication")).RunAsync(ct);
+        var logger = _context.Logging.For("Histories.HistoryReplication");
+        await new HistoryReplication(History, Sources, client.FetchAsync, _context.Time, logger).RunAsync(ct);
+
+        HistorySources Sources() =>
+            _leaderLoops is null ? new(IsLeader: false, [LeaderAddress]) : new(IsLeader: true, [.. OtherManagers]);
     }
 
     private async Task LeadAsync(NodeStreams streams, CancellationToken ct)

@@ -21,9 +21,8 @@ public static class DispatchingEndpoints
     /// <summary>Enough for the ids of about 35 000 tasks.</summary>
     private const int MaxTaskLogsBytes = 1024 * 1024;
 
-    /// <param name="routes">the routes of the cluster port only</param>
-    /// <param name="currentDispatcher">the dispatcher of this leadership; null while this manager does not lead</param>
-    /// <param name="leaderAddress"><c>ip:port</c> of another manager that leads; empty when none is known</param>
+    /// <param name="currentDispatcher">serves the agents; null unless this manager is the leader</param>
+    /// <param name="leaderAddress">the leader's <c>ip:port</c> if that is another manager; otherwise empty</param>
     public static void Map(
         IEndpointRouteBuilder routes, StateStore store, Func<Dispatcher?> currentDispatcher, Func<string> leaderAddress,
         TimeProvider? time = null)
@@ -61,7 +60,8 @@ public static class DispatchingEndpoints
         return context.Response.WriteAsync(cluster.CaCertificate, context.RequestAborted);
     }
 
-    /// <summary>Needs no leader: the caller may be a manager that the quorum is waiting for.</summary>
+    /// <summary>Gives the new CA and a new certificate to a node that missed a CA rotation. Needs no leader, because
+    /// the caller may be a manager that the quorum is waiting for.</summary>
     private static async Task CatchUpAsync(HttpContext context, StateStore store, TimeProvider time)
     {
         var ct = context.RequestAborted;
@@ -101,10 +101,11 @@ public static class DispatchingEndpoints
     private static async Task LeaveAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         var node = ClusterCall.PeerOf(context).NodeId;
-        await dispatcher.Clones.RequireOriginalAsync(node, AddressOf(context), ct);
+        await dispatcher.Clones.RequireOriginalAsync(node, AddressOf(context), ct); // rejects a clone of the node
         await dispatcher.LeaveAsync(node, ct);
     }
 
+    /// <summary>Removes the node of a host that could not complete its join.</summary>
     private static Task WithdrawAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct) =>
         dispatcher.Enrollment.WithdrawAsync(ClusterCall.PeerOf(context).NodeId, ct);
 
@@ -121,6 +122,7 @@ public static class DispatchingEndpoints
         await dispatcher.StandaloneAddresses.DetachAsync(ClusterCall.PeerOf(context).NodeId, request.Endpoint, ct);
     }
 
+    /// <summary>Tells a node which of its Docker engine's volumes and images are used by services.</summary>
     private static async Task EngineUseAsync(HttpContext context, StateStore store, CancellationToken ct)
     {
         var request = await ReadAsync<EngineUseRequest>(context, EngineUseRequest.MaxBytes, ct);
@@ -175,6 +177,7 @@ public static class DispatchingEndpoints
         await FrameStream.WriteFrameAsync<LogMessage>(context.Response.Body, new LogEnd(), ct);
     }
 
+    /// <summary>Tells a node's agent to open a stream to the calling manager.</summary>
     private static async Task SendDialBackAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         dispatcher.Enrollment.RequireManager(ClusterCall.PeerOf(context));

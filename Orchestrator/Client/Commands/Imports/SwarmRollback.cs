@@ -4,20 +4,22 @@ using Orchestrator.Client.Commands.Services;
 namespace Orchestrator.Client.Commands.Imports;
 
 /// <summary>Undoes an import from Docker Swarm: removes the services from swarmnet, starts them in Swarm pinned to the
-/// nodes with their data, then restores their specs. Members named <c>Old</c> refer to Swarm.</summary>
-internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbackPlan plan)
+/// nodes with their data, then restores their specs. <c>plan.Units</c> names the stacks and services to roll back.
+/// <c>import.Old</c> is the Swarm API client. <c>step.Old</c> is one Swarm service as it was during planning, and
+/// <c>step.Record</c> is the progress of its import, which is stored in a label of that service.</summary>
+internal sealed class SwarmRollback(ImportRun import, OldSwarm snapshot, SwarmRollbackPlan plan)
 {
     public Task RunAsync(CancellationToken ct) => import.RunWithRecoveryAdviceAsync(plan.Units, async () =>
     {
-        // Lock each Swarm service against other imports, using a label. The label also saves the service IDs and the
-        // nodes with bind mount data, which would be lost when swarmnet's services are removed.
+        // Lock each Swarm service against other imports by storing its record. The record also saves the service IDs
+        // and the nodes with bind mount data, which would be lost when swarmnet's services are removed.
         foreach (var step in plan.Services)
             await import.Old.LockAsync(step.Old, step.Record.Store, ct);
         await RemoveFromSwarmnetAsync(ct);
         foreach (var step in plan.Services.OrderBy(step => step.IsPerSlot))
         {
             import.Log($"Starting Swarm service {step.Old.Name}"
-                + (step.Nodes.Count > 0 ? $" on {ImportState.Join(step.Nodes.Select(old.NodeName))}" : ""));
+                + (step.Nodes.Count > 0 ? $" on {ImportState.Join(step.Nodes.Select(snapshot.NodeName))}" : ""));
             await (step.IsPerSlot ? StartSlotsAsync(step, ct) : PinAndScaleAsync(step, replicas: null, ct));
         }
         if (plan.Services.Exists(step => step.IsPerSlot))
@@ -49,24 +51,24 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
     private Task PinAndScaleAsync(RollbackStep step, int? replicas, CancellationToken ct) =>
         import.Old.ChangeLockedAsync(step.Old,
             spec => (step.Record with { Phase = CutoverPhase.Returning })
-                .Constrain(spec, step.Constraints(old.Nodes), replicas, step.MaxPerNode), ct);
+                .Constrain(spec, step.Constraints(snapshot.Nodes), replicas, step.MaxPerNode), ct);
 
     /// <summary>Starts a service whose replicas (slots) have their own data. Swarm's constraints cannot name a slot, so
     /// the service grows by one replica at a time, while the other nodes with its data are paused.</summary>
     private async Task StartSlotsAsync(RollbackStep step, CancellationToken ct)
     {
-        // An interrupted rollback continues at its replica count, unless it has placed a slot on the wrong node.
-        var isResumed = step.Old.Record!.Phase == CutoverPhase.Returning && step.MisplacedSlot(old) is null;
-        var current = isResumed ? (int)(step.Old.Current.Spec.Mode?.Replicated?.Replicas ?? 0) : 0;
-        if (current == 0)
+        // An interrupted rollback has the phase Returning. It keeps its replicas, unless a slot is on the wrong node.
+        var canResume = step.Old.Record!.Phase == CutoverPhase.Returning && step.MisplacedSlot(snapshot) is null;
+        var replicaCount = canResume ? (int)(step.Old.Current.Spec.Mode?.Replicated?.Replicas ?? 0) : 0;
+        if (replicaCount == 0)
         {
             await PinAndScaleAsync(step, replicas: 0, ct);
             await import.WaitAsync($"the slots of {step.Old.Name} to be free", async token =>
                 (await import.Old.ReadTasksAsync(token)).TasksOf(step.Old)
                     .Where(task => task.DesiredState is "ready" or "running").Select(task => $"slot {task.Slot}"), ct);
         }
-        for (var slot = Math.Max(current, 1); slot <= step.Old.Replicas; slot++)
-            if (slot != current || !IsPlaced(old, step, slot))
+        for (var slot = Math.Max(replicaCount, 1); slot <= step.Old.Replicas; slot++)
+            if (slot != replicaCount || !IsPlaced(snapshot, step, slot))
                 await PlaceSlotAsync(step, slot, ct);
     }
 
@@ -102,20 +104,20 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         return import.WaitAsync("Swarm's tasks to run", async token =>
         {
             await import.Old.RequireLocksAsync(pending.Select(step => step.Old), token);
-            var now = await import.Old.ReadTasksAsync(token);
+            var latest = await import.Old.ReadTasksAsync(token);
             foreach (var step in pending)
-                if (step.MisplacedSlot(now) is { } reason)
+                if (step.MisplacedSlot(latest) is { } reason)
                 {
                     await PinAndScaleAsync(step, replicas: 0, token);
                     throw new CliException(ExitCode.Failed, $"Swarm service {step.Old.Name} was stopped again", reason);
                 }
-            foreach (var step in pending.FindAll(step => step.WaitReason(now) is null))
+            foreach (var step in pending.FindAll(step => step.WaitReason(latest) is null))
             {
                 import.Log($"Restoring the spec of Swarm service {step.Old.Name}");
                 await import.Old.ChangeLockedAsync(step.Old, step.Record.Restore, token);
                 pending.Remove(step);
             }
-            return pending.Select(step => step.WaitReason(now)!);
+            return pending.Select(step => step.WaitReason(latest)!);
         }, ct);
     }
 }

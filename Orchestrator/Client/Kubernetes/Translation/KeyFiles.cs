@@ -6,7 +6,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>The Docker secret or config (a "file") that holds one key of a Secret or ConfigMap.</summary>
+/// <summary>The Docker secret or config that holds one data entry (key) of a Kubernetes Secret or ConfigMap.</summary>
 internal sealed record KeyFile(string Kind, string Name);
 
 /// <summary>Maps each key of a namespace's Secrets and ConfigMaps to a Docker secret or config to deploy.</summary>
@@ -34,7 +34,6 @@ internal sealed class KeyFiles
             .OrderBy(file => file.Name, StringComparer.Ordinal),
     ];
 
-    /// <summary>Whether the object is in the manifests or in the cluster.</summary>
     public bool Has(string kind, Field name) =>
         _objects.ContainsKey((kind, name.Text!)) || _input.FindExisting(kind, name) is not null;
 
@@ -51,7 +50,7 @@ internal sealed class KeyFiles
         if (Array.Find(candidates, existing.Files.Contains) is not { } found)
             return null;
         var file = new KeyFile(kind, found);
-        _planned.TryAdd(file, new PlannedFile(found, null, name.Location));
+        _planned.TryAdd(file, new PlannedFile(found, Request: null, name.Location)); // exists, so is not created
         return file;
     }
 
@@ -68,7 +67,8 @@ internal sealed class KeyFiles
         return [];
     }
 
-    /// <summary>Finds a key or reports why not. If its object is unknown, the key must exist at deployment.</summary>
+    /// <summary>Finds a key, or reports why it cannot. If its object has no manifest, a required key becomes
+    /// an external secret or config, which must exist in the cluster at deployment.</summary>
     public KeyFile? Resolve(string kind, Field name, Field key, bool isOptional)
     {
         if (Lookup(kind, name, key.Text!) is { } found)
@@ -80,22 +80,22 @@ internal sealed class KeyFiles
                     + Suggestions.DidYouMean(Excerpt.Of(key.Text!), keys.Keys));
             return null;
         }
-        var exists = Has(kind, name);
+        var objectExists = Has(kind, name);
         if (isOptional)
         {
-            if (!exists)
+            if (!objectExists)
                 WarnOptional(kind, name);
             return null;
         }
         var file = new KeyFile(kind, ObjectNames.OfFile(name.Text!, key.Text!));
         var command = kind == Secret ? "secret" : "config";
-        if (_planned.TryAdd(file, new PlannedFile(file.Name, null, name.Location)) && !exists)
+        if (_planned.TryAdd(file, new PlannedFile(file.Name, Request: null, name.Location)) && !objectExists)
             name.Warn($"{kind} {Excerpt.Of(name.Text!)} is not defined, so its key must exist in the cluster: "
                 + $"swarmnet {command} create --namespace {_input.Namespace} {file.Name} FILE");
         return file;
     }
 
-    /// <summary>A config for a file of the downward API.</summary>
+    /// <summary>Adds a templated config for one file of a downward API volume.</summary>
     public KeyFile AddTemplate(Workload workload, string key, string template, Field source)
     {
         var file = new KeyFile(ConfigMap, ObjectNames.OfFile($"{workload.ServiceName}.pod", key));
@@ -137,7 +137,7 @@ internal sealed class KeyFiles
     {
         var (root, isSecret) = (obj.Root, obj.Kind == Secret);
         var values = new Dictionary<string, (Field Field, byte[]? Data)>(StringComparer.Ordinal);
-        foreach (var key in root[Manifest.StoredKeys].Items)
+        foreach (var key in root[Manifest.StoredKeys].Items) // keys without values, which exist in the cluster
             values[key.Text ?? ""] = (key, null);
         foreach (var (key, value) in root[isSecret ? "data" : "binaryData"].Entries)
             values[key] = (value, Decode(value));

@@ -4,7 +4,6 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>Why a filter rejects a node.</summary>
 /// <param name="Problem">the requirement and the node's actual value</param>
 /// <param name="Remedy">how to make the node eligible, as a command if possible</param>
 public readonly record struct RejectionDetail(string Problem, string Remedy)
@@ -12,7 +11,9 @@ public readonly record struct RejectionDetail(string Problem, string Remedy)
     public override string ToString() => $"{Problem}: {Remedy}";
 }
 
-/// <summary>One method per filter, called only for nodes that the filter rejects.</summary>
+/// <summary>One method per scheduler filter, called only for nodes that the filter rejects. <c>Files</c> is for secrets
+/// and configs, <c>Conditions</c> for template conditionals, and <c>Slots</c> for the node's task limit. The parameter
+/// <c>group</c> is the scheduling state of the identical pending tasks that are being placed.</summary>
 public static class RejectionDetails
 {
     private const string NodeLabels = "node.labels.";
@@ -105,8 +106,8 @@ public static class RejectionDetails
     internal static RejectionDetail Platform(TaskGroupContext group, Candidate candidate)
     {
         var actual = candidate.Node.Description.Platform;
-        var needs = string.Join(" or ", group.Request.Platforms.Select(requested => $"{requested.Os}/{requested.Architecture}"));
-        return new($"requires {needs}, the node is {actual.Os}/{actual.Architecture}",
+        var required = string.Join(" or ", group.Request.Platforms.Select(each => $"{each.Os}/{each.Architecture}"));
+        return new($"requires {required}, the node is {actual.Os}/{actual.Architecture}",
             "use an image for the node's platform, or another node");
     }
 
@@ -152,10 +153,10 @@ public static class RejectionDetails
 
     private static string RemedyOf(Constraint constraint, Node node)
     {
-        var needs = constraint.Expression;
-        var isLabel = needs.Key.StartsWith(NodeLabels, StringComparison.OrdinalIgnoreCase);
-        var label = isLabel ? needs.Key[NodeLabels.Length..] : "";
-        return needs switch
+        var expression = constraint.Expression;
+        var isLabel = expression.Key.StartsWith(NodeLabels, StringComparison.OrdinalIgnoreCase);
+        var label = isLabel ? expression.Key[NodeLabels.Length..] : "";
+        return expression switch
         {
             { Operator: ExpressionOperator.AnyOf, Values: [{ Text: var value }, ..] }
                 when isLabel && ValuePattern.IsLiteral(value) =>

@@ -6,20 +6,18 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>
-/// Finds tasks to move to better nodes, like Kubernetes' descheduler. Each move is planned in the simulated state that
-/// results from the earlier moves. A task moves with its dependents: the tasks that use its network or volumes.
-/// A <see cref="Candidate"/> is a node. Its <c>Usage</c> counts reservations, and its <c>Load</c> is measured.
-/// </summary>
+/// <summary>Finds tasks to move to better nodes, like Kubernetes' descheduler. Each move is planned in the simulated
+/// state after the earlier moves. A task moves with its dependents, which use its network or volumes.</summary>
+/// <remarks>A <see cref="Candidate"/> is a node. <c>Allocated</c> is the sum of its reservations, and <c>Load</c> is
+/// based on measurements. A trial move changes <c>Allocated</c> and <c>Load.Used</c>, and <see cref="ResetNode"/>
+/// undoes it. <c>Load.Baseline</c> is the load without trial moves, to which <c>Load.Used</c> returns.</remarks>
 internal sealed class RebalancingCycle
 {
-    /// <summary>Limits the source nodes tried per move, fullest first.</summary>
-    private const int MaxSources = 8;
+    private const int MaxSourceNodesPerMove = 8;
 
     private readonly DateTimeOffset _now;
     private readonly RebalanceScope _scope;
     private readonly UsageSnapshot? _usage;
-    private readonly CandidateTable _table;
     private readonly RankingCache _rankings;
     private readonly HashSet<NodeId> _nominatedNodes;
     private readonly HashSet<string> _movedTasks = new(StringComparer.Ordinal);
@@ -30,25 +28,25 @@ internal sealed class RebalancingCycle
     public RebalancingCycle(StateSnapshot state, DateTimeOffset now, RebalanceScope scope, UsageSnapshot? usage)
     {
         (_state, _now, _scope, _usage) = (state, now, scope, usage);
-        _table = new CandidateTable(state, usage);
-        _rankings = new RankingCache(_table);
+        Nodes = new CandidateTable(state, usage);
+        _rankings = new RankingCache(Nodes);
         _nominatedNodes = [.. state.AllNamespaces.UnscheduledTasks.Where(task => task.Nomination is not null)
             .Select(task => task.Nomination!.Node)];
-        _colocation = new Colocation(state, _table);
+        _colocation = new Colocation(state, Nodes);
         _networks = new CycleNetworks(state, new TaskAddresses(state));
     }
 
-    public CandidateTable Nodes => _table;
+    public CandidateTable Nodes { get; }
 
     /// <summary>Adjusts the nodes' loads as if stopping and moving tasks had already left. Call it first.</summary>
     public void PredictLoads()
     {
-        _table.Loads.Activate(_colocation.Placed);
+        Nodes.Loads.Activate(_colocation.Placed);
         foreach (var task in _state.AllNamespaces.Tasks.Values)
         {
             var isTerminating = task is not { Desired: <= TaskState.Complete, Eviction: null }
                 && task.Status.State.HoldsResources();
-            if (!isTerminating || task.NodeId is not { } node || _table.Find(node.Value) is not { } source)
+            if (!isTerminating || task.NodeId is not { } node || Nodes.Find(node.Value) is not { } source)
                 continue;
             var load = LoadOf([task]);
             source.Load!.Baseline -= load.Freed;
@@ -66,10 +64,8 @@ internal sealed class RebalancingCycle
     public TaskMove? MoveOffOverloaded(Service service, ServiceTask task, Candidate source)
     {
         _rankings.Trim();
-        return FindMove(SchedulingRequest.Of(service, _state), task, source, isOverloaded: true) is { } found
-            && StateAfter(task, found) is { } state
-            ? ApplyMove(service, task, found, state)
-            : null;
+        var found = FindMove(SchedulingRequest.Of(service, _state), task, source, isOverloaded: true);
+        return found is not null && StateAfter(task, found) is { } next ? ApplyMove(service, task, found, next) : null;
     }
 
     /// <returns>null if no move is worthwhile</returns>
@@ -78,14 +74,14 @@ internal sealed class RebalancingCycle
         _rankings.Trim();
         var request = SchedulingRequest.Of(service, _state);
         // The youngest task on each node, which has the least to lose.
-        var tasks = _state.TasksOf(service.Id).Values.Where(MayMove)
+        var youngest = _state.TasksOf(service.Id).Values.Where(MayMove)
             .GroupBy(task => task.NodeId!.Value.Value, StringComparer.Ordinal)
             .ToDictionary(node => node.Key, node => node.OrderByDescending(task => task.Meta.CreatedAt)
                 .ThenBy(task => task.Key, StringComparer.Ordinal).First(), StringComparer.Ordinal);
-        foreach (var source in FullestFirst(tasks.Keys, SchedulerViewOf(request)).Take(MaxSources))
-            if (FindMove(request, tasks[source.Node.Key], source, isOverloaded: false) is { } found
-                && StateAfter(tasks[source.Node.Key], found) is { } state)
-                return ApplyMove(service, tasks[source.Node.Key], found, state);
+        foreach (var source in FullestFirst(youngest.Keys, SchedulerViewOf(request)).Take(MaxSourceNodesPerMove))
+            if (FindMove(request, youngest[source.Node.Key], source, isOverloaded: false) is { } found
+                && StateAfter(youngest[source.Node.Key], found) is { } state)
+                return ApplyMove(service, youngest[source.Node.Key], found, state);
         return null;
     }
 
@@ -105,37 +101,34 @@ internal sealed class RebalancingCycle
     }
 
     /// <summary>The old task still runs, so its replacement cannot reuse its cluster-wide resources.</summary>
-    private Candidate? PlaceReplacement(TaskGroupContext group, Candidate source) =>
-        NodeFilters.Cluster.PassAll(group, source)
-            ? new RankedPlacement(group, _rankings.For(group), _table).PlaceNext()
+    private Candidate? PlaceReplacement(TaskGroupContext context, Candidate source) =>
+        NodeFilters.Cluster.PassAll(context, source)
+            ? new RankedPlacement(context, _rankings.For(context), Nodes).PlaceNext()
             : null;
 
     /// <summary>The load that a move frees on the source, and adds to the target. A sample may be unusually low, so the
-    /// added load is at least the service's typical usage.</summary>
+    /// added load is at least the service's average usage.</summary>
     private LoadMove LoadOf(IEnumerable<ServiceTask> tasks)
     {
         var (freed, added) = (default(LoadVector), default(LoadVector));
         foreach (var task in tasks)
         {
-            var expected = _table.Loads.ExpectedUsageOf(task);
-            var sampled = _table.Loads.SampleOf(task) ?? expected;
+            var expected = Nodes.Loads.ExpectedUsageOf(task);
+            var sampled = Nodes.Loads.SampleOf(task) ?? expected;
             (freed, added) = (freed + sampled, added + sampled.AtLeast(expected));
         }
         return new(freed, added);
     }
 
     /// <summary>Sorts by the service's task count per topology domain, then per node, then by node rank.</summary>
-    private Candidate[] FullestFirst(IEnumerable<string> nodes, TaskGroupContext group)
+    private Candidate[] FullestFirst(IEnumerable<string> nodes, TaskGroupContext context)
     {
-        var domainCounts = new TopologyCounts(group, _rankings.For(group));
-        var sorted = nodes.Select(_table.Find).OfType<Candidate>().OrderBy(_ => 0);
-        for (var level = 0; level < group.Request.SpreadKeys.Length; level++)
-        {
-            var depth = level;
-            sorted = sorted.ThenByDescending(node => domainCounts.Of(node)[depth]);
-        }
-        return sorted.ThenByDescending(group.ActiveTasksOn)
-            .ThenByDescending(node => NodeRank.Of(group.Request, node) with { SoftViolations = 0, TieBreaker = 0 })
+        var domainCounts = new TopologyCounts(context, _rankings.For(context));
+        var sorted = nodes.Select(Nodes.Find).OfType<Candidate>().OrderBy(_ => 0);
+        foreach (var level in Enumerable.Range(0, context.Request.SpreadKeys.Length))
+            sorted = sorted.ThenByDescending(node => domainCounts.Of(node)[level]);
+        return sorted.ThenByDescending(context.ActiveTasksOn)
+            .ThenByDescending(node => NodeRank.Of(context.Request, node) with { SoftViolations = 0, TieBreaker = 0 })
             .ThenBy(node => node.Index).ToArray();
     }
 
@@ -143,11 +136,11 @@ internal sealed class RebalancingCycle
     private FoundMove? FindMove(SchedulingRequest request, ServiceTask task, Candidate source, bool isOverloaded)
     {
         var load = TakeOffNode(request, task, source);
-        var group = SchedulerViewOf(request, source);
-        var target = PlaceReplacement(group, source);
+        var context = SchedulerViewOf(request, source);
+        var target = PlaceReplacement(context, source);
         var move = target is null || target == source
             ? null
-            : MoveIfBetter(request, task, source, target, group.LastAllocation, load, isOverloaded);
+            : MoveIfBetter(request, task, source, target, context.LastAllocation, load, isOverloaded);
         ResetNode(source);
         // A nominated node is reserved for a pending task, so the replacement might be placed on the source again.
         return move is null || _nominatedNodes.Contains(move.Target.Node.Id) ? null : move;
@@ -158,31 +151,33 @@ internal sealed class RebalancingCycle
         LoadMove load, bool isOverloaded)
     {
         ResetNode(target); // undoes the trial placement, so that both nodes are compared without the task
-        var (group, dependsOnLoad) = (SchedulerViewOf(request, source), false);
-        var reason = MoveReason.Of(group, new TopologyCounts(group, _rankings.For(group)), source, target,
-            isShared: _state.DependentTasksOf(task.Id).Count > 0, byLoad: request.Estimate is null ? null : LoadReason);
+        var (context, dependsOnLoad) = (SchedulerViewOf(request, source), false);
+        var usesLoadStrategy = request.Estimate is not null;
+        var reason = MoveReason.Of(context, new TopologyCounts(context, _rankings.For(context)), source, target,
+            isShared: _state.DependentTasksOf(task.Id).Count > 0, byLoad: usesLoadStrategy ? LoadReason : null);
         return reason is null ? null : new FoundMove(target, allocation, reason, load, dependsOnLoad);
 
+        // MoveReason calls this only if soft constraints and topology spread do not decide.
         string? LoadReason()
         {
             dependsOnLoad = true;
             if (_scope.LoadSources?.Contains(source.Node.Id) == false)
                 return null;
-            return isOverloaded ? load.ReasonToOffload(source, target) : load.ReasonToSpread(group, source, target);
+            return isOverloaded ? load.ReasonToOffload(source, target) : load.ReasonToSpread(context, source, target);
         }
     }
 
-    /// <summary>Subtracts the task from the source's usage and load. <see cref="ResetNode"/> undoes this.</summary>
+    /// <summary>Begins a trial move: subtracts the task from the source's reservations and load.</summary>
     private LoadMove TakeOffNode(SchedulingRequest request, ServiceTask task, Candidate source)
     {
         var load = default(LoadMove);
-        if (_table.Loads.IsActive)
+        if (Nodes.Loads.IsActive)
         {
             load = LoadOf(SharedTasks.AllDependentsOf(task, _state).Append(task));
             source.Load!.Used -= load.Freed;
         }
         source.Allocated = source.Allocated.WithTask(request.Spec, task, -1);
-        _table.ChangeLog.Add(source.Index); // makes the cached node rankings (_pools) update this node
+        Nodes.ChangeLog.Add(source.Index); // makes the cached node rankings update this node
         return load;
     }
 
@@ -224,14 +219,14 @@ internal sealed class RebalancingCycle
 
     private TaskMove ApplyMove(Service service, ServiceTask task, FoundMove found, StateSnapshot after)
     {
-        var source = _table.Find(task.NodeId!.Value.Value)!;
+        var source = Nodes.Find(task.NodeId!.Value.Value)!;
         var dependentNodes = SharedTasks.AllDependentsOf(task, _state)
-            .Select(dependent => after.Task(dependent.Id)!.NodeId).Select(node => _table.Find(node!.Value.Value)!);
+            .Select(dependent => after.Task(dependent.Id)!.NodeId).Select(node => Nodes.Find(node!.Value.Value)!);
         _state = after;
-        _colocation = new Colocation(_state, _table);
+        _colocation = new Colocation(_state, Nodes);
         _networks = new CycleNetworks(_state, new TaskAddresses(_state));
         _movedTasks.Add(task.Key);
-        if (_table.Loads.IsActive)
+        if (Nodes.Loads.IsActive)
         {
             source.Load!.Baseline -= found.Load.Freed;
             found.Target.Load!.Baseline += found.Load.Added;
@@ -244,22 +239,21 @@ internal sealed class RebalancingCycle
         };
     }
 
-    /// <summary>The scheduler's view of all nodes for this service, in the simulated state.</summary>
+    /// <summary>The scheduler's per-node state for this service, such as task counts, in the simulation.</summary>
     private TaskGroupContext SchedulerViewOf(SchedulingRequest request, Candidate? vacated = null)
     {
-        var group = new TaskGroupContext(request, _table, _colocation, _networks).LoadFromState(_state, _now);
+        var context = new TaskGroupContext(request, Nodes, _colocation, _networks).LoadFromState(_state, _now);
         if (vacated is not null)
-            group.AddTerminating(vacated.Node.Key);
-        return group;
+            context.AddTerminating(vacated.Node.Key);
+        return context;
     }
 
-    /// <summary>Undoes tentative changes to the node's usage and load.</summary>
     private void ResetNode(Candidate candidate)
     {
         candidate.Allocated = _state.AllocatedOn(candidate.Node.Id);
         if (candidate.Load is { } load)
             load.Used = load.Baseline;
-        _table.ChangeLog.Add(candidate.Index);
+        Nodes.ChangeLog.Add(candidate.Index);
     }
 
     private sealed record FoundMove(

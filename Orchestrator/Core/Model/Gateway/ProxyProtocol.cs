@@ -2,10 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// The configuration of a node's HTTP proxy, which is both the gateway (ingress for domains) and the service mesh
-/// (calls between services). An older proxy may still drain its connections, so these records only gain fields.
-/// </summary>
+/// <summary>The configuration that a node's daemon sends to its HTTP proxy, which is both the gateway (ingress for
+/// domains) and the service mesh. An older proxy may still be draining, so these records only gain fields.</summary>
 [MessagePackObject]
 public sealed record ProxyConfig
 {
@@ -96,12 +94,12 @@ public sealed record ProxyTask
     /// <inheritdoc cref="RoutedTask.HttpPort"/>
     [Key(3)] public int HttpPort { get; init; }
 
-    /// <inheritdoc cref="RoutedTask.Revision"/>
     [Key(4)] public ulong Revision { get; init; }
 
     /// <inheritdoc cref="RoutedTask.IsSuspended"/>
     [Key(5)] public bool IsSuspended { get; init; }
 
+    /// <summary>For a task of an earlier revision: overrides of each route's port and protocol.</summary>
     [Key(6)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
 
     [Key(7)] public bool IsRemote { get; init; }
@@ -122,7 +120,6 @@ public sealed record ProxyCaller
     [Key(3)] public ImmutableArray<string> Addresses { get; init; } = [];
 }
 
-/// <summary>The certificate that the gateway presents for one host of its routes.</summary>
 [MessagePackObject]
 public sealed record ServedCertificate
 {
@@ -132,7 +129,7 @@ public sealed record ServedCertificate
     /// <summary>PEM, leaf first.</summary>
     [Key(1)] public string Chain { get; init; } = "";
 
-    /// <summary>PEM. A secret: never logged, and sealed on disk.</summary>
+    /// <summary>PEM. A secret: never logged, and encrypted on disk.</summary>
     [Key(2)] public string PrivateKey { get; init; } = "";
 
     public override string ToString() => $"certificate for {Host}";
@@ -142,7 +139,7 @@ public sealed record ServedCertificate
 [MessagePackObject]
 public sealed record ProxyRequest
 {
-    /// <summary>If set, the proxy applies it before it responds.</summary>
+    /// <summary>If set, the proxy applies this configuration before it responds.</summary>
     [Key(0)] public ProxyConfig? Config { get; init; }
 
     [Key(1)] public bool WantsTraffic { get; init; }
@@ -150,7 +147,7 @@ public sealed record ProxyRequest
     /// <summary>Requests <see cref="ProxyReport.Load"/>, which is much smaller than the traffic counters.</summary>
     [Key(2)] public bool WantsLoad { get; init; }
 
-    /// <summary>The connection stays open, and receives reports with only <see cref="ProxyReport.Activations"/>.</summary>
+    /// <summary>Keeps the connection open, for reports with only <see cref="ProxyReport.Activations"/>.</summary>
     [Key(3)] public bool WatchesActivations { get; init; }
 
     [Key(4)] public NodeContact Contact { get; init; }
@@ -175,13 +172,13 @@ public enum NodeContact
 [MessagePackObject]
 public sealed record ProxyReport
 {
-    /// <summary>Differs for every process.</summary>
+    /// <summary>Identifies the proxy process.</summary>
     [Key(0)] public string Instance { get; init; } = "";
 
-    /// <summary>It no longer listens, and exits when its connections have closed.</summary>
+    /// <summary>The proxy no longer listens, and exits when its connections have closed.</summary>
     [Key(1)] public bool IsDraining { get; init; }
 
-    /// <summary>Parts of the configuration that it cannot use, such as a certificate that does not load.</summary>
+    /// <summary>Parts of the configuration that the proxy cannot use, such as an invalid certificate.</summary>
     [Key(2)] public ImmutableArray<string> Problems { get; init; } = [];
 
     [Key(3)] public ImmutableArray<RequestCounters> Requests { get; init; } = [];
@@ -190,6 +187,7 @@ public sealed record ProxyReport
 
     [Key(5)] public int Connections { get; init; }
 
+    /// <summary>Requests to the gateway that matched no route.</summary>
     [Key(6)] public long Unrouted { get; init; }
 
     /// <summary>Tasks that the circuit breaker has ejected.</summary>
@@ -248,14 +246,15 @@ public sealed record RequestCounters
     /// <summary>Five counts, for the status classes 1xx to 5xx. A client that left counts as 4xx.</summary>
     [Key(2)] public ImmutableArray<long> Statuses { get; init; } = [];
 
-    /// <summary>By the time to the response headers; not cumulative.</summary>
+    /// <summary>A histogram of the time to the response headers; not cumulative.</summary>
     [Key(3)] public ImmutableArray<long> Buckets { get; init; } = [];
 
+    /// <summary>The sum of the latencies in the histogram.</summary>
     [Key(4)] public double Seconds { get; init; }
 
     [Key(5)] public long Retries { get; init; }
 
-    /// <summary>Refused by a rate or concurrency limit.</summary>
+    /// <summary>Rejected by a rate or concurrency limit.</summary>
     [Key(6)] public long Limited { get; init; }
 }
 
@@ -265,23 +264,18 @@ public sealed record AttemptCounters
 {
     [Key(0)] public required ServiceId Service { get; init; }
 
-    /// <inheritdoc cref="RoutedTask.Revision"/>
     [Key(1)] public ulong Revision { get; init; }
 
     [Key(2)] public long Attempts { get; init; }
 
-    /// <summary>
-    /// Status 5xx, a gRPC server error, a timeout, a failed connection, or a client that gave up waiting. A response
-    /// that fails midway is added here later than to <see cref="Attempts"/>.
-    /// </summary>
+    /// <summary>Status 5xx, a gRPC server error, a timeout, a failed connection, or a client that gave up waiting.
+    /// A response that fails midway is added here later than to <see cref="Attempts"/>.</summary>
     [Key(3)] public long Failures { get; init; }
 }
 
-/// <summary>
-/// The files of the access log. Each line is a JSON object with the fields Time (RFC 3339, at the end of the request),
-/// ServiceId, Service, Namespace, Caller, Client, Method, Scheme, Host, Path (without the query, which may hold
-/// secrets), Protocol, Status, DurationMs, Task, Attempts and Error. The last three may be absent.
-/// </summary>
+/// <summary>The files of the access log. Each line is a JSON object with the fields Time (RFC 3339, at the end of the
+/// request), ServiceId, Service, Namespace, Caller, Client, Method, Scheme, Host, Path (without the query, which may
+/// hold secrets), Protocol, Status, DurationMs, Task, Attempts and Error. The last three may be absent.</summary>
 public static class AccessLogFiles
 {
     public const long MaxBytes = 16 * 1024 * 1024;

@@ -11,10 +11,9 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Audit;
 
-/// <summary>
-/// Middleware that writes the audit log; it runs first. It records changes, upgraded connections (exec), reads of keys
-/// and files, and denials, just before the response starts. A stream can still fail, so it is recorded when it ends.
-/// </summary>
+/// <summary>Middleware that writes the audit log; it runs first. It records changes, upgraded connections (exec), reads
+/// of keys and files, and denials, just before the response starts. A stream can still fail after that, so it is
+/// recorded when it ends.</summary>
 /// <param name="hasSecretPaths">URLs contain the credential, as for deploy webhooks; a wrong one gets a 404</param>
 internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool hasSecretPaths = false)
 {
@@ -34,8 +33,8 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     /// <summary>Trusts <see cref="FromHeader"/> only on the daemon's own Unix socket, and only with a token.</summary>
     public static string ClientOf(HttpContext http)
     {
-        var isDaemonSocket = http.Connection.RemoteIpAddress is null && RawConnection.KindOf(http) == ApiSocketKind.Daemon;
-        if (isDaemonSocket && http.Request.Headers.ContainsKey(ApiAuthenticator.TokenHeader)
+        var isTrusted = http.Connection.RemoteIpAddress is null && RawConnection.KindOf(http) == ApiSocketKind.Daemon;
+        if (isTrusted && http.Request.Headers.ContainsKey(ApiAuthenticator.TokenHeader)
             && IPAddress.TryParse(http.Request.Headers[FromHeader].ToString(), out var browser))
             return browser.ToString();
         return http.Features.Get<RawConnection>() is { } connection ? connection.Peer ??= PeerOf(http) : PeerOf(http);
@@ -71,8 +70,9 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         var result = ResultOf(http, target, status, isAnonymous: caller == Caller.Anonymous);
         if (target.IsDryRun || !IsRecorded(http.RequiredPermission(), http, result))
             return;
-        var wasAbortedEarly = result == AuditEntry.Aborted && target is { Name: null, HasProposed: false };
-        if ((result is AuditEntry.Denied or AuditEntry.Failed || wasAbortedEarly) && !FailureBucketOf(caller).TryTake())
+        var wasAbortedBeforeWrite = result == AuditEntry.Aborted && target is { Name: null, HasProposed: false };
+        var isFailure = result is AuditEntry.Denied or AuditEntry.Failed || wasAbortedBeforeWrite;
+        if (isFailure && !FailureBucketOf(caller).TryTake())
         {
             log.CountDropped();
             return;
@@ -100,6 +100,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
             Time = api.Time.GetUtcNow(), User = caller.Name, From = ClientOf(http),
             Namespace = !isAnonymous && IsInCallersNamespace(caller, permission) ? caller.Namespace : "",
             Action = permission?.ToString() ?? "",
+            // Prefer the name that the handler set, then the names of the changed objects, then the requested name.
             Target = Sanitize(target.Name ?? target.Changed ?? (redactsPath ? "" : RequestedName(http, target))),
             Request = Sanitize($"{http.Request.Method} {path}"),
             Result = result, Status = result == AuditEntry.Aborted ? 0 : status,
@@ -136,7 +137,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     {
         var text = RequestedNames.OfUrl(http);
         if (text.Length == 0)
-            return target.Requested;
+            return target.Requested; // the name in the request's body
         if (api.Manager is not { } manager || http.RequiredPermission() is not { } permission)
             return text;
         return AuditNames.OfId(permission, manager.For(http).State, text) ?? text;
@@ -149,7 +150,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         // Previews change nothing. A web UI command sends API requests of its own, which are recorded.
         null or { Kind: "command" } or { Verb: Verb.Plan } => false,
         { Kind: "exec" or "port-forward" or "task-archive" } when HttpMethods.IsGet(http.Request.Method) =>
-            result != AuditEntry.Ok, // without an upgrade, these routes only name the task
+            result != AuditEntry.Ok, // Ok means no upgrade, so the request only looked up the task
         { Verb: Verb.Read, Kind: var kind } => kind is "join-token" or "encryption-key" or "container-file",
         // Polling a drain or the cluster's backups requires a write permission, but changes nothing.
         { Kind: "node" or "backup" } when HttpMethods.IsGet(http.Request.Method) => false,
@@ -168,7 +169,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         if (http.Connection.RemoteIpAddress is { } address)
             return ClientAddress.Unmap(address).ToString();
         if (RawConnection.KindOf(http) != ApiSocketKind.Daemon)
-            return "task socket";
+            return "task socket"; // the API socket that is mounted into tasks
         return UserIdOf(http.Features.Get<IConnectionSocketFeature>()?.Socket) is { } id ? $"uid {id}" : "socket";
     }
 

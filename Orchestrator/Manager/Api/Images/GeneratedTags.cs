@@ -7,14 +7,16 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <summary>
-/// Resolves <c>STACK_SERVICE:latest</c>, the tag generated for an image that a stack builds and pushes directly to the
-/// nodes. Clients of version 0.3 push under this shared tag, which is the same in all namespaces. Later clients push
-/// under a private name that includes the namespace. Scripts still use the shared tag for either image. Pure.
-/// </summary>
+/// <summary>Resolves the tag that is generated for an image that a stack builds and pushes directly to the nodes.
+/// Clients of version 0.3 push under a shared tag, such as <c>shop_web:latest</c>, which is the same in all namespaces.
+/// Later clients push under a private tag, such as <c>swarmnet-ns_blue_shop_web:latest</c> in the namespace blue.
+/// Scripts use the shared tag, whichever client pushed the image. Pure.</summary>
+/// <remarks>The state is filtered to the namespace <c>state.Scope</c>, or not filtered if that is null.</remarks>
 internal static class GeneratedTags
 {
-    /// <summary>Resolves any pushed tag for the state's namespace; null if the name was not pushed.</summary>
+    /// <summary>Resolves a name to the first of these that applies: (1) the private image that
+    /// <see cref="PrivateBuildFor"/> selects; (2) the image that this namespace has deployed, if another namespace has
+    /// since pushed under the same shared tag; (3) the latest push. Null if the name was not pushed.</summary>
     public static RegistryImage? Find(StateSnapshot state, ImageName name)
     {
         if (PrivateBuildFor(state, name) is { } build)
@@ -22,9 +24,8 @@ internal static class GeneratedTags
         var latest = ImageCatalog.Find(state, name);
         if (latest is null || name.Digest.Length > 0 || state.Scope is null)
             return latest;
-        // A service built by a 0.3 client keeps its image when another namespace builds one with the same name.
         var tag = PushedReference.TagOf(name);
-        var deployedImage = state.Services.Values.Where(service => IsGeneratedTagOf(service.Spec, tag))
+        var deployedImage = state.Services.Values.Where(service => IsSharedTagOf(service.Spec, tag))
             .SelectMany(service => BuiltImages.Uses(service.Spec, tag))
             .FirstOrDefault(used => PushedReference.IsPushed(used.Text));
         if (deployedImage is null || !IsBuildOfOtherNamespace(state, tag, latest.Digest))
@@ -32,8 +33,7 @@ internal static class GeneratedTags
         return ImageCatalog.Find(state, deployedImage) ?? latest with { Digest = deployedImage.Digest };
     }
 
-    /// <summary>Replaces shared tags with the namespace's private names, and pins pushed tags to digests.</summary>
-    /// <param name="state">as the service's namespace sees it</param>
+    /// <summary>Replaces shared tags with the namespace's private tags, and pins pushed images to digests.</summary>
     /// <param name="stored">null for a new service; its images stay as they are if the spec repeats them</param>
     /// <exception cref="ApiException">an untrusted build would get the service's host or API access</exception>
     public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
@@ -59,27 +59,26 @@ internal static class GeneratedTags
         return ImageCatalog.Pin(state, spec, stored);
     }
 
-    /// <summary>Resolves a shared tag to this namespace's private build. The shared image takes precedence if it is
-    /// at least as new, unless it is the build of another namespace.</summary>
-    /// <returns>the private name with its digest; null if the name does not resolve to a private build</returns>
+    /// <summary>Resolves a shared tag to this namespace's private image. If an image was also pushed under the shared
+    /// tag, the private one wins only if it is newer, or if another namespace built the shared one.</summary>
+    /// <returns>the private tag with its digest; null if there is no private image, or if the shared one wins</returns>
     public static ImageName? PrivateBuildFor(StateSnapshot state, ImageName name)
     {
-        if (state.Scope is not { } ns || PrivateNameOf(ns, name) is not { } privateName
-            || ImageCatalog.Resolve(state, privateName) is not { } build)
+        if (state.Scope is not { } ns || PrivateNameOf(ns, name) is not { } privateTag
+            || ImageCatalog.Resolve(state, privateTag) is not { } own)
             return null;
         var shared = ImageCatalog.Resolve(state, name);
         if (shared is null)
-            return build.Name;
+            return own.Name;
         if (name.Digest.Length > 0)
             return null; // the digest names the shared image
-        var prefersPrivate = build.Image.TaggedAt > shared.Image.TaggedAt
-            || IsBuildOfOtherNamespace(state, shared.Tag, shared.Name.Digest);
-        return prefersPrivate ? build.Name : null;
+        var isOwnNewer = own.Image.TaggedAt > shared.Image.TaggedAt;
+        return isOwnNewer || IsBuildOfOtherNamespace(state, shared.Tag, shared.Name.Digest) ? own.Name : null;
     }
 
-    /// <summary>A generated tag has an underscore, so it cannot shadow an official image of Docker Hub.</summary>
+    /// <summary>Makes a shared tag private. Requires an underscore, so it shadows no official Docker image.</summary>
     /// <param name="ns">the namespace in its stored form: empty for the default one</param>
-    /// <returns>null if the name does not have the form of a generated tag</returns>
+    /// <returns>null unless the name has the form of a shared tag, <c>STACK_SERVICE:latest</c></returns>
     public static ImageName? PrivateNameOf(string ns, ImageName name)
     {
         var looksGenerated = name.Name.Contains('_', StringComparison.Ordinal) && name.Tag is "" or "latest";
@@ -89,19 +88,19 @@ internal static class GeneratedTags
         if (tag.Contains('/', StringComparison.Ordinal) || PrivateImages.OwnerOf(tag) is not null)
             return null;
         var digest = name.Digest.Length > 0 ? $"@{name.Digest}" : "";
-        return ImageName.TryParse(PrivateImages.NameOf(Namespaces.FromStored(ns), tag) + digest, out var privateName)
-            ? privateName
-            : null;
+        var privateTag = PrivateImages.NameOf(Namespaces.FromStored(ns), tag);
+        return ImageName.TryParse(privateTag + digest, out var privateName) ? privateName : null;
     }
 
-    private static bool IsGeneratedTagOf(ServiceSpec spec, string tag) => spec.Labels.ContainsKey(StackLabels.Namespace)
+    private static bool IsSharedTagOf(ServiceSpec spec, string tag) =>
+        spec.Labels.ContainsKey(StackLabels.Namespace) // Docker's label for the name of the stack
         && tag.Equals($"{spec.Name}:latest", StringComparison.OrdinalIgnoreCase);
 
     private static bool IsBuildOfOtherNamespace(StateSnapshot state, string tag, string digest) =>
         !WasDeployedIn(state, tag, digest) && WasDeployedIn(state.AllNamespaces, tag, digest);
 
     private static bool WasDeployedIn(StateSnapshot state, string tag, string digest) =>
-        state.Revisions.Values.Any(revision => IsGeneratedTagOf(revision.Spec, tag)
+        state.Revisions.Values.Any(revision => IsSharedTagOf(revision.Spec, tag)
             && BuiltImages.Uses(revision.Spec, tag).Any(used => used.Digest == digest));
 
     /// <summary>A service that shares the network or volumes of another service counts as having its access.</summary>

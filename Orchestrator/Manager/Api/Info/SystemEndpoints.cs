@@ -24,14 +24,11 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         routes.MapGet("/swarmnet/v1/features", FeaturesAsync).Requires(Verb.Read, "api");
     }
 
-    private Task FeaturesAsync(HttpContext http) => Respond.JsonAsync(
-        http,
-        new FeaturesDto
-        {
-            Pods = true, Format = Transaction.CurrentFormat, ClusterFormat = context.Manager?.Store.Current.Format ?? 0,
-            Index = context.Manager?.Store.Current.Index ?? 0,
-        },
-        FeatureJson.Wire.FeaturesDto);
+    private Task FeaturesAsync(HttpContext http) => Respond.JsonAsync(http, new FeaturesDto
+    {
+        Pods = true, Format = Transaction.CurrentFormat, ClusterFormat = context.Manager?.Store.Current.Format ?? 0,
+        Index = context.Manager?.Store.Current.Index ?? 0,
+    }, FeatureJson.Wire.FeaturesDto);
 
     private async Task PingAsync(HttpContext http)
     {
@@ -54,15 +51,14 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
     private async Task InfoAsync(HttpContext http)
     {
         var nodeInfo = InfoMapper.ToDto(context, time.GetUtcNow());
-        // The engine's counts include the containers and images of all namespaces.
         var isClusterWide = Caller.Of(http).Has(new Permission(Verb.Read, "info"), Namespaces.All);
-        if (!isClusterWide)
-            nodeInfo = nodeInfo with { Containers = 0, ContainersRunning = 0, ContainersStopped = 0, Images = 0 };
-        // Our CLI, which sends no User-Agent, reads this route in many commands and must not wait for the engine.
-        else if (EngineForTaskSocket(http) is null && http.Request.Headers.UserAgent.Count > 0)
-            await AddCountsAsync(nodeInfo, http.RequestAborted);
-        if (!isClusterWide || EngineForTaskSocket(http) is not { } engine)
+        var engine = isClusterWide ? EngineForTaskSocket(http) : null;
+        if (engine is null)
         {
+            if (!isClusterWide) // the counts would include the containers and images of other namespaces
+                nodeInfo = nodeInfo with { Containers = 0, ContainersRunning = 0, ContainersStopped = 0, Images = 0 };
+            else if (http.Request.Headers.UserAgent.Count > 0) // our CLI sends none, and must not wait for the engine
+                await AddCountsAsync(nodeInfo, http.RequestAborted);
             await Respond.JsonAsync(http, nodeInfo, WireJson.Default.InfoDto);
             return;
         }
@@ -102,7 +98,8 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         await JsonTree.RespondAsync(http, version);
     }
 
-    /// <summary>Null except on a task socket. Tools there need the engine's version to select features.</summary>
+    /// <summary>A task socket is mounted into tasks in place of Docker's socket. Tools that use it select features by
+    /// the Docker engine's version, so they get the engine's responses. Null on the daemon's own socket.</summary>
     private NodeEngine? EngineForTaskSocket(HttpContext http) =>
         RawConnection.KindOf(http) == ApiSocketKind.Daemon ? null : context.Engines.For(http).Clients.Local;
 }

@@ -1,7 +1,8 @@
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>Builds a node's DNS table: each network's names, and each client's networks and settings. Pure.</summary>
-/// <remarks>A client is a local task or standalone container. A task "serves" while it is ready for traffic.</remarks>
+/// <remarks>A client is a local task or standalone container. Three maps describe it, keyed by its IP: <c>Askers</c>
+/// has its network search order, <c>Clients</c> its upstream servers, and <c>Callers</c> its own identity.</remarks>
 internal static class DnsTables
 {
     /// <param name="view">the cluster's networks, services and tasks, as the managers last sent them</param>
@@ -37,15 +38,15 @@ internal static class DnsTables
         var upstreams = prepared.ToDictionary(task => task.Task, task => UpstreamsOf(
             task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.EngineDriver.Length > 0),
             task.IsStandalone));
-        var ownServices = new OwnServices(view, local);
+        var ownServices = new OwnServices(view, local); // the records for a task that looks up its own service
         foreach (var task in prepared)
         {
             var addresses = task.Addresses.ToArray();
             AddClient(addresses, stack: "", ns: null, task.IsStandalone, upstreams[task.Task]);
-            SetCaller(table, addresses, new(Stack: "", Self: null, ownServices.Of(task.Service, addresses)));
+            SetIdentity(table, addresses, new(Stack: "", Self: null, ownServices.Of(task.Service, addresses)));
         }
-        // The managers' tasks are added last and win, because `joining` may list a stopped task whose IP was reused.
-        foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0))
+        // The managers' tasks are added last and win, because `prepared` may list a stopped task whose IP was reused.
+        foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0)) // 0: unknown
         {
             var stack = view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "";
             AddClient(
@@ -53,42 +54,43 @@ internal static class DnsTables
                 upstreams.GetValueOrDefault(task.Id)
                     ?? UpstreamsOf(task.Nameservers, task.HasEngineNetwork, task.IsStandalone));
             var own = ownServices.Of(task.Service, [.. task.Addresses]);
-            SetCaller(table, task.Addresses, new(view.Names.IsEmpty ? "" : stack, OwnNameOf(task, local), own));
+            SetIdentity(table, task.Addresses, new(view.Names.IsEmpty ? "" : stack, FqdnOf(task, local), own));
         }
 
         void AddClient(
-            IEnumerable<NetworkAddress> addresses, string stack, string? ns, bool isStandalone, DnsClient? client)
+            IEnumerable<NetworkAddress> addresses, string stack, string? ns, bool isStandalone, DnsClient? upstream)
         {
             var localAddresses = addresses.Where(address => local.ContainsKey(address.Network)).ToArray();
+            // A network that namespaces share has a separate view of its names for each namespace.
             var searchOrder = localAddresses.Select(address => local[address.Network])
                 .OrderByDescending(network => stack.Length > 0 && network.Stack == stack) // own stack's networks first
                 .Select(network => shared.ViewKeyOf(network, isStandalone ? network.Namespace : ns)).ToArray();
             foreach (var ip in IpsOf(localAddresses))
             {
-                table.Askers[ip] = searchOrder; // the networks on which this client's queries are resolved
-                if (client is null)
+                table.Askers[ip] = searchOrder;
+                if (upstream is null)
                     table.Clients.Remove(ip);
                 else
-                    table.Clients[ip] = client;
+                    table.Clients[ip] = upstream;
             }
         }
     }
 
     /// <summary>Stores a task's own stack, name and service, because some names resolve differently for it.</summary>
-    private static void SetCaller(DnsTable table, IEnumerable<NetworkAddress> addresses, DnsCaller caller)
+    private static void SetIdentity(DnsTable table, IEnumerable<NetworkAddress> addresses, DnsCaller identity)
     {
         foreach (var ip in IpsOf(addresses))
-            if (caller is { Stack: "", Self: null, Service: null })
+            if (identity is { Stack: "", Self: null, Service: null })
                 table.Callers.Remove(ip);
             else
-                table.Callers[ip] = caller;
+                table.Callers[ip] = identity;
     }
 
     private static IEnumerable<string> IpsOf(IEnumerable<NetworkAddress> addresses) =>
         addresses.SelectMany(address => new[] { address.Address, address.Address6 }).Where(ip => ip.Length > 0);
 
     /// <summary>The task's own full name, with its address on its first network, as in its hosts file.</summary>
-    private static DnsSelf? OwnNameOf(RoutedTask task, Dictionary<NetworkId, RoutedNetwork> local) =>
+    private static DnsSelf? FqdnOf(RoutedTask task, Dictionary<NetworkId, RoutedNetwork> local) =>
         task is { Subdomain.Length: > 0, Addresses: [var address, ..] }
         && local.TryGetValue(address.Network, out var network)
             ? new DnsSelf(
@@ -178,8 +180,8 @@ internal static class DnsTables
         }
     }
 
-    /// <summary>Whether DNS lists the task's address. It lists ready tasks, or one starting task while none is ready.
-    /// With publishNotReadyAddresses, it lists every task that should be running.</summary>
+    /// <summary>Whether DNS lists the task's address. It lists ready tasks, or the task <c>service.Starting</c> while
+    /// none is ready. With publishNotReadyAddresses, it lists every task that should be running.</summary>
     private static bool IsListed(RoutedService service, RoutedTask task) =>
         task.IsReady || task.Id == service.Starting || (service.PublishesNotReady && task.IsDesired);
 

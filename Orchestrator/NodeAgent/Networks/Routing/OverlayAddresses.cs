@@ -3,8 +3,10 @@ using System.Net.Sockets;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>The addresses inside the routers: each node's network namespace for overlay traffic.</summary>
-/// <remarks>They are fixed or derived from a node's number, and invisible to tasks and outside the host.</remarks>
+/// <summary>The addresses inside the routers. A router is a node's network namespace for overlay traffic. The ingress
+/// node receives a request for a published port, and forwards it over VXLAN to the task's node. That node reads the
+/// ingress node's number from the source MAC, and sends the replies back there.</summary>
+/// <remarks>All are fixed or derived from a node's number. They are invisible to tasks and outside the host.</remarks>
 internal static class OverlayAddresses
 {
     /// <summary>The host's and the router's ends of the veth pair between them.</summary>
@@ -13,20 +15,20 @@ internal static class OverlayAddresses
     internal const string Host6 = "fd77::1";
     internal const string Router6 = "fd77::2";
 
-    /// <summary>An entry is the DNAT target in the router for the ports published on one host address.</summary>
+    /// <summary>Each host address with published ports is translated (DNAT) to its own address in the router.</summary>
     internal const int MaxDnatTargets = 64;
     internal const string DnatTargets4 = "169.254.77.64/26";
     internal const string DnatTargets6 = "fd77::1:0/112";
 
     internal const string DnsAddress = "169.254.77.53";
 
-    /// <summary>Stands for the node that received a client's request. nftables sets the real MAC on egress.</summary>
+    /// <summary>The destination MAC of replies to the ingress node. nftables sets the real MAC on egress.</summary>
     internal const string PlaceholderMac = "02:73:6e:00:ff:ff";
 
     /// <summary>The VNI of the single VXLAN network that connects all routers.</summary>
     internal const int Vxlan = 29550;
 
-    /// <summary>Whether the host translates published ports to this address.</summary>
+    /// <summary>Checks both the default and the fallback address ranges of the veth pair.</summary>
     internal static bool IsDnatTarget(IPAddress address) => UplinkRange.All.Any(range => range.IsDnatTarget(address));
 
     /// <param name="index">an index below <see cref="MaxDnatTargets"/></param>
@@ -36,7 +38,7 @@ internal static class OverlayAddresses
     /// <summary>The MAC address of a node's router, which is the source of its tasks' frames.</summary>
     internal static string Mac(int node) => $"02:73:6e:00:{node >> 8:x2}:{node & 255:x2}";
 
-    /// <summary>The source MAC of frames that a node forwards for external clients.</summary>
+    /// <summary>The source MAC when a node forwards a request from outside the cluster to a published port.</summary>
     internal static string ClientMac(int node) => $"02:73:6e:80:{node >> 8:x2}:{node & 255:x2}";
 
     /// <summary>The source MAC when a node's tasks call published ports. Version 0.2 does not recognize it.</summary>

@@ -5,13 +5,15 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Tracks the images that swarmnet added to the Docker engine. All others are host images, which it never changes.
-/// An image is pulled, copied from a peer node after a failed pull, or pushed by a client without a registry.
+/// <summary>Tracks the images that swarmnet added to the Docker engine. All others are host images, which it never
+/// changes. An image is pulled, copied from a peer node after a failed pull, or pushed by a client without a registry.
 /// A pushed image cannot be pulled again, so it is protected from <c>docker image prune</c> by a pin (a container that
-/// never starts) or by an archive (a <c>docker save</c> file). Each pushed version has a generated tag, and the latest
-/// also gets the user's tag. A private image belongs to one namespace, and must not reuse another namespace's layers.
-/// </summary>
+/// never starts) or by an archive (a <c>docker save</c> file). A private image belongs to one namespace, and must not
+/// reuse another namespace's layers. <see cref="IImageStore"/> documents the public members and callbacks.</summary>
+/// <remarks>The <see cref="ImageRecord"/> of a pushed image has three names. <c>Pushed</c> is its reference,
+/// <c>app:1@sha256:…</c>. <c>Name</c> is its unique tag in the engine, <c>app:swarmnet-…</c>. <c>Tag</c> is the user's
+/// tag, <c>app:1</c>, which belongs to the latest push. <c>TaggedAt</c> is the time of that push, and is 0 for the
+/// other versions. <c>OwnsTag</c> means that swarmnet has also set the user's tag in this node's engine.</remarks>
 public sealed class ImageStore(EngineClient client, string recordsPath, TimeProvider time, ILogger log) : IImageStore
 {
     /// <summary>Finding shared layers takes one call for each image, so only the newest are examined.</summary>
@@ -31,14 +33,13 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     private readonly ConcurrentDictionary<string, Action<ImageInspectResponse>> _pendingRecords =
         new(StringComparer.Ordinal);
 
-    /// <summary>Serializes the changes to the tags of one repository.</summary>
-    private readonly KeyedLock _repositories = new();
+    private readonly KeyedLock _tagLocks = new(); // one per repository
 
     private volatile bool _usesContainerd;
 
     public ImmutableArray<PushedImage> Pushed =>
     [
-        .. _records.Entries.Where(record => record.Pushed.Length > 0).OrderByDescending(record => record.ArrivedAt)
+        .. _records.Entries.Where(IsPushed).OrderByDescending(record => record.ArrivedAt)
             .Select(record => new PushedImage(
                 record.Pushed, record.TaggedAt, record.Size,
                 new Core.Model.Platform { Os = record.Os, Architecture = record.Architecture })
@@ -90,10 +91,10 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         var header = await ImageTransfer.BeginAsync(transfer, ct);
         if (header.Config.Digest != pushed.Digest)
             throw Rejected($"the data that was sent is not the image {image}");
-        using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(name), ct);
+        using var repositoryLock = await _tagLocks.EnterAsync(RepositoryOf(name), ct);
         var (isStored, blobs) = await TagOrLoadAsync(image, header, transfer, hasSpace, ct);
         if (!isStored)
-            return false;
+            return false; // the sender omitted base layers, and must resend the image with them
         try
         {
             var stored = await _engine.FindAsync(name, ct) ?? throw Rejected("the engine did not store the image");
@@ -149,7 +150,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
 
     public async Task UntagAsync(string tag, CancellationToken ct)
     {
-        using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(tag), ct);
+        using var repositoryLock = await _tagLocks.EnterAsync(RepositoryOf(tag), ct);
         if (await _engine.FindAsync(tag, ct) is { } tagged && OwnsTag(tag, tagged.ID))
             await _engine.RemoveAsync(tag, ct);
         _records.Update(all =>
@@ -165,7 +166,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         foreach (var unused in UnusedImages.Find(_records.Entries, listed, [.. needed, .. used]))
         {
             if (unused.Records.Any(record => time.GetUtcNow() - record.ArrivedAt < minAge)
-                || !shouldRemove(unused.Records.Any(record => record.Pushed.Length > 0)))
+                || !shouldRemove(unused.Records.Any(IsPushed)))
                 continue;
             try
             {
@@ -216,13 +217,13 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         Func<CancellationToken, Task<IList<ImagesListResponse>>> list, CancellationToken ct)
     {
         await RecordPendingAsync(ct);
-        // Read the records before the list, so that none is newer than it. Skip archived images: reloading is slow.
-        var before = _records.Entries.RemoveAll(_archives.Has);
+        // Read the records first, so that an image that arrives during the listing does not count as removed.
+        var before = _records.Entries.RemoveAll(_archives.Has); // leaves the slow reload of archives to RefreshAsync
         var listed = await list(ct);
         var present = listed.SelectMany(image => (image.RepoTags ?? []).Append(image.ID))
             .ToHashSet(StringComparer.Ordinal);
         _records.Remove(before.Where(record => !present.Contains(record.Id)));
-        var untagged = before.Where(record => record.Pushed.Length > 0 && !present.Contains(record.Name));
+        var untagged = before.Where(record => IsPushed(record) && !present.Contains(record.Name));
         foreach (var name in untagged.Select(record => record.Name).Distinct())
             await FindOrRecoverAsync(name, ct);
         return listed;
@@ -273,7 +274,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         });
     }
 
-    /// <summary>Also compares the recorded image ID, because a user can push another image with this tag.</summary>
+    /// <summary>Finds an image copied from a peer. Also checks its ID, because a push can take over its tag.</summary>
     internal async Task<ImageInspectResponse?> FindPeerCopyAsync(string tag, CancellationToken ct) =>
         _records.Entries.FindLast(record => record.Name == tag && record.CopyOf is not null) is { } copy
         && await _engine.FindAsync(tag, ct) is { } found && found.ID == copy.Id
@@ -285,7 +286,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     {
         var tag = request.PeerTag;
         var header = await ImageTransfer.BeginAsync(transfer, ct);
-        using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(tag), ct);
+        using var repositoryLock = await _tagLocks.EnterAsync(RepositoryOf(tag), ct);
         var (isLoaded, blobs) = await LoadAsync(header, transfer, tag, hasSpace, ct);
         if (!isLoaded)
             return false;
@@ -309,7 +310,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         return (true, blobs);
     }
 
-    /// <returns>IsLoaded is false if the sender omitted base layers, and has to resend the image with them</returns>
+    /// <returns>IsLoaded is false if the engine lacks the base layers that the sender omitted</returns>
     private async Task<(bool IsLoaded, List<LayerBlob>? Blobs)> LoadAsync(
         ImageTransfer header, Stream transfer, string name, Func<long, bool> hasSpace, CancellationToken ct)
     {
@@ -329,21 +330,26 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         return omitted.IsEmpty ? throw Rejected($"the engine refused the image: {error}") : (false, null);
     }
 
-    private async Task RecordPendingAsync(CancellationToken ct)
+    private async Task<ImageInspectResponse?> FindByDigestAsync(ImageName pushed, CancellationToken ct)
     {
-        foreach (var pending in _pendingRecords)
-        {
-            try
-            {
-                if (await _engine.FindAsync(pending.Key, ct) is { } found)
-                    pending.Value(found);
-                _pendingRecords.TryRemove(pending);
-            }
-            catch (RuntimeException)
-            {
-                // The next listing retries.
-            }
-        }
+        foreach (var record in _records.Entries)
+            if (record.Pushed.EndsWith(pushed.Digest, StringComparison.Ordinal)
+                && PrivateImages.MayReuseLayers(pushed.Text, record.Name)
+                && await _engine.FindAsync(record.Name, ct) is { } found && found.ID == record.Id)
+                return found;
+        return null;
+    }
+
+    /// <summary>Finds the stored image with the most base layers in common, and returns those layers' blobs.</summary>
+    private async Task<List<LayerBlob>> FindBlobsAsync(string image, IEnumerable<string> layers, CancellationToken ct)
+    {
+        var candidates = _records.Entries.Where(record => PrivateImages.MayReuseLayers(image, record.Name))
+            .Select(record => (Record: record, Blobs: record.SharedBlobs(layers)))
+            .Where(found => found.Blobs.Count > 0).OrderByDescending(found => found.Blobs.Count);
+        foreach (var (record, blobs) in candidates)
+            if ((await IgnoreErrorAsync(_engine.FindAsync(record.Name, ct)))?.ID == record.Id)
+                return blobs;
+        return [];
     }
 
     /// <summary>The latest push takes the user's tag. Any other push keeps the tag state of its old record.</summary>
@@ -373,14 +379,29 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         return true;
     }
 
+    private async Task RecordPendingAsync(CancellationToken ct)
+    {
+        foreach (var pending in _pendingRecords)
+            try
+            {
+                if (await _engine.FindAsync(pending.Key, ct) is { } found)
+                    pending.Value(found);
+                _pendingRecords.TryRemove(pending);
+            }
+            catch (RuntimeException)
+            {
+                // The next listing retries.
+            }
+    }
+
     private async Task<bool> TryRemoveAsync(UnusedImage unused, CancellationToken ct)
     {
         var image = unused.Records[0];
-        using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(image.Name), ct);
+        using var repositoryLock = await _tagLocks.EnterAsync(RepositoryOf(image.Name), ct);
         var current = _records.Entries.Where(record => record.Name == image.Name && record.Id == image.Id);
         if (!current.SequenceEqual(unused.Records))
             return false; // pushed again in the meantime
-        if (image.Pushed.Length > 0)
+        if (IsPushed(image))
             await _pins.WithoutPinAsync(image.Id, RemoveAsync, ct);
         else
             await RemoveAsync();
@@ -409,36 +430,14 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     /// <summary>Recovers an image after a Docker prune has untagged it, or removed it along with its pin.</summary>
     private async Task<ImageInspectResponse?> RecoverPrunedAsync(string name, CancellationToken ct)
     {
-        using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(name), ct);
-        if (_records.Entries.FindLast(record => record.Name == name && record.Pushed.Length > 0) is not { } known)
+        using var repositoryLock = await _tagLocks.EnterAsync(RepositoryOf(name), ct);
+        if (_records.Entries.FindLast(record => record.Name == name && IsPushed(record)) is not { } known)
             return null;
         var isRestorable = await _pins.IsPinnedAsync(known.Id, ct) || await _archives.TryLoadAsync(known, ct);
         if (!isRestorable || await _engine.FindAsync(known.Id, ct) is null)
             return null;
         await _engine.TagAsync(known.Id, name, ct);
         return await _engine.FindAsync(name, ct);
-    }
-
-    private async Task<ImageInspectResponse?> FindByDigestAsync(ImageName pushed, CancellationToken ct)
-    {
-        foreach (var record in _records.Entries)
-            if (record.Pushed.EndsWith(pushed.Digest, StringComparison.Ordinal)
-                && PrivateImages.MayReuseLayers(pushed.Text, record.Name)
-                && await _engine.FindAsync(record.Name, ct) is { } found && found.ID == record.Id)
-                return found;
-        return null;
-    }
-
-    /// <summary>The blobs of the longest run of base layers that a pushed image in the engine shares.</summary>
-    private async Task<List<LayerBlob>> FindBlobsAsync(string image, IEnumerable<string> layers, CancellationToken ct)
-    {
-        var candidates = _records.Entries.Where(record => PrivateImages.MayReuseLayers(image, record.Name))
-            .Select(record => (Record: record, Blobs: record.SharedBlobs(layers)))
-            .Where(found => found.Blobs.Count > 0).OrderByDescending(found => found.Blobs.Count);
-        foreach (var (record, blobs) in candidates)
-            if ((await IgnoreErrorAsync(_engine.FindAsync(record.Name, ct)))?.ID == record.Id)
-                return blobs;
-        return [];
     }
 
     /// <summary>One image with unreadable metadata must not prevent pulls and pushes of others.</summary>
@@ -457,9 +456,11 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     private bool OwnsTag(string tag, string id) =>
         _records.Entries.Any(record => record.OwnsTag && record.Tag == tag && record.Id == id);
 
-    private static bool IsPulled(ImageRecord record, string id) => record.Pushed.Length == 0 && record.Id == id;
+    private static bool IsPushed(ImageRecord record) => record.Pushed.Length > 0;
 
-    private static string NameOf(ImageRecord record) => record.Pushed.Length > 0 ? record.Pushed : record.Name;
+    private static bool IsPulled(ImageRecord record, string id) => !IsPushed(record) && record.Id == id;
+
+    private static string NameOf(ImageRecord record) => IsPushed(record) ? record.Pushed : record.Name;
 
     private static string RepositoryOf(string name) => ImageName.NamesOf(name)[0];
 

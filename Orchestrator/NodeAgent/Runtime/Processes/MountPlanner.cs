@@ -6,32 +6,33 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Resolves the mounts of a task that runs as a host process, without Docker, to host directories.</summary>
+/// <param name="inspector">reads the directory of each task on this node, which holds its mounts and its state</param>
 internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector inspector)
 {
-    /// <summary>Root runs programs from these in the task's mount namespace before it switches the user.</summary>
+    /// <summary>Forbidden as mount targets, because root runs programs from them before it switches the user.</summary>
     private static readonly ImmutableArray<string> SystemDirectories =
     [
         "/", "/bin", "/dev", "/etc", "/lib", "/lib64", "/sbin", "/usr", "/usr/bin", "/usr/lib", "/usr/lib64",
         "/usr/sbin",
     ];
 
-    /// <summary>Creates nothing, so that a rejected task leaves no volume.</summary>
+    /// <summary>Resolves the task's mounts. Creates nothing, so that a rejected task leaves no volume.</summary>
     /// <exception cref="RuntimeException">Rejected: unsupported; Pending: a volume or its owner is missing</exception>
     internal ImmutableArray<MountPlan> Plan(RuntimeTask task)
     {
-        var mounts = task.Container.Mounts.Concat((task.Uploaded?.Files ?? []).Select(AsMount));
+        var mounts = task.Container.Mounts.Concat((task.Uploaded?.Files ?? []).Select(UploadAsMount));
         ImmutableArray<MountPlan> own = [.. mounts.Select((mount, i) => Plan(task, mount, i))];
         if (!own.IsEmpty && LibC.geteuid() != 0)
             Unsupported.Reject("cannot give a task mounts: swarmnet does not run as root on this node");
-        volumes.Require(task);
+        volumes.Require(task); // throws if a volume that should have the task's data is missing
         // As with docker run --volumes-from, the task also gets the mounts of other tasks. Its own mounts win.
         var shared = task.Shared.Where(source => source.Dependency.Volumes).SelectMany(MountsOf);
         return [.. own.Concat(shared).DistinctBy(mount => mount.Target)];
     }
 
     /// <summary>Creates the task's missing volumes. The task's directory must exist.</summary>
-    /// <param name="account">null: root</param>
-    /// <param name="isInUse">a running task mounts the volume of this name</param>
+    /// <param name="account">null for root</param>
+    /// <param name="isInUse">whether a running task mounts the volume of this name</param>
     internal void Create(
         RuntimeTask task, ImmutableArray<MountPlan> mounts, HostAccount? account, Func<string, bool> isInUse)
     {
@@ -90,7 +91,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector insp
         };
         if (mount.Type == MountType.Bind)
             return plan;
-        if (mount.Source.Length == 0)
+        if (mount.Source.Length == 0) // an anonymous volume, which is kept in the task's directory
             return plan with { Source = Path.Combine(inspector.At(task.TaskId.Value).Path, $"volume.{index}") };
         return plan with
         {
@@ -101,7 +102,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector insp
         };
     }
 
-    private static Mount AsMount(MountedFile upload) => new()
+    private static Mount UploadAsMount(MountedFile upload) => new()
     {
         Type = MountType.Bind, Source = Path.GetDirectoryName(upload.Path)!, Target = upload.Target, ReadOnly = true,
         Volume = new VolumeOptions { Subpath = Path.GetFileName(upload.Path) },

@@ -12,12 +12,12 @@ internal sealed record TreePass(TimeProvider Clock, Action<int> Progress)
     public TimeSpan MinStampAge { get; init; } = TimeSpan.FromSeconds(2);
 }
 
-/// <summary>
-/// One rsync-like pass over a directory tree that may be changing. It walks the tree in sorted order and compares it
-/// with <c>old</c>, the index of the receiver's files. The differences go to <c>output</c>, and the updated index goes
-/// to <c>index</c>. A file is skipped if its inode, size, mtime and ctime (<see cref="TreeStamp"/>) match. Synchronous.
-/// </summary>
-internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter output, TreePass pass) : IDisposable
+/// <summary>One rsync-like pass over a directory tree that may be changing. It walks the tree in sorted order and
+/// compares it with <c>oldIndex</c>, the list of the receiver's files and their block hashes. The differences go to
+/// <c>output</c>, and the updated list goes to <c>newIndex</c>. A file is skipped if its stamp is unchanged: its inode,
+/// size, mtime and ctime (<see cref="TreeStamp"/>). Synchronous.</summary>
+internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, BinaryWriter output, TreePass pass)
+    : IDisposable
 {
     private readonly byte[] _buffer = new byte[TreeWire.BlockBytes];
     private readonly TreeSummary _summary = new();
@@ -31,7 +31,8 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
 
     private bool _tracksMappedWrites;
 
-    /// <summary>Writes the index of a receiver's tree, so that an interrupted transfer sends no block twice.</summary>
+    /// <summary>Indexes a receiver's tree, so that an interrupted transfer sends no block twice. It runs as a final
+    /// pass, which records only block hashes: the receiver's stamps mean nothing to the sender.</summary>
     public static void WriteIndex(SafeFileHandle root, BinaryWriter index, TimeProvider clock, Action<int> progress)
     {
         using var sender = new TreeSender(
@@ -53,7 +54,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         {
             throw TreeWire.ErrorAt(_path, e);
         }
-        TreeIndex.WriteEnd(index);
+        TreeIndex.WriteEnd(newIndex); // ends the list of entries
         output.Write(pass.IsFinal);
         output.WriteHash(_summary.Digest);
     }
@@ -65,7 +66,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         var depth = _path.Count + 1;
         foreach (var name in TreeSyscalls.List(directory))
         {
-            while (old.Entry.Depth == depth && string.CompareOrdinal(old.Entry.Name, name) < 0)
+            while (oldIndex.Entry.Depth == depth && string.CompareOrdinal(oldIndex.Entry.Name, name) < 0)
                 SendDeletion();
             _path.Add(name);
             TreeWire.RequireDepth(depth);
@@ -76,14 +77,14 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
                     Visit(file, name, depth);
             _path.RemoveAt(depth - 1);
         }
-        while (old.Entry.Depth == depth)
+        while (oldIndex.Entry.Depth == depth)
             SendDeletion();
     }
 
     private void SendDeletion()
     {
-        WriteOperation(TreeOperation.Delete, old.Entry.Name, old.Entry.Depth);
-        old.SkipSubtree();
+        WriteOperation(TreeOperation.Delete, oldIndex.Entry.Name, oldIndex.Entry.Depth);
+        oldIndex.SkipSubtree();
     }
 
     private void Visit(SafeFileHandle file, string name, int depth)
@@ -93,23 +94,23 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         _summary.Add(depth, name, status);
         var linkTarget = status.Type == TreeStatus.Directory ? null : FirstLinkOf(status);
         var kind = linkTarget is not null ? TreeEntryKind.Link : KindOf(status);
-        if (OldIndexIsAt(name, depth) && old.Entry.Kind != kind)
-            old.SkipSubtree(); // an entry that changed its kind is sent as a new one
+        if (OldIndexIsAt(name, depth) && oldIndex.Entry.Kind != kind)
+            oldIndex.SkipSubtree(); // an entry that changed its kind is sent as a new one
         var wasSent = OldIndexIsAt(name, depth);
-        var isUnchanged = wasSent && old.Entry.Stamp == status.Stamp;
+        var isUnchanged = wasSent && oldIndex.Entry.Stamp == status.Stamp;
         if (isUnchanged && kind is TreeEntryKind.File or TreeEntryKind.Special)
         {
-            old.CopyEntry(index);
+            oldIndex.CopyEntry(newIndex); // nothing is sent
             return;
         }
         var isReliable = IsStampReliable(status, kind, cutoff);
         // An unreliable stamp is not recorded, so the next pass reads the file again.
-        TreeIndex.Write(index, new TreeEntry(depth, name, kind, isReliable ? status.Stamp : default));
+        TreeIndex.Write(newIndex, new TreeEntry(depth, name, kind, isReliable ? status.Stamp : default));
         if (kind == TreeEntryKind.File)
             SendFile(file, status, wasSent, isReliable);
-        TreeIndex.WriteEnd(index);
+        TreeIndex.WriteEnd(newIndex); // ends this entry's list of blocks, which only SendFile fills
         if (wasSent)
-            old.Next();
+            oldIndex.Next();
         if (kind == TreeEntryKind.Directory)
             SendDirectory(file, status, isUnchanged);
         else if (kind == TreeEntryKind.Special)
@@ -118,7 +119,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             SendLink(linkTarget);
     }
 
-    private bool OldIndexIsAt(string name, int depth) => old.Entry.Depth == depth && old.Entry.Name == name;
+    private bool OldIndexIsAt(string name, int depth) => oldIndex.Entry.Depth == depth && oldIndex.Entry.Name == name;
 
     private static TreeEntryKind KindOf(TreeStatus status) => status.Type switch
     {
@@ -131,7 +132,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     private bool IsStampReliable(TreeStatus status, TreeEntryKind kind, DateTimeOffset cutoff)
     {
         if (pass.IsFinal || (!_tracksMappedWrites && kind == TreeEntryKind.File))
-            return false;
+            return false; // no pass follows the final one, and some file systems miss writes through mmap
         var changedAt = status.Stamp.Changed.Seconds + (status.Stamp.Changed.Nanos / 1e9);
         return changedAt < (cutoff - DateTimeOffset.UnixEpoch).TotalSeconds;
     }
@@ -187,7 +188,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         WriteOperation(wasSent ? TreeOperation.Patch : TreeOperation.Create, _path[^1], _path.Count);
         foreach (var block in ReadBlocks(content, status.Stamp.Size))
         {
-            TreeIndex.Write(index, block);
+            TreeIndex.Write(newIndex, block);
             if (!wasSent || !ConsumeOldBlocks(block))
             {
                 output.Write((byte)TreeOperation.Write);
@@ -224,7 +225,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     private bool ConsumeOldBlocks(TreeBlock block)
     {
         var (end, isPresent) = (block.Offset + block.Length, false);
-        for (; old.Block is { } previous && previous.Offset < end; old.NextBlock())
+        for (; oldIndex.Block is { } previous && previous.Offset < end; oldIndex.NextBlock())
         {
             isPresent |= previous == block;
             if (previous.Offset >= block.Offset && previous.Offset + previous.Length <= end)

@@ -3,28 +3,26 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>
-/// Keeps the data of relative bind mounts when the Compose file moves. Such a mount is deployed as a volume that is
-/// named after the relative path. After a move, <c>./data</c> becomes <c>../data</c> or <c>./app/data</c>, which would
-/// select a new, empty volume. The plan therefore continues to use the old path.
-/// </summary>
+/// <summary>Keeps the data of relative bind mounts when the Compose file moves. Such a mount is deployed as a volume
+/// that is named after the relative path. After a move, <c>./data</c> becomes <c>../data</c> or <c>./app/data</c>,
+/// which would select a new, empty volume. The plan therefore continues to use the old path.</summary>
 internal static class MovedPaths
 {
     /// <exception cref="CliException">the data may be in an unmounted volume named after an old path</exception>
     public static StackPlan KeepOldPaths(Invocation cli, StackPlan plan, DeployedPaths deployed)
     {
-        var plannedPaths = plan.ProjectPaths.Values.ToHashSet();
+        var plannedPaths = plan.ProjectPaths.Values.ToHashSet(); // relative to the Compose file
         // A path has moved if the same mount was deployed with a similar path, which the plan no longer uses.
         var moves = (
             from service in plan.Services
             from mount in service.Spec.Mounts()
-            let name = plan.ProjectPaths.GetValueOrDefault(mount.Source ?? "")
-            let old = deployed.VolumePathAt(service.Spec.Name!, mount.Target!)
-            where name is not null && old is not null && !plannedPaths.Contains(old) && HaveSameSuffix(name, old)
-                && !deployed.HasVolumeForPath(name)
-            select (Name: name, Old: old)).Distinct().ToList();
-        foreach (var (name, old) in moves)
-            cli.Error.WriteLine($"{name} was {old}, and keeps the data of that path.");
+            let newPath = plan.ProjectPaths.GetValueOrDefault(mount.Source ?? "")
+            let oldPath = deployed.VolumePathAt(service.Spec.Name!, mount.Target!)
+            where newPath is not null && oldPath is not null && !plannedPaths.Contains(oldPath)
+                && HaveSameSuffix(newPath, oldPath) && !deployed.HasVolumeForPath(newPath)
+            select (New: newPath, Old: oldPath)).Distinct().ToList();
+        foreach (var (newPath, oldPath) in moves)
+            cli.Error.WriteLine($"{newPath} was {oldPath}, and keeps the data of that path.");
         var keptPaths = plan.ProjectPaths.Select(path => KeyValuePair.Create(path.Key, KeptPathOf(path.Value)));
         plan = plan with { ProjectPaths = plan.ProjectPaths.SetItems(keptPaths) };
         RequireNoFormerVolume(plan, deployed);
@@ -40,41 +38,42 @@ internal static class MovedPaths
         var plannedPaths = plan.ProjectPaths.Values.ToHashSet();
         var newPaths = plannedPaths
             .Where(path => !deployed.IsInUse(path) && deployed.OverlappingVolumePaths([path]).Count == 0);
-        foreach (var name in newPaths)
+        foreach (var path in newPaths)
         {
             string[] formerPrefixes = ["./", "./../", "./../../"];
-            var former = formerPrefixes.Select(prefix => prefix + TrimLeadingDots(name))
-                .Concat(deployed.PathsOfRemovedStack.Where(other => HaveSameSuffix(name, other)))
+            var former = formerPrefixes.Select(prefix => prefix + TrimLeadingDots(path))
+                .Concat(deployed.PathsOfRemovedStack.Where(other => HaveSameSuffix(path, other)))
                 .FirstOrDefault(other => !plannedPaths.Contains(other) && deployed.HasVolumeForPath(other));
             if (former is not null)
                 throw new CliException(
                     ExitCode.Conflict,
-                    $"{name} would start without the data in volume {deployed.VolumeOf(former)}, so nothing was sent",
+                    $"{path} would start without the data in volume {deployed.VolumeOf(former)}, so nothing was sent",
                     null, "If you moved the Compose file, mount that volume with \"external: true\". To start without "
                     + $"its data, first run: swarmnet volume rm {deployed.VolumeOf(former)}");
         }
     }
 
     /// <returns>the path before the move; null if it is not the moved path, a descendant or an ancestor of it</returns>
-    private static string? OldPathOf(string name, (string Name, string Old) move)
+    private static string? OldPathOf(string path, (string New, string Old) move)
     {
-        if (PathNames.RelativePath(move.Name, name) is { } inside)
+        if (PathNames.RelativePath(outer: move.New, inner: path) is { } subpath)
         {
             var oldFolder = move.Old == PathNames.ProjectRoot ? "." : move.Old;
-            return inside.Length == 0 ? move.Old : Path.Join(oldFolder, inside);
+            return subpath.Length == 0 ? move.Old : Path.Join(oldFolder, subpath);
         }
-        if (PathNames.RelativePath(name, move.Name) is not { } below)
+        // An ancestor: if ./app/data/db was ./data/db, then ./app/data was ./data. The suffix is "db" in both.
+        if (PathNames.RelativePath(outer: path, inner: move.New) is not { } suffix)
             return null;
         return PathNames.WithParents(move.Old)
-            .FirstOrDefault(parent => PathNames.RelativePath(parent, move.Old) == below);
+            .FirstOrDefault(oldAncestor => PathNames.RelativePath(outer: oldAncestor, inner: move.Old) == suffix);
     }
 
-    private static bool HaveSameSuffix(string name, string other)
+    private static bool HaveSameSuffix(string path, string other)
     {
-        var (x, y) = ($"/{TrimLeadingDots(name)}", $"/{TrimLeadingDots(other)}");
+        var (x, y) = ($"/{TrimLeadingDots(path)}", $"/{TrimLeadingDots(other)}");
         return x.EndsWith(y, StringComparison.Ordinal) || y.EndsWith(x, StringComparison.Ordinal);
     }
 
-    private static string TrimLeadingDots(string name) =>
-        string.Join('/', name.Split('/').SkipWhile(part => part is "." or ".."));
+    private static string TrimLeadingDots(string path) =>
+        string.Join('/', path.Split('/').SkipWhile(part => part is "." or ".."));
 }

@@ -5,10 +5,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>
-/// Warns that a service with a writable bind mount may be rescheduled away from its data. Managers cannot pin the
-/// service to the node on their own, because only the client knows whether a path is on a shared file system. Pure.
-/// </summary>
+/// <summary>Warns that a service with a writable bind mount may be rescheduled away from its data. Managers cannot pin
+/// the path to its node on their own, because only the client knows whether the path is on a shared file system. The
+/// user pins it with <c>volume reset --node</c>, which the messages call binding the path to the node. Pure.</summary>
 internal static class UnpinnedPaths
 {
     /// <summary>Warns after a create or update by Docker's CLI, which makes <c>./data</c> an absolute path.</summary>
@@ -32,7 +31,7 @@ internal static class UnpinnedPaths
     public static IEnumerable<string> WarningsFor(StateSnapshot state, Node node)
     {
         var host = node.Description.Hostname;
-        var serviceIds = state.TasksOn(node.Id).Values.Where(task => task.Run == 0 && ShouldRun(task)) // no jobs
+        var serviceIds = state.TasksOn(node.Id).Values.Where(task => task.Run == 0 && ShouldRun(task)) // Run 0: no job
             .Select(task => task.ServiceId).Distinct();
         foreach (var service in serviceIds.Select(state.Service).OfType<Service>())
         {
@@ -70,5 +69,5 @@ internal static class UnpinnedPaths
             .Select(state.Node).OfType<Node>().Take(2),
     ];
 
-    private static bool ShouldRun(ServiceTask task) => task.Desired <= TaskState.Complete;
+    private static bool ShouldRun(ServiceTask task) => task.Desired <= TaskState.Complete; // not Shutdown or later
 }

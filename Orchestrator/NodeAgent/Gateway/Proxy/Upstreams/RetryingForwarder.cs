@@ -6,12 +6,11 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>
-/// Forwards a request of the gateway or the service mesh to one of a service's tasks. As in Envoy, the service is the
-/// upstream, and a response from the proxy itself is a local reply. A failed request is retried on another task if that
-/// is safe. With a <see cref="HoldPolicy"/>, requests are queued while no task is reachable, as after scaling to zero.
-/// </summary>
-internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests held)
+/// <summary>Forwards a request of the gateway or the service mesh to one of a service's tasks. As in Envoy, the service
+/// is the upstream, and a response from the proxy itself is a local reply. A failed request is retried on another task
+/// if that is safe. If the service has a <see cref="HoldPolicy"/>, the proxy holds requests while no task is reachable,
+/// as after scaling to zero. <c>exchange.Hold</c> is then the request's place among the held requests.</summary>
+internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests heldRequests)
 {
     private const int Http2RefusedStreamCode = 7;
 
@@ -21,29 +20,29 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     private static readonly ForwarderRequestConfig Http1 = ConfigFor(HttpVersion.Version11);
     private static readonly ForwarderRequestConfig Http2 = ConfigFor(HttpVersion.Version20);
 
-    public HeldRequests Held => held;
+    public HeldRequests Held => heldRequests;
 
     /// <returns>null if a task's response was sent, or has begun</returns>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<LocalReply?> ForwardAsync(Exchange exchange)
     {
         var (upstream, attempt, http) = (exchange.Upstream!, exchange.Attempt, exchange.Http);
-        var queuePolicy = upstream.Service.Http.Hold;
-        if (queuePolicy is not null && upstream.EndsIdlePeriod(exchange.BeganAt))
-            held.Announce(upstream.Service.Id); // requests a task, in case the service was scaled to zero
-        if (!upstream.TryEnter())
+        var holdPolicy = upstream.Service.Http.Hold;
+        if (holdPolicy is not null && upstream.EndsIdlePeriod(exchange.BeganAt)) // the first request in a while
+            heldRequests.Announce(upstream.Service.Id); // requests a task, in case the service was scaled to zero
+        if (!upstream.TryEnter()) // the limit of concurrent requests
             return LocalReply.Overloaded;
         try
         {
             upstream.Budget.CountRequest();
             var backend = attempt.BeginRequest();
             var (reply, isHttp2) = (LocalReply.NoTask, UsesHttp2(exchange));
-            // Read again: the configuration update that removed the last task may also have enabled queueing.
-            queuePolicy ??= upstream.Service.Http.Hold;
-            var mayQueue = queuePolicy is not null;
-            while (backend is not null || mayQueue)
+            // Read again: the configuration update that removed the last task may also have enabled holding.
+            holdPolicy ??= upstream.Service.Http.Hold;
+            var mayHold = holdPolicy is not null;
+            while (backend is not null || mayHold) // one attempt each; reply is the last failure, or null
             {
-                backend ??= await WaitForBackendAsync(exchange, queuePolicy!, reply == LocalReply.ConnectFailed);
+                backend ??= await WaitForBackendAsync(exchange, holdPolicy!, reply == LocalReply.ConnectFailed);
                 if (backend is null)
                     return exchange.Hold?.Rejection ?? LocalReply.TooManyHeld;
                 attempt.StartAttempt(backend);
@@ -58,18 +57,18 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                     attempt.Deadline.Stop();
                     backend.Leave();
                 }
-                if (isHttp2 && WasRefused(error, http))
+                if (isHttp2 && IsStreamRefused(error, http))
                     return RefuseStream(exchange);
                 reply = error is { } sent ? ReplyFor(sent, exchange) : LocalReply.ConnectFailed;
 
-                queuePolicy ??= upstream.Service.Http.Hold;
-                mayQueue = queuePolicy is not null && MayQueueAfter(attempt, reply);
-                if (!mayQueue || attempt.HasAlternative()) // never eject the task that the request will wait for
+                holdPolicy ??= upstream.Service.Http.Hold;
+                mayHold = holdPolicy is not null && MayHoldAfter(attempt, reply);
+                if (!mayHold || attempt.HasAlternative()) // never eject the task that the request will wait for
                     RecordOutcome(exchange, backend, reply);
-                var isFinal = reply is null && attempt.RetryBackend is null; // the task's response is not retried
-                if (http.Response.HasStarted || isFinal)
+                var isWithheldForRetry = attempt.RetryBackend is not null; // the task responded, but another is tried
+                if (http.Response.HasStarted || (reply is null && !isWithheldForRetry))
                     return EndResponse(exchange, reply);
-                backend = PrepareRetry(exchange, reply, mayQueue);
+                backend = PrepareRetry(exchange, reply, mayHold);
             }
             return reply;
         }
@@ -84,19 +83,19 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     private static bool UsesHttp2(Exchange exchange) =>
         exchange.Attempt.IsGrpc || (exchange.Route is null && HttpProtocol.IsHttp2(exchange.Http.Request.Protocol));
 
-    /// <returns>null if the queue is full, or if the wait has ended without a task</returns>
-    private Task<Backend?> WaitForBackendAsync(Exchange exchange, HoldPolicy policy, bool wasRefused)
+    /// <returns>null if too many requests are held, or if the wait has ended without a task</returns>
+    private Task<Backend?> WaitForBackendAsync(Exchange exchange, HoldPolicy policy, bool connectFailed)
     {
-        exchange.Hold ??= RequestHold.TryBegin(exchange, exchange.Upstream!, held, policy);
-        return exchange.Hold?.WaitAsync(exchange.Attempt.ChooseFirst, wasRefused) ?? Task.FromResult<Backend?>(null);
+        exchange.Hold ??= RequestHold.TryBegin(exchange, exchange.Upstream!, heldRequests, policy);
+        return exchange.Hold?.WaitAsync(exchange.Attempt.ChooseFirst, connectFailed) ?? Task.FromResult<Backend?>(null);
     }
 
     /// <summary>Discards the failed response. Returns the task for the next attempt, or null.</summary>
-    private static Backend? PrepareRetry(Exchange exchange, LocalReply? reply, bool mayQueue)
+    private static Backend? PrepareRetry(Exchange exchange, LocalReply? reply, bool mayHold)
     {
         var backend = exchange.Attempt.RetryBackend ?? ChooseRetryBackend(exchange.Attempt, reply!);
-        if (backend is null && mayQueue)
-            exchange.Attempts--; // a request that is queued after a failed connection does not use up a retry
+        if (backend is null && mayHold)
+            exchange.Attempts--; // a request that is held after a failed connection does not use up a retry
         exchange.Http.Response.Clear();
         return backend;
     }
@@ -119,8 +118,9 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         return null;
     }
 
-    /// <summary>A failed connection may mean only that the task is not listening yet, or was just removed.</summary>
-    private static bool MayQueueAfter(ForwardAttempt attempt, LocalReply? reply) =>
+    /// <summary>A failed connection may mean only that the task is not listening yet, or was just removed. A request
+    /// that may have crashed a task is never held.</summary>
+    private static bool MayHoldAfter(ForwardAttempt attempt, LocalReply? reply) =>
         reply == LocalReply.ConnectFailed && !attempt.HasReadBody && attempt.SuspectedCrashes == 0;
 
     private static Backend? ChooseRetryBackend(ForwardAttempt attempt, LocalReply reply) =>
@@ -200,7 +200,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     }
 
     /// <summary>Detects a refused stream or GOAWAY: HttpClient resends, and YARP throws on the consumed body.</summary>
-    private static bool WasRefused(ForwarderError? error, HttpContext http) =>
+    private static bool IsStreamRefused(ForwarderError? error, HttpContext http) =>
         error == ForwarderError.Request && http.GetForwarderErrorFeature()?.Exception?.GetBaseException()
             is InvalidOperationException and not ObjectDisposedException;
 
