@@ -76,8 +76,8 @@ internal sealed partial class GroupAdmission(
             throw new RejectedException(409, "this member belongs to another incarnation of the cluster, from "
                 + "before a forced recovery: leave the cluster, then join again");
         if (known is not null && known.Node != joining.Node)
-            throw new RejectedException(403, $"member {joining.Id} is node {known.Node}, but the certificate belongs to "
-                + $"node {joining.Node}");
+            throw new RejectedException(403, $"member {joining.Id} is node {known.Node}, but the certificate belongs "
+                + $"to node {joining.Node}");
         CheckRole(joining.Node);
         if (request.Format < store.Current.Format)
             throw new RejectedException(409, TooOldMessage(status));

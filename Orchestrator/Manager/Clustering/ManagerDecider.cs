@@ -22,7 +22,8 @@ internal static class ManagerDecider
         // Steps that cost no fault tolerance come first. Then reachable voters are removed, the leader last.
         if (SupersededMember(view) is { } old)
             return new ManagerStep.Remove(old, "its node has rejoined as another member");
-        if (FirstRemovable(view, undesired.Where(member => !member.IsVoter || !view.IsReachable(member))) is { } inactive)
+        if (FirstRemovable(view, undesired.Where(member => !member.IsVoter || !view.IsReachable(member)))
+            is { } inactive)
             return new ManagerStep.Remove(inactive, NoLongerManager);
         if (FirstPromotable(view) is { } learner)
             return new ManagerStep.Promote(learner);
@@ -57,7 +58,7 @@ internal static class ManagerDecider
 /// <summary>The leader's view of the actual and the desired Raft membership.</summary>
 internal sealed record ManagerView
 {
-    /// <summary>A learner may be promoted up to this lag. Raft also checks the exact lag, and may refuse.</summary>
+    /// <summary>A learner may be promoted up to this lag. Raft also checks the exact lag, and may reject it.</summary>
     private const ulong MaxLagEntries = 1000;
 
     public required Membership Membership { get; init; }
@@ -68,7 +69,6 @@ internal sealed record ManagerView
     /// <summary>The cluster's nodes by ID. <see cref="NodeSpec.Role"/> is the desired role.</summary>
     public required SortedMap<Node> Nodes { get; init; }
 
-    /// <summary>The other members to which the leader is connected.</summary>
     public ImmutableSortedSet<MemberId> Reachable { get; init; } = [];
 
     public ImmutableSortedSet<MemberId> CaughtUp { get; init; } = [];

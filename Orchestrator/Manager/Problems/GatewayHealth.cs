@@ -69,7 +69,8 @@ internal sealed class GatewayHealth
             return new(node, "the version of swarmnet there has no gateway");
         if (!Placement.IsSupportedBy(node))
             return new(node, "the version of swarmnet there does not support the gateway's ports and constraints");
-        if (required.ExcludesOlderNodes && !node.Description.Capabilities.HasFlag(RouteOptions.Capability)) // version 0.3
+        if (required.ExcludesOlderNodes
+            && !node.Description.Capabilities.HasFlag(RouteOptions.Capability)) // version 0.3
             return new(node, "the version of swarmnet there cannot enforce the route's options, and responds with 403");
         var serving = PortUserOf(node, Placement.PortOf(required.IsHttps));
         var redirecting = required.IsHttps ? PortUserOf(node, Placement.HttpPort) : null;

@@ -149,7 +149,6 @@ internal sealed class DelayedStops(SessionTable sessions, TimeProvider clock)
     private static bool MayRoute(Node? node) =>
         RouteChanges.IsReachable(node) && node!.Description.Networking is not null;
 
-    /// <summary>The delayed stop of one service's tasks.</summary>
     private sealed class DelayedStop(ulong version, long since, HashSet<NodeId> awaited)
     {
         /// <summary>The version of the first table in which the tasks no longer receive traffic.</summary>
@@ -165,7 +164,6 @@ internal sealed class DelayedStops(SessionTable sessions, TimeProvider clock)
 
         public required ImmutableArray<ServiceTask> Tasks { get; init; }
 
-        /// <returns>whether that was the last awaited node</returns>
         public bool StopAwaiting(NodeId node) => PendingNodes.Remove(node) && PendingNodes.Count == 0;
     }
 }

@@ -3,7 +3,6 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Updates a stored node, and retries after a version conflict.</summary>
 internal sealed class NodeWriter(DispatchingContext context)
 {
     private const int MaxAttempts = 20;

@@ -6,7 +6,7 @@ using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Manager.Streams;
 
-/// <summary>Sends invitations (requests that an agent open a stream to this manager) through the leader.</summary>
+/// <summary>Sends dial-backs (requests that an agent open a stream to this manager) through the leader.</summary>
 /// <param name="currentDispatcher">null unless this manager is the leader</param>
 /// <param name="leaderAddress"><c>ip:port</c> of another manager that is the leader; empty when none is known</param>
 /// <param name="addressFor"><c>ip:port</c> at which a node reaches this manager</param>

@@ -3,16 +3,16 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Streams;
 
-/// <summary>Opens streams from this manager to agents. The leader only delivers an invitation, and the agent connects
+/// <summary>Opens streams from this manager to agents. The leader only delivers a dial-back, and the agent connects
 /// directly to this manager, so an open stream does not depend on the leader.</summary>
-/// <param name="sendDialBack">delivers the invitation for a stream id to a node</param>
+/// <param name="sendDialBack">delivers the dial-back for a stream id to a node</param>
 internal sealed class StreamBroker(
     Func<NodeId, string, CancellationToken, Task<DialBackOutcome>> sendDialBack, TimeProvider time, IdSource ids)
 {
     /// <summary>Covers an election and the agent's reconnection.</summary>
     public static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>An invitation is lost when its leader fails before the agent has read it.</summary>
+    /// <summary>A dial-back is lost when its leader fails before the agent has read it.</summary>
     private static readonly TimeSpan ResendInterval = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
@@ -81,7 +81,8 @@ internal sealed class StreamBroker(
             pending.Outcome = await sendDialBack(pending.Node, id, ct);
             if (pending.Outcome is DialBackOutcome.NodeDown or DialBackOutcome.Unsupported)
                 throw new NodeStreamException(pending.Outcome);
-            await connected.WaitAsync(pending.Outcome == DialBackOutcome.Sent ? ResendInterval : RetryInterval, time, ct)
+            await connected
+                .WaitAsync(pending.Outcome == DialBackOutcome.Sent ? ResendInterval : RetryInterval, time, ct)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         pending.Outcome = DialBackOutcome.Sent;

@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Deployments;
 
 /// <summary>
-/// Orders the API writes of a deployment so that all are accepted, by dry runs on a scratch copy of the cluster state.
+/// Orders the API writes of a deployment so that all are accepted, by dry runs on a private copy of the cluster state.
 /// Creations and updates (the change phase) run before removals (the prune phase), unless one of them is rejected
 /// without a removal. Writes are identified by their index.
 /// </summary>
@@ -16,13 +16,12 @@ internal sealed class WriteOrder(DryRunCluster dryRun, IReadOnlyList<DeploymentW
     private readonly List<int> _order = [];
     private Func<List<int>> _undoPruning = () => [];
 
-    /// <summary>By write index, the error of each write whose last attempt was rejected.</summary>
     public IReadOnlyDictionary<int, ApiException> Rejections => _rejections;
 
     /// <summary>Lets a write take over a pruned service's HTTP routes without removing that service early.</summary>
     public bool MayTakeOverRoutes { get; init; }
 
-    /// <summary>Leaves the result of the deployment in the scratch cluster.</summary>
+    /// <summary>Leaves the result of the deployment in the dry-run cluster.</summary>
     /// <returns>the indexes of all writes; null if no order works</returns>
     /// <exception cref="ApiException">an admission plugin is unavailable</exception>
     public async Task<IReadOnlyList<int>?> FindAsync(CancellationToken ct)
@@ -44,13 +43,14 @@ internal sealed class WriteOrder(DryRunCluster dryRun, IReadOnlyList<DeploymentW
         return rejected.Count == 0 ? _order : null;
     }
 
-    /// <summary>Undoes the final prune and finish phases in the scratch cluster, and returns their writes.</summary>
+    /// <summary>Undoes the final prune and finish phases in the dry-run cluster, and returns their writes.</summary>
     public List<int> UndoPruning() => _undoPruning();
 
     /// <summary>Frees the routes of a pruned service that blocks a write. False if there is none.</summary>
     private bool ReleaseRoutes(List<int> blocked, List<int> removals)
     {
-        var blockers = blocked.SelectMany(index => _rejections.GetValueOrDefault(index)?.ConflictsWith ?? []).ToHashSet();
+        var blockers = blocked.SelectMany(index => _rejections.GetValueOrDefault(index)?.ConflictsWith ?? [])
+            .ToHashSet();
         var owner = removals.Select(index => writes[index].RemovedFrom(dryRun.State)).OfType<Service>()
             .FirstOrDefault(pruned => blockers.Contains(pruned.Spec.Name) && GatewayOptions.Domains.IsSet(pruned.Spec));
         if (owner is not null)

@@ -32,7 +32,8 @@ internal static class ConnectivityDiagnosis
                 "fix the reported problem on this host, or remove the limits"));
         found.AddRange(diagnostics.PeerPaths.Where(path => path.MaxPacketSize == 0)
             .Take(MaxListed).Select(path => OfUnreachable(path, diagnostics.DataPort)));
-        found.AddRange(diagnostics.PeerPaths.Where(path => path.MaxPacketSize > 0 && path.MaxPacketSize < diagnostics.TaskMtu)
+        found.AddRange(diagnostics.PeerPaths
+            .Where(path => path.MaxPacketSize > 0 && path.MaxPacketSize < diagnostics.TaskMtu)
             .Take(MaxListed).Select(path => OfMtu(path, diagnostics)));
         return found.Count > 0 ? found : [new Finding(Severity.Ok, Check, diagnostics.PeerPaths.Length switch
         {
@@ -61,7 +62,8 @@ internal static class ConnectivityDiagnosis
                 + $"but the task MTU is {diagnostics.TaskMtu}"),
         "small responses arrive, but large ones hang",
         "set the network interface of both hosts to the path MTU: ip link set dev eth0 mtu "
-        + SafeMtu(diagnostics.DeviceMtu - diagnostics.TaskMtu + path.MaxPacketSize).ToString(CultureInfo.InvariantCulture));
+        + SafeMtu(diagnostics.DeviceMtu - diagnostics.TaskMtu + path.MaxPacketSize)
+            .ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Rounds down: a bridge passes 4 bytes more than its MTU, to allow for a VLAN tag.</summary>
     private static int SafeMtu(int maxPacket) => maxPacket / 10 * 10;

@@ -3,7 +3,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
-/// <summary>Turns host facts into findings. Pure.</summary>
+/// <summary>Turns host diagnostics into findings. Pure.</summary>
 public static class Diagnosis
 {
     private const long MiB = 1024 * 1024;
@@ -31,7 +31,8 @@ public static class Diagnosis
         .. diagnostics.Certificate is { } certificate ? [OfCertificate(certificate, diagnostics.Now)] : (Finding[])[],
         OfEngine(diagnostics.Engine),
         .. DiskDiagnosis.Full("this node", diagnostics.Engine.DiskFull) is { } full ? [full] : (Finding[])[],
-        .. MemoryDiagnosis.Of("this node", diagnostics.Engine.MemoryPressure) is { } pressure ? [pressure] : (Finding[])[],
+        .. MemoryDiagnosis.Of("this node", diagnostics.Engine.MemoryPressure) is { } pressure
+            ? [pressure] : (Finding[])[],
         .. OfKernel(diagnostics),
         .. diagnostics.Firewalls.Select(OfFirewall),
         .. diagnostics.Networks is { } networks ? ConnectivityDiagnosis.Of(networks) : [],

@@ -58,10 +58,11 @@ internal static class DiscoveryDiagnosis
 
     private static Finding OfSource(DiscoveryDiagnostics diagnostics) => diagnostics switch
     {
-        { Error.Length: > 0 } => new Finding(Severity.Warn, Check, $"cannot read {diagnostics.Url}: {diagnostics.Error}",
-            Consequence, "check the source, --discovery and --discovery-opt"),
-        { IgnoredEntries.Length: > 0 } => new Finding(Severity.Warn, Check, $"{diagnostics.Url}: {diagnostics.IgnoredEntries}",
-            "such entries are ignored", "correct or remove them"),
+        { Error.Length: > 0 } => new Finding(Severity.Warn, Check,
+            $"cannot read {diagnostics.Url}: {diagnostics.Error}", Consequence,
+            "check the source, --discovery and --discovery-opt"),
+        { IgnoredEntries.Length: > 0 } => new Finding(Severity.Warn, Check,
+            $"{diagnostics.Url}: {diagnostics.IgnoredEntries}", "such entries are ignored", "correct or remove them"),
         { AddressCount: 0 } => new Finding(Severity.Warn, Check, $"{diagnostics.Url} lists no managers",
             Consequence, "add the managers' addresses; for a store, start the managers with the same --discovery"),
         { AddressCount: 1 } => new Finding(Severity.Ok, Check, $"{diagnostics.Url} lists 1 address"),

@@ -46,7 +46,8 @@ internal sealed class DoctorEndpoints(ApiContext context)
     private static IEnumerable<FindingDto> ProblemsOf(ManagerContext manager, HostDiagnostics diagnostics)
     {
         var problems = ClusterProblems.Of(manager.Store.Current, manager.Group.Status, manager.Time.GetUtcNow());
-        foreach (var kind in problems.Where(problem => !IsCheckedLocally(problem, diagnostics)).GroupBy(one => one.KindName))
+        foreach (var kind in problems.Where(problem => !IsCheckedLocally(problem, diagnostics))
+            .GroupBy(one => one.KindName))
         {
             foreach (var problem in kind.Take(MaxPerKind))
                 yield return FindingMapper.ToDto(problem.Finding) with { Problem = problem.Id };

@@ -48,7 +48,8 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
             foreach (var (id, engine) in _remote)
                 if (state.Node(id) is null && _remote.Remove(id))
                     engine.Dispose();
-            foreach (var node in state.Nodes.Values.Where(node => node.Description.RunsContainers && !node.Status.HasLeft))
+            foreach (var node in state.Nodes.Values
+                .Where(node => node.Description.RunsContainers && !node.Status.HasLeft))
             {
                 var engine = node.Id == self && local is not null ? local : Remote(node.Id);
                 engine.Node = node;

@@ -79,7 +79,6 @@ internal static class NetworkMapper
         Labels = network.Spec.Labels,
     };
 
-    /// <summary>Includes the attached containers and peer nodes.</summary>
     /// <param name="localNode">the node whose containers are listed</param>
     /// <param name="verbose">includes the services and tasks of all nodes</param>
     public static NetworkDto ToDto(StateSnapshot state, SwarmNetwork network, NodeId? localNode, bool verbose)
@@ -143,7 +142,6 @@ internal static class NetworkMapper
 
     private static bool IsIpv6(string text) => text.Contains(':', StringComparison.Ordinal);
 
-    /// <summary>Whether the network is local to the engine that receives the request.</summary>
     public static bool IsEngineLocal(NetworkCreateDto dto) =>
         dto.ConfigOnly || (!IsOverlay(dto) && dto.Scope != PredefinedNetworks.SwarmScope);
 

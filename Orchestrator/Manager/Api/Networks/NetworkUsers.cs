@@ -11,11 +11,10 @@ internal sealed record NetworkUsers(
     /// <summary>The last revisions of removed services whose addresses stay allocated for their dependents.</summary>
     public ImmutableArray<ServiceRevision> Removed { get; private init; } = [];
 
-    /// <summary>Finds the owners of the network's entries in the store's secondary index, ordered by ID.</summary>
     public static NetworkUsers Of(StateSnapshot state, NetworkId network)
     {
-        var keys = new SortedSet<string>(
-            state.IndexEntries.StartingWith(IndexKey.OnNetwork(network)).Select(entry => entry.Value), StringComparer.Ordinal);
+        var keys = new SortedSet<string>(state.IndexEntries.StartingWith(IndexKey.OnNetwork(network))
+            .Select(entry => entry.Value), StringComparer.Ordinal);
         return new NetworkUsers(
             Lookup(keys, state.Services), Lookup(keys, state.Tasks), Lookup(keys, state.Containers),
             Lookup(keys, state.All(StoredKinds.ServiceNames)))

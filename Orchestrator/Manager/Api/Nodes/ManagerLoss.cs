@@ -27,8 +27,8 @@ internal static class ManagerLoss
     private static void RequireQuorum(Node node, RemainingVoters voters, bool force)
     {
         if (voters.All == 0)
-            throw ApiException.Bad($"{NodeRoleErrors.LastToDemote}: the other managers cannot vote yet. Wait until they "
-                + "have caught up and node ls shows them as managers");
+            throw ApiException.Bad($"{NodeRoleErrors.LastToDemote}: the other managers cannot vote yet. Wait until "
+                + "they have caught up and node ls shows them as managers");
         if (voters.FaultTolerance < 0 && !force)
             throw ApiException.Bad("can't remove member from the raft: this would result in a loss of quorum: without "
                 + $"node {node.Id}, {voters.Reachable} of the {voters.All} remaining managers are reachable, and "

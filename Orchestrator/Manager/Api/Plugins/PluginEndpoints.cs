@@ -45,7 +45,8 @@ internal sealed class PluginEndpoints(ApiContext context)
     {
         var (manager, name) = (context.RequireManager(http), NameOf(http));
         var state = manager.State;
-        var statuses = await PluginStatusQuery.RunAsync(context, manager, state.Nodes.Values, name, http.RequestAborted);
+        var statuses = await PluginStatusQuery.RunAsync(
+            context, manager, state.Nodes.Values, name, http.RequestAborted);
         var plugin = PluginMapper.ToDto(RecordOf(state, name), statuses);
         if (plugin.Nodes.Count == 0 && !state.All(StoredKinds.Plugins).ContainsKey(name))
             throw ApiException.Missing($"plugin {name} not found");

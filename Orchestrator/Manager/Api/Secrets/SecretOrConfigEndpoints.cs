@@ -9,7 +9,6 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Secrets;
 
-/// <summary>Endpoints for either secrets or configs.</summary>
 internal sealed class SecretOrConfigEndpoints(ApiContext context, FileKind kind)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -35,7 +34,8 @@ internal sealed class SecretOrConfigEndpoints(ApiContext context, FileKind kind)
     private Task ListAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;
-        IReadOnlyList<TaskFileDto> list = [.. SecretOrConfigList.Find(kind, state, http).Select(SecretOrConfigMapper.ToDto)];
+        IReadOnlyList<TaskFileDto> list =
+            [.. SecretOrConfigList.Find(kind, state, http).Select(SecretOrConfigMapper.ToDto)];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListTaskFileDto);
     }
 

@@ -7,7 +7,6 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Secrets;
 
-/// <summary>Converts secrets and configs, which are both called task files.</summary>
 internal static class SecretOrConfigMapper
 {
     private const string GoTemplating = "golang";

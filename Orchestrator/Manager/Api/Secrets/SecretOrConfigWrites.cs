@@ -30,8 +30,8 @@ internal static class SecretOrConfigWrites
     /// <param name="hasData">the caller sent data, which must be the stored data</param>
     /// <param name="version">as the caller last saw it</param>
     public static Task UpdateAsync(
-        ManagerContext manager, FileKind kind, SecretOrConfig desired, bool hasData, ulong version, CancellationToken ct) =>
-        manager.CommitAsync(state =>
+        ManagerContext manager, FileKind kind, SecretOrConfig desired, bool hasData, ulong version,
+        CancellationToken ct) => manager.CommitAsync(state =>
     {
         var file = kind.Find(state, desired.Id.Value);
         if (!IsSame(file, desired, hasData))
@@ -42,7 +42,7 @@ internal static class SecretOrConfigWrites
         return Relabelled(file, desired.Labels, manager.Time.GetUtcNow());
     }, ct);
 
-    /// <summary>Refuses fields that an older manager does not know, and a driver that cannot be used.</summary>
+    /// <summary>Rejects fields that an older manager does not know, and a driver that cannot be used.</summary>
     public static void RequireFields(ManagerContext manager, SecretOrConfig file)
     {
         DriverValidator.Check(manager, file);

@@ -43,8 +43,8 @@ internal static class ServiceNameWrites
     public static Node? FindOlderNode(StateSnapshot state, ServiceNameSpec spec)
     {
         var required = ServiceNameRequirements.Of(spec);
-        return state.Nodes.Values.FirstOrDefault(node =>
-            node is { IsDown: false, Description.Networking: not null } && !node.Description.Capabilities.HasFlag(required));
+        return state.Nodes.Values.FirstOrDefault(node => node is { IsDown: false, Description.Networking: not null }
+            && !node.Description.Capabilities.HasFlag(required));
     }
 
     private static void RequireUpgradedCluster(StateSnapshot state, ServiceNameSpec spec)

@@ -13,7 +13,8 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     /// <param name="tag">if empty, the service's current tag is resolved again</param>
     /// <param name="image">instead of a tag, an image of the same repository</param>
     /// <exception cref="ApiException">the update failed; the service is unchanged</exception>
-    public async Task<ServiceHookAnswerDto> RunAsync(DeployWebhook webhook, string tag, string image, CancellationToken ct)
+    public async Task<ServiceHookAnswerDto> RunAsync(
+        DeployWebhook webhook, string tag, string image, CancellationToken ct)
     {
         while (true)
         {
@@ -25,7 +26,8 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             var changed = found.Image != before;
             var warnings = !changed ? [] : await ServiceWrites.ChangeAsync(
                 manager, webhook.ServiceId,
-                spec => spec.Template.Container.Image == before ? WithImage(spec, found) : null, $"hook {webhook.Id}", ct);
+                spec => spec.Template.Container.Image == before ? WithImage(spec, found) : null,
+                $"hook {webhook.Id}", ct);
             if (warnings is null)
                 continue; // The image changed concurrently. Resolve again: this digest may be older than the new one.
             return new ServiceHookAnswerDto

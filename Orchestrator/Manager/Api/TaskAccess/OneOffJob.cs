@@ -41,7 +41,7 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
         }
     }
 
-    /// <exception cref="ApiException">the job is refused, or its task does not start</exception>
+    /// <exception cref="ApiException">the job is rejected, or its task does not start</exception>
     public async Task<ServiceTask> StartAsync(CancellationToken ct)
     {
         manager.OneOffs.Open(plan.Spec.Name);

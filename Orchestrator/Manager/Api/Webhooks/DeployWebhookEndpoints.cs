@@ -8,7 +8,6 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
-/// <summary>Manages deploy webhooks. <see cref="DeployWebhookHandler"/> serves their calls.</summary>
 internal sealed class DeployWebhookEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)

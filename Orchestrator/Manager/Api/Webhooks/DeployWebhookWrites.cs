@@ -5,7 +5,6 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
-/// <summary>Creates, finds and removes deploy webhooks: secret URLs that update a service's image.</summary>
 internal static class DeployWebhookWrites
 {
     private const int MaxWebhooks = 20;

@@ -35,7 +35,6 @@ internal static class EventWebhookWrites
     public static Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct) =>
         manager.CommitAsync(state => [Change.Delete(Lookups.EventWebhook(state, name))], ct);
 
-    /// <summary>Redelivers one event, regardless of its earlier outcome.</summary>
     public static Task RedeliverOneAsync(
         ManagerContext manager, string name, EventCursor cursor, CancellationToken ct) =>
         ChangeAsync(manager, name, cursor, progress => progress.Redeliveries.Contains(cursor)

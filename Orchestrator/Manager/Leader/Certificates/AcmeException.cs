@@ -6,7 +6,7 @@ internal sealed class AcmeException(string message) : Exception(message)
     /// <summary>The CA's problem type without its prefix, such as <c>badNonce</c>; empty if there is none.</summary>
     public string Type { get; init; } = "";
 
-    /// <summary>The HTTP status of the CA's refusal; 0 for other failures.</summary>
+    /// <summary>The HTTP status of the CA's rejection; 0 for other failures.</summary>
     public int Status { get; init; }
 
     public TimeSpan? RetryAfter { get; init; }

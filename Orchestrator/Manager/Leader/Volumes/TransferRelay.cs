@@ -78,7 +78,6 @@ internal sealed class TransferRelay : IAsyncDisposable
         }
     }
 
-    /// <returns>the sender's last frame</returns>
     private async Task<VolumeTransferFrame> RelayStepAsync(Peer sender, Peer receiver)
     {
         var last = new VolumeTransferFrame();
@@ -113,7 +112,6 @@ internal sealed class TransferRelay : IAsyncDisposable
     private Task WriteAsync(Peer to, VolumeTransferFrame frame) =>
         CatchErrorsAsync(to.End, () => FrameStream.WriteFrameAsync(to.Stream, frame, _lifetime.Token).AsTask());
 
-    /// <summary>Fails the transfer if the action has a connection error, and attributes it to the given node.</summary>
     private async Task CatchErrorsAsync(TransferEnd end, Func<Task> run)
     {
         try

@@ -3,7 +3,6 @@ using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
-/// <summary>Delivers a webhook's events to a plugin on the leader.</summary>
 internal static class EventSink
 {
     public const string Route = "/v1/sink/event";

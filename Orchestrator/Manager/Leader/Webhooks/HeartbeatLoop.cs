@@ -39,7 +39,6 @@ internal sealed partial class HeartbeatLoop(WebhookContext context, ILogger logg
         return new(OnChange: Inputs.IsAffectedBy, OnCompletion: _loops.Values);
     }
 
-    /// <summary>Runs until the webhook is removed.</summary>
     private async Task CallAsync(EventWebhook webhook, TimeSpan interval, CancellationToken ct)
     {
         while (context.Store.Current.EventWebhooks.ContainsKey(webhook.Key))

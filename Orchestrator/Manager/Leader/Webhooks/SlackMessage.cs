@@ -6,7 +6,6 @@ using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
-/// <summary>An event in the format of Slack's incoming webhooks.</summary>
 internal static class SlackMessage
 {
     public const string ContentType = "application/json";

@@ -3,7 +3,6 @@ using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
-/// <summary>Sends single events to the receiver of one webhook, in its format.</summary>
 internal sealed class WebhookChannel(WebhookContext context) : IAsyncDisposable
 {
     private NatsPublisher? _nats;
@@ -15,14 +14,16 @@ internal sealed class WebhookChannel(WebhookContext context) : IAsyncDisposable
             && (webhook.Filters.IsEmpty || filter.Matches(EventMapper.Write(evt)));
     }
 
-    public Task<WebhookResult> SendAsync(EventWebhook webhook, ClusterEvent evt, ClusterId cluster, CancellationToken ct) =>
+    public Task<WebhookResult> SendAsync(
+        EventWebhook webhook, ClusterEvent evt, ClusterId cluster, CancellationToken ct) =>
         webhook.Target switch
         {
             WebhookTarget.Http => context.Sender.SendAsync(webhook, WebhookMessage.Of(evt, cluster), ct),
             WebhookTarget.Slack => context.Sender.SendAsync(webhook, SlackMessage.Of(evt), ct),
-            // A hook's URL and settings never change.
+            // A webhook's URL and settings never change.
             WebhookTarget.Nats => (_nats ??= new(webhook, context.Sender, context.Time)).PublishAsync(evt, cluster, ct),
-            WebhookTarget.Plugin => EventSink.SendAsync(context, webhook.PluginName, WebhookMessage.Of(evt, cluster), ct),
+            WebhookTarget.Plugin =>
+                EventSink.SendAsync(context, webhook.PluginName, WebhookMessage.Of(evt, cluster), ct),
         };
 
     public ValueTask DisposeAsync() => _nats?.DisposeAsync() ?? ValueTask.CompletedTask;

@@ -10,7 +10,6 @@ internal sealed record WebhookMessage(string Id, byte[] Body)
 {
     public const string ContentType = "application/cloudevents+json";
 
-    /// <param name="id">by default the event's cursor</param>
     public static WebhookMessage Of(ClusterEvent evt, ClusterId cluster, string? id = null)
     {
         var isGap = evt.Type == EventMapper.Daemon; // a notice that earlier events are no longer retained

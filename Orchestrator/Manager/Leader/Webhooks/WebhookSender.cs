@@ -77,7 +77,8 @@ internal sealed class WebhookSender(Func<IEnumerable<IPAddress>> managers, TimeP
         _unrestricted.Dispose();
     }
 
-    private async Task<HttpResponseMessage> PostAsync(EventWebhook webhook, WebhookMessage message, CancellationToken ct)
+    private async Task<HttpResponseMessage> PostAsync(
+        EventWebhook webhook, WebhookMessage message, CancellationToken ct)
     {
         for (var isFirst = true; ; isFirst = false)
         {

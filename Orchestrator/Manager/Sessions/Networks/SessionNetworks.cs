@@ -29,7 +29,6 @@ internal sealed class SessionNetworks
             return _number > 0 && _comparedVersion < table.Version;
     }
 
-    /// <param name="hasGateway">its agent reports <see cref="AgentCapabilities.Gateway"/></param>
     /// <returns>the next update; null if there is nothing to send</returns>
     public NetworkUpdate? Next(RouteTable table, Node self, bool hasGateway = true)
     {

@@ -33,7 +33,8 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
         _known = [.. needed.Select(file => file.Id)];
         var frames = ImmutableArray.CreateBuilder<SecretOrConfigSet>();
         if (!removed.IsEmpty)
-            frames.Add(new SecretOrConfigSet { Removed = [.. removed.OrderBy(id => id.Value, StringComparer.Ordinal)] });
+            frames.Add(
+                new SecretOrConfigSet { Removed = [.. removed.OrderBy(id => id.Value, StringComparer.Ordinal)] });
         foreach (var chunk in missing.Chunk(MaxPerFrame))
             frames.Add(new SecretOrConfigSet { Put = [.. chunk.Select(ContentOf)] });
         return frames.ToImmutable();

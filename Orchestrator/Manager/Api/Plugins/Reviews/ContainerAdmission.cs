@@ -18,7 +18,8 @@ internal static class ContainerAdmission
         var spec = oldSpec is null ? body : new JsonObject { ["HostConfig"] = body.DeepClone() };
         var admission = new PluginAdmission(manager);
         await admission.RunAsync(
-            [new AdmissionReview("container", Namespaces.Default, name.TrimStart('/'), spec, oldSpec)], http.RequestAborted);
+            [new AdmissionReview("container", Namespaces.Default, name.TrimStart('/'), spec, oldSpec)],
+            http.RequestAborted);
         return (body, admission.Warnings);
     }
 

@@ -32,11 +32,12 @@ internal sealed class PluginAdmission(ManagerContext manager, bool isDryRun = fa
         return reviews.Warnings;
     }
 
-    public ImmutableArray<AdmissionReview> Pending(StateSnapshot state, IEnumerable<Change> changes) => AreEnabled(state)
-        ? [.. AdmissionReview.Of(state, changes).Where(review => !_accepted.Contains(JsonOf(review)))]
-        : [];
+    public ImmutableArray<AdmissionReview> Pending(StateSnapshot state, IEnumerable<Change> changes) =>
+        AreEnabled(state)
+            ? [.. AdmissionReview.Of(state, changes).Where(review => !_accepted.Contains(JsonOf(review)))]
+            : [];
 
-    /// <exception cref="ApiException">a plugin refuses a spec, or is unavailable and fails closed</exception>
+    /// <exception cref="ApiException">a plugin rejects a spec, or is unavailable and fails closed</exception>
     public async Task RunAsync(IEnumerable<AdmissionReview> reviews, CancellationToken ct)
     {
         foreach (var review in reviews)

@@ -33,7 +33,7 @@ internal sealed record PluginVerdict(bool IsAllowed, string Reason, ImmutableArr
         }
     }
 
-    /// <summary>A text that is not valid Unicode is dropped: it must not turn a refusal into a failure.</summary>
+    /// <summary>A text that is not valid Unicode is dropped: it must not turn a rejection into a failure.</summary>
     private static string LineOf(JsonElement value, PluginRedaction redaction)
     {
         try

@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>Refuses network policies that cannot be enforced, and warns about likely mistakes.</summary>
+/// <summary>Rejects network policies that cannot be enforced, and warns about likely mistakes.</summary>
 internal static class NetworkPolicyChecks
 {
     private static string Label => NetworkPolicyOptions.AllowFrom.Label;
@@ -64,8 +64,8 @@ internal static class NetworkPolicyChecks
         if (NetworkPolicyOptions.BandwidthOut.Of(spec) == 0
             || (spec.Endpoint?.Ports ?? []).All(port => port.Mode == PublishMode.Host))
             return null;
-        var older = state.Nodes.Values.FirstOrDefault(node =>
-            node.Description.Networking is not null && !node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety));
+        var older = state.Nodes.Values.FirstOrDefault(node => node.Description.Networking is not null
+            && !node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety));
         return older is null
             ? null
             : $"node {older.Description.Hostname} runs an older version, where --bandwidth-out cuts the tasks of "
