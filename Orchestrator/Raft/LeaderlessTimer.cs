@@ -32,6 +32,7 @@ internal sealed class LeaderlessTimer(NodeLoopContext context)
     private int Tolerance() => FaultTolerance.Of(context.Core.Membership, member => context.IsReachable(member.Id));
 
     private static string Describe(int tolerance) => tolerance < 0
-        ? $"the managers have no leader: for a quorum, {-tolerance} more must be running and reachable from this manager"
+        ? $"the managers have no leader: for a quorum, {-tolerance} more must be running and reachable from "
+            + "this manager"
         : "the managers have no leader and cannot elect one: check their logs and the network between them";
 }

@@ -21,11 +21,12 @@ public sealed class MembershipChanges(RaftNode node)
         var learner = RequireMember(core, id);
         var match = core.Progress.FirstOrDefault(peer => peer.Id == id).Match;
         var behind = core.LastPosition.Index - Math.Min(match, core.LastPosition.Index);
-        return Submit(core, core.Membership.Promote(id), result => result == ProposeResult.NotAllowed && !learner.IsVoter
-            ? new MembershipException(MembershipFailure.NotCaughtUp, $"manager {learner.Node} is {behind} entries "
-                + "behind and would delay the other managers: check that it is reachable, and wait until it "
-                + "has caught up")
-            : null);
+        return Submit(core, core.Membership.Promote(id), result =>
+            result == ProposeResult.NotAllowed && !learner.IsVoter
+                ? new MembershipException(MembershipFailure.NotCaughtUp, $"manager {learner.Node} is {behind} entries "
+                    + "behind and would delay the other managers: check that it is reachable, and wait until it "
+                    + "has caught up")
+                : null);
     }, ct);
 
     /// <summary>Removal is permanent: the host can rejoin only as a new member.</summary>
@@ -39,8 +40,8 @@ public sealed class MembershipChanges(RaftNode node)
             var tolerance = FaultTolerance.Of(next, member => node.IsReachable(member.Id));
             if (tolerance < 0 && !force)
                 throw new MembershipException(MembershipFailure.NoQuorumLeft, "the remaining voting managers would "
-                    + $"lose quorum, which needs {-tolerance} more to be reachable. Bring the unreachable managers back "
-                    + "first, or force the removal if they are permanently lost");
+                    + $"lose quorum, which needs {-tolerance} more to be reachable. Bring the unreachable managers "
+                    + "back first, or force the removal if they are permanently lost");
             return Submit(core, next);
         }, ct);
 

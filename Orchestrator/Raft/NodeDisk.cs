@@ -34,7 +34,6 @@ internal sealed partial class NodeDisk(
     /// <summary>When a key was last created or deleted.</summary>
     public DateTimeOffset KeysChangedAt => storage.KeysChangedAt;
 
-    /// <summary>A flush is under way.</summary>
     public bool IsWriting { get; private set; }
 
     /// <summary>Completes when no operation is in flight; never throws.</summary>

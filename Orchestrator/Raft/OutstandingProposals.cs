@@ -4,7 +4,7 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft;
 
 /// <summary>This member's pending proposals. Each is resent to the current leader until it is applied; client sessions
-/// deduplicate the copies. A parked proposal waits to be resent. Used by the node's loop only.</summary>
+/// deduplicate the copies. Used by the node's loop only.</summary>
 /// <param name="client">the client ID, which is new at each start of the node</param>
 /// <param name="startIndex">the applied index at that start</param>
 internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 client, ulong startIndex)
@@ -42,14 +42,14 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
             Send(proposal, core, now);
     }
 
-    /// <summary>Parks all proposals for resending, because the old leader may have lost them.</summary>
+    /// <summary>Requeues all proposals, because the old leader may have lost them.</summary>
     public void RequeueAll()
     {
         foreach (var proposal in _all.Values)
             Requeue(proposal);
     }
 
-    /// <summary>Fails timed-out proposals, and parks unconfirmed forwarded ones for resending.</summary>
+    /// <summary>Fails timed-out proposals, and requeues unconfirmed forwarded ones.</summary>
     /// <param name="isLeader">this member is the leader, so its proposals are already in its own log</param>
     public void Tick(long now, bool isLeader)
     {
@@ -77,7 +77,6 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
             proposal.Fail(ExceptionFor(ProposalFailure.Overloaded, "the proposal was retried too late", proposal));
     }
 
-    /// <summary>The leader rejected a forwarded command.</summary>
     public void Reject(ulong sequence, ProposeResult reason)
     {
         if (!_all.TryGetValue(sequence, out var proposal))

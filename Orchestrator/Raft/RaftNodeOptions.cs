@@ -16,7 +16,7 @@ public sealed record RaftNodeOptions
     /// <summary>Dedicated to the log; created if missing.</summary>
     public required string Directory { get; init; }
 
-    /// <summary>Node id of this manager. A directory that another node wrote is refused.</summary>
+    /// <summary>Node id of this manager. A directory that another node wrote is rejected.</summary>
     public required string Node { get; init; }
 
     /// <summary>This manager's address for peers; empty while it has none.</summary>

@@ -152,7 +152,6 @@ public sealed class JoinClient(TimeProvider clock)
     }
 }
 
-/// <param name="IdempotencyKey">see <see cref="JoinRequest.IdempotencyKey"/></param>
 public sealed record JoiningHost(string Hostname, Availability Availability, string IdempotencyKey = "")
 {
     /// <summary>The host's previous worker identity, if it is rejoining.</summary>

@@ -1,13 +1,11 @@
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>
-/// Collects the demand that a node's proxies report (services that have waiting requests and need a task), until the
-/// agent's session sends it to the leader.
-/// </summary>
+/// <summary>Collects the activation requests that a node's proxies report, until the agent's session sends them to the
+/// leader.</summary>
 /// <param name="changed">called when there is something to <see cref="Take"/></param>
 internal sealed class ActivationWatch(ProxyControl control, TimeProvider time, Action changed)
 {
-    /// <summary>Longer than the time after which a proxy repeats its demand.</summary>
+    /// <summary>Longer than the time after which a proxy repeats its activation requests.</summary>
     private static readonly TimeSpan Recent = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();

@@ -5,7 +5,6 @@ namespace Orchestrator.NodeAgent.Gateway;
 
 /// <summary>Starts, replaces and stops the node's reverse proxy process. Both the daemon and its network helper process
 /// do so; a file lock keeps them from starting two proxies.</summary>
-/// <param name="directory">the proxy's runtime directory</param>
 internal sealed class ProxyLauncher(string directory, TimeProvider time)
 {
     /// <summary>Longer than a start may take.</summary>

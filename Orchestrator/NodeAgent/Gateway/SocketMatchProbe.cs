@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Networks;
 namespace Orchestrator.NodeAgent.Gateway;
 
 /// <summary>Whether the kernel accepts <c>socket</c> rules. A failure may be transient, so it is retried.</summary>
-/// <param name="probe">throws a <see cref="NetworkException"/> if the rules are refused</param>
+/// <param name="probe">throws a <see cref="NetworkException"/> if the rules are rejected</param>
 internal sealed partial class SocketMatchProbe(Func<CancellationToken, Task> probe, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMinutes(1);

@@ -48,7 +48,8 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
     {
         options = await CopyAsync(container, options, output, ct);
         while (options.Follow && runners.Find(container.TaskId)?.View is { } view && MayStartAgain(view.Task))
-            if (view.Observed is InspectResult.Present { Container: var latest } && latest.StartedAt != container.StartedAt)
+            if (view.Observed is InspectResult.Present { Container: var latest }
+                && latest.StartedAt != container.StartedAt)
                 options = await CopyAsync(container = latest, options, output, ct);
             else if (view.Task.Status.State.IsTerminal())
                 return;

@@ -16,7 +16,8 @@ internal sealed partial class SinkProgress(string path, ILogger log)
         try
         {
             if (File.Exists(path))
-                foreach (var row in RecordSerializer.Deserialize<SinkCheckpointFile>(File.ReadAllBytes(path)).Containers)
+                foreach (var row
+                    in RecordSerializer.Deserialize<SinkCheckpointFile>(File.ReadAllBytes(path)).Containers)
                     _containers[row.Id] = row;
         }
         catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)

@@ -73,7 +73,6 @@ public interface IContainerRuntime : IAsyncDisposable
 }
 
 /// <summary>A task ready for a runtime: templates expanded.</summary>
-/// <param name="Name">name of the container</param>
 public sealed record RuntimeTask(
     TaskId TaskId,
     ClusterId ClusterId,
@@ -179,7 +178,6 @@ public enum ContainerState
 
 public enum ContainerHealth
 {
-    /// <summary>No health check.</summary>
     None,
     Starting,
     Healthy,

@@ -30,7 +30,7 @@ public interface IImageStore
     Task<int> CountPresentLayersAsync(string image, ImmutableArray<string> layers, CancellationToken ct);
 
     /// <summary>Stores the whole image or nothing.</summary>
-    /// <returns>false if layers were omitted and the engine refused the transfer</returns>
+    /// <returns>false if layers were omitted and the engine rejected the transfer</returns>
     /// <param name="hasSpace">called before each layer, with the bytes that the engine is still going to write</param>
     Task<bool> ImportAsync(
         ImageStreamRequest request, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct);

@@ -32,7 +32,8 @@ internal sealed class TaskFileStore(string root)
     private const char NameSeparator = '+';
 
     private readonly Lock _lock = new();
-    private ImmutableDictionary<FileId, SecretOrConfigContent> _received = ImmutableDictionary<FileId, SecretOrConfigContent>.Empty;
+    private ImmutableDictionary<FileId, SecretOrConfigContent> _received =
+        ImmutableDictionary<FileId, SecretOrConfigContent>.Empty;
 
     private TaskTokenSet _tokens = new();
 

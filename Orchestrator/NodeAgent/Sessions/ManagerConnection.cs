@@ -18,7 +18,7 @@ internal sealed class ManagerConnection(
     /// <summary>Opens a bidirectional stream. The caller disposes the response.</summary>
     /// <param name="write">writes the request's body while the response is read</param>
     /// <param name="end">ends the body before a rejected response is disposed; see <see cref="PushContent"/></param>
-    /// <exception cref="SessionException">the manager refused</exception>
+    /// <exception cref="SessionException">the manager rejected the request</exception>
     public async Task<HttpResponseMessage> OpenAsync(
         string path, Func<Stream, CancellationToken, Task> write, Func<Task> end, CancellationToken ct)
     {

@@ -1,10 +1,9 @@
 namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>Why a node has no session with the leader.</summary>
-/// <param name="IsClone">a leader has refused this host, because another one is connected as the same node</param>
+/// <param name="IsClone">a leader has rejected this host, because another one is connected as the same node</param>
 public sealed record SessionFailure(string Manager, string Error, bool IsClone);
 
-/// <summary>The outcome of the attempts to open a session.</summary>
 internal sealed class SessionStatus
 {
     private readonly TaskCompletionSource _cloneCheck = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Streams;
 /// <summary>Serves a stream after its request was accepted. Returning closes the stream for writing.</summary>
 internal delegate Task StreamHandler(NodeStream stream, CancellationToken ct);
 
-/// <summary>Connects to each manager that requests a stream (an invitation), and runs a handler on it.</summary>
+/// <summary>Connects to each manager that requests a stream (a dial-back), and runs a handler on it.</summary>
 /// <remarks>Streams belong to the agent and not to its session, so they outlive a change of leader.</remarks>
 /// <param name="handlerFor">returns null for a request that this agent cannot serve</param>
 internal sealed partial class StreamServer(AgentContext agent, Func<StreamRequest, StreamHandler?> handlerFor)
@@ -20,7 +20,7 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
     private readonly Channel<DialBackMessage> _dialBacks =
         Channel.CreateBounded<DialBackMessage>(agent.Options.MaxStreams * 2);
 
-    /// <summary>Never waits. Under overload the invitation is dropped, and the manager repeats it.</summary>
+    /// <summary>Never waits. Under overload the dial-back is dropped, and the manager repeats it.</summary>
     public void QueueDialBack(DialBackMessage dialBack) => _dialBacks.Writer.TryWrite(dialBack);
 
     /// <summary>Runs until cancelled, and then resets all streams.</summary>

@@ -70,7 +70,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
         }
     }
 
-    /// <summary>The task is exclusive and may be running, and is neither deleted (dropped) nor fenced yet.</summary>
+    /// <summary>The task is exclusive and may be running, and is neither deleted nor fenced yet.</summary>
     private static bool NeedsLease(TaskRecord task) => task is { IsDeleted: false, Fenced.Length: 0 }
         && !task.Status.State.IsTerminal()
         // After a crash, the saved state may lag behind the actual state.

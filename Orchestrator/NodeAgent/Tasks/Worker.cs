@@ -261,7 +261,8 @@ internal sealed partial class Worker(
         }
     }
 
-    private static bool NeedsInspection(TaskRecord task, InspectResult observed, IEnumerable<ContainerObservation> listed)
+    private static bool NeedsInspection(
+        TaskRecord task, InspectResult observed, IEnumerable<ContainerObservation> listed)
     {
         if (!task.IsPod)
             return observed.DiffersFrom(listed.FirstOrDefault());

@@ -20,7 +20,8 @@ internal sealed class Election(RaftState state)
     private bool IsSoleVoter =>
         state.Role == RaftRole.Follower && state.IsVoter && state.Members.Effective.Quorum() == 1;
 
-    private bool IsHeartbeatLate => !state.Leader.IsNone && state.Timer.TicksSinceRestart >= 2 * state.Options.HeartbeatTicks;
+    private bool IsHeartbeatLate =>
+        !state.Leader.IsNone && state.Timer.TicksSinceRestart >= 2 * state.Options.HeartbeatTicks;
 
     /// <summary>There is an active leader, so a vote request would only be disruptive.</summary>
     public bool HasLeader =>

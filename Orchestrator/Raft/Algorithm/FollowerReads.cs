@@ -1,6 +1,6 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>A follower's ReadIndex requests, by ticket (request ID). Each completes or times out once.</summary>
+/// <summary>A follower's ReadIndex requests, by request ID. Each completes or times out once.</summary>
 internal sealed class FollowerReads(RaftState state)
 {
     private readonly LinkedList<ForwardedRead> _waiting = [];
@@ -12,7 +12,8 @@ internal sealed class FollowerReads(RaftState state)
 
     public void Request(ulong requestId)
     {
-        if (state.Leader.IsNone || _waiting.Count >= state.Options.MaxPendingReads || _byRequestId.ContainsKey(requestId))
+        if (state.Leader.IsNone || _waiting.Count >= state.Options.MaxPendingReads
+            || _byRequestId.ContainsKey(requestId))
         {
             state.Outbox.CompleteRead(new ReadReady(requestId, 0));
             return;

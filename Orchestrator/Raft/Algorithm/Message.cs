@@ -75,8 +75,8 @@ public abstract record Message(MemberId From, MemberId To, ulong Term)
     }
 
     /// <summary>The command was rejected and is not in the log.</summary>
-    internal sealed record ForwardRejected(MemberId From, MemberId To, ulong Term, ulong RequestId, ProposeResult Reason)
-        : Message(From, To, Term);
+    internal sealed record ForwardRejected(
+        MemberId From, MemberId To, ulong Term, ulong RequestId, ProposeResult Reason) : Message(From, To, Term);
 
     /// <summary>A follower requests the commit index, confirmed by a quorum.</summary>
     /// <param name="RequestId">a request ID that the reply echoes; never reused</param>

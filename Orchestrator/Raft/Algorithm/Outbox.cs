@@ -1,6 +1,5 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Collects the output for the next <see cref="Ready"/>.</summary>
 internal sealed class Outbox
 {
     /// <summary>More messages waiting for a flush mean a stalled disk. They are dropped, and peers retry.</summary>

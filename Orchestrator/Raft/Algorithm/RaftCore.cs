@@ -227,7 +227,9 @@ internal sealed class RaftCore
             case Message.AppendReply reply: _state.Leading?.OnAppendReply(reply); break;
             case Message.SnapshotReply reply: _state.Leading?.OnSnapshotReply(reply); break;
             case Message.ReadIndex req: OnReadIndex(req); break;
-            case Message.ReadIndexReply { RequestId: Election.ProbeRequestId } reply: _election.OnProbeReply(reply); break;
+            case Message.ReadIndexReply { RequestId: Election.ProbeRequestId } reply:
+                _election.OnProbeReply(reply);
+                break;
             case Message.ReadIndexReply reply: _state.ForwardedReads.OnReply(reply); break;
             case Message.Forward req: OnForward(req); break;
             case Message.ForwardRejected rejected:
@@ -258,7 +260,6 @@ internal sealed class RaftCore
     }
 }
 
-/// <summary>A peer's replication progress, for status output.</summary>
 /// <param name="Match">the highest index that is durable on the peer</param>
 /// <param name="IsActive">the peer responded within the election timeout</param>
 internal readonly record struct MemberProgress(MemberId Id, ulong Match, ProgressState State, bool IsActive);

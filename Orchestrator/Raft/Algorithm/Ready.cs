@@ -22,7 +22,7 @@ internal sealed record Ready
     /// <see cref="RaftCore.SnapshotTaken"/>.</summary>
     public bool WantsSnapshot { get; init; }
 
-    /// <summary>Forwarded commands that the leader rejected, by ticket.</summary>
+    /// <summary>Forwarded commands that the leader rejected, by request ID.</summary>
     public ImmutableArray<RejectedForward> Rejected { get; init; } = [];
 
     public bool IsEmpty => Messages.IsEmpty && Flush is null && Committed.IsEmpty && Reads.IsEmpty
@@ -51,7 +51,6 @@ internal sealed record Flush
 
 internal readonly record struct HardState(ulong Term, MemberId Vote);
 
-/// <param name="RequestId">as given to <see cref="RaftCore.Read"/></param>
 /// <param name="Index">the read may proceed once this index is applied; 0 if no leader confirmed it</param>
 internal readonly record struct ReadReady(ulong RequestId, ulong Index);
 

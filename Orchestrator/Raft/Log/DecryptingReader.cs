@@ -2,7 +2,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Decrypts any range of a <see cref="EncryptedFile"/>, which consists of authenticated 64 KiB frames.</summary>
+/// <summary>Decrypts any range of an <see cref="EncryptedFile"/>, made of authenticated 64 KiB frames.</summary>
 internal sealed class DecryptingReader : IDisposable
 {
     private readonly FileWindow _window;

@@ -5,9 +5,9 @@ namespace Orchestrator.Raft.Log;
 
 /// <summary>A write-once file that is encrypted in frames and supports random access.</summary>
 /// <remarks>
-/// A <see cref="EncryptedHeader"/> whose number is the plaintext length, then frames of 64 KiB (the last may be shorter):
-/// ciphertext and tag (16 bytes). A frame's nonce is its number, which is safe because each file has its own key. The
-/// tag also covers whether the frame is the last, so that swapped, missing or truncated frames are detected.
+/// An <see cref="EncryptedHeader"/> whose number is the plaintext length, then frames of 64 KiB (the last may be
+/// shorter): ciphertext and tag (16 bytes). A frame's nonce is its number, which is safe because each file has its own
+/// key. The tag also covers whether the frame is the last, so that swapped, missing or truncated frames are detected.
 /// </remarks>
 internal static class EncryptedFile
 {

@@ -8,7 +8,7 @@ internal sealed record RaftStorageOptions
     /// <summary>Dedicated to the log; created if missing.</summary>
     public required string Directory { get; init; }
 
-    /// <summary>Node id of this host. A directory that another host wrote is refused.</summary>
+    /// <summary>Node id of this host. A directory that another host wrote is rejected.</summary>
     public required string Node { get; init; }
 
     /// <summary>The member's identity for a new directory; otherwise ignored.</summary>

@@ -5,7 +5,8 @@ namespace Orchestrator.Raft.Log;
 
 /// <summary>A snapshot that is arriving from the leader, collected beside the log until it is rewritten as a
 /// <see cref="SnapshotFile"/>. Damaged chunks are truncated and received again.</summary>
-/// <remarks>Layout: a <see cref="EncryptedHeader"/> with its index, then <see cref="ReceivedChunk"/>s in order.</remarks>
+/// <remarks>Layout: an <see cref="EncryptedHeader"/> with its index, then <see cref="ReceivedChunk"/>s in
+/// order.</remarks>
 public sealed class ReceivedSnapshot : IDisposable
 {
     private readonly LogEnv _env;

@@ -6,8 +6,8 @@ namespace Orchestrator.Raft.Log;
 
 /// <summary>Encrypts the records of a file that is appended to and may be truncated.</summary>
 /// <remarks>
-/// A sealed record is a nonce (12 bytes), the ciphertext and a tag (16 bytes). The nonce is 8 random bytes, drawn each
-/// time that the file is opened for writing, and a counter (u32). It therefore does not repeat when an offset is
+/// An encrypted record is a nonce (12 bytes), the ciphertext and a tag (16 bytes). The nonce is 8 random bytes, drawn
+/// each time that the file is opened for writing, and a counter (u32). It therefore does not repeat when an offset is
 /// rewritten after truncation or a crash, or when a copy of the directory is restored.
 /// </remarks>
 /// <param name="cipher">null for unencrypted records, which can be read but not written</param>

@@ -3,13 +3,13 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>The layout of one entry in a segment: a 40-byte header, the sealed payload and an end mark.</summary>
+/// <summary>The layout of one entry in a segment: a 40-byte header, the encrypted payload and an end mark.</summary>
 /// <remarks>
 /// Little-endian: mark u8 · kind u8 · zero u16 · stored length u32 · term u64 · index u64 · batch offset u64 ·
 /// CRC-32C of the stored payload · CRC-32C of the 36 bytes before. The header checksum distinguishes a damaged length
-/// from a short file. Both marks are non-zero, so an unwritten first or last sector is detected. The payload is sealed
-/// by <see cref="RecordCipher"/>, with kind, term and index as associated data. Its checksum distinguishes damage from
-/// tampering and needs no key. Format 1 stores the payload unencrypted.
+/// from a short file. Both marks are non-zero, so an unwritten first or last sector is detected. The payload is
+/// encrypted by <see cref="RecordCipher"/>, with kind, term and index as associated data. Its checksum distinguishes
+/// damage from tampering and needs no key. Format 1 stores the payload unencrypted.
 /// </remarks>
 internal static class RecordFormat
 {

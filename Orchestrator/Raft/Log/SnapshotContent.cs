@@ -8,9 +8,9 @@ namespace Orchestrator.Raft.Log;
 /// <summary>A snapshot as it is sent between members: a 64-byte header, the membership and the state.</summary>
 /// <remarks>
 /// File header, index u64, term u64, state length u64, membership length u32, CRC-32C of the membership, CRC-32C of the
-/// state, 8 zero bytes, CRC-32C of the preceding 60 bytes. On disk it is stored in a <see cref="EncryptedFile"/>. Format 1
-/// is unencrypted and has no membership. Its 48-byte header: file header, index, term, state length, CRC-32C of the
-/// state, CRC-32C of the header.
+/// state, 8 zero bytes, CRC-32C of the preceding 60 bytes. On disk it is stored in an <see cref="EncryptedFile"/>.
+/// Format 1 is unencrypted and has no membership. Its 48-byte header: file header, index, term, state length, CRC-32C
+/// of the state, CRC-32C of the header.
 /// </remarks>
 internal static class SnapshotContent
 {
@@ -106,6 +106,5 @@ internal static class SnapshotContent
         BinaryPrimitives.ReadUInt64LittleEndian(header[16..]), BinaryPrimitives.ReadUInt64LittleEndian(header[24..]));
 }
 
-/// <summary>The state as of a log position.</summary>
 /// <param name="Membership">as of <paramref name="Position"/></param>
 internal sealed record StoredSnapshot(LogPosition Position, Membership Membership, ReadOnlyMemory<byte> State);

@@ -103,7 +103,8 @@ internal sealed class StorageOpener
         if (loaded is { } known && known.Member.Node != _options.Node)
             throw new LogException(LogFailure.WrongMember, $"data directory {_directory} belongs to member "
                 + $"{known.Member.Node}, but this member is {_options.Node}. Give each member its own directory.");
-        Invariant.Require(loaded is not { IsFirstFormat: true } || _options.InitialMember.Initial.Members is [{ IsVoter: true }],
+        Invariant.Require(
+            loaded is not { IsFirstFormat: true } || _options.InitialMember.Initial.Members is [{ IsVoter: true }],
             "format 1 is a single manager's");
         return loaded;
     }

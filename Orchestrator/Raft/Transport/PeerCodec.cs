@@ -89,7 +89,8 @@ internal static class PeerCodec
                 from, to, term, position, AtLeastZero(frame.Offset), frame.Flag),
             PeerFrameKind.TimeoutNow => new Message.TimeoutNow(from, to, term),
             PeerFrameKind.Forward => new Message.Forward(from, to, term, frame.Bytes) { RequestId = frame.RequestId },
-            PeerFrameKind.ForwardRejected => new Message.ForwardRejected(from, to, term, frame.RequestId, ReasonOf(frame)),
+            PeerFrameKind.ForwardRejected =>
+                new Message.ForwardRejected(from, to, term, frame.RequestId, ReasonOf(frame)),
             PeerFrameKind.ReadIndex => new Message.ReadIndex(from, to, term, frame.RequestId),
             PeerFrameKind.ReadIndexReply => new Message.ReadIndexReply(from, to, term, frame.RequestId, frame.Index),
             _ => null,

@@ -4,7 +4,6 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <param name="self">returns this member's current status</param>
 /// <param name="deliver">receives a message and its approximate size; waits while the inbox is full</param>
 public sealed class PeerReceiver(
     Func<MemberStatus> self, Func<Message, int, CancellationToken, ValueTask> deliver, PeerOptions options)
@@ -26,8 +25,8 @@ public sealed class PeerReceiver(
             throw new PeerRejectedException(403,
                 "only managers can participate in the Raft group: connect with a manager's certificate");
         if (hello.Protocol != PeerHello.CurrentProtocol)
-            throw new PeerRejectedException(400, $"this manager uses version {PeerHello.CurrentProtocol} of the manager "
-                + $"protocol, not {hello.Protocol}: run the same version of swarmnet on all managers");
+            throw new PeerRejectedException(400, $"this manager uses version {PeerHello.CurrentProtocol} of the "
+                + $"manager protocol, not {hello.Protocol}: run the same version of swarmnet on all managers");
         if (hello.Incarnation != status.Membership.Incarnation)
             throw new PeerRejectedException(410, "this member belongs to another incarnation of the cluster, from "
                 + "before a forced recovery: the node must leave the cluster and join again");

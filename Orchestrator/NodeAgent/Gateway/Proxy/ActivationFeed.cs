@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>Pushes the demand (services whose requests need a task) to the daemon, over an open connection.</summary>
+/// <summary>Pushes activation requests to the daemon, over an open connection.</summary>
 internal sealed class ActivationFeed(HeldRequests held, TimeProvider time) : IAsyncDisposable
 {
     /// <summary>The minimum interval between reports, because clients could otherwise trigger any number.</summary>

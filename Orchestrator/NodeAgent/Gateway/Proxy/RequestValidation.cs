@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>Refuses requests that Kestrel accepts but a task could read differently.</summary>
+/// <summary>Rejects requests that Kestrel accepts but a task could read differently.</summary>
 internal static class RequestValidation
 {
     private static readonly LocalReply NoTunnel = new(400, "CONNECT is not supported on a domain or an --http-port");

@@ -122,8 +122,6 @@ internal static class ClusterResolver
 }
 
 /// <summary>How to handle a DNS message. It is dropped if both values are null.</summary>
-/// <param name="Reply">the cluster's own response</param>
-/// <param name="Upstream">the query to forward upstream</param>
 internal readonly record struct DnsDecision(byte[]? Reply, DnsQuery? Upstream)
 {
     /// <summary>Set if <see cref="Upstream"/> is about the target of a CNAME record.</summary>

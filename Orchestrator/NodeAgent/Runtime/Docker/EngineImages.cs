@@ -80,7 +80,7 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
 
     /// <summary>Loads an image. The engine verifies each new layer against the image's config.</summary>
     /// <param name="blobs">see <see cref="ImageTransfer.WriteArchiveAsync"/></param>
-    /// <returns>why the engine refused the image; empty if it did not</returns>
+    /// <returns>why the engine rejected the image; empty if it did not</returns>
     /// <exception cref="IOException">the input ended early or stalled, or does not fit on the disk</exception>
     public async Task<string> LoadAsync(
         ImageTransfer transfer, Stream input, string tag, List<LayerBlob>? blobs, Func<long, bool> hasSpace,

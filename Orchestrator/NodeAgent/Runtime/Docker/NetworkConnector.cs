@@ -11,7 +11,8 @@ internal sealed class NetworkConnector(EngineClient client)
 {
     /// <summary>Idempotent.</summary>
     /// <param name="endpoints">keyed by the engine's network name</param>
-    public async Task ConnectAsync(string containerId, Dictionary<string, EndpointSettings> endpoints, CancellationToken ct)
+    public async Task ConnectAsync(
+        string containerId, Dictionary<string, EndpointSettings> endpoints, CancellationToken ct)
     {
         foreach (var (network, endpoint) in endpoints)
         {

@@ -32,7 +32,7 @@ internal sealed class SavedImages(EngineImages engine, string directory)
         }
     }
 
-    /// <returns>false without an archive, or if the engine refuses it</returns>
+    /// <returns>false without an archive, or if the engine rejects it</returns>
     public async Task<bool> TryLoadAsync(ImageRecord entry, CancellationToken ct)
     {
         try

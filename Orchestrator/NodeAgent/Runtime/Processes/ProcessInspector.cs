@@ -22,7 +22,6 @@ internal sealed class ProcessInspector(ProcessRuntimeOptions options)
     internal ProcessPlan Require(string containerId) => Plan(containerId)
         ?? throw new RuntimeException(RuntimeFailure.NotFound, $"there is no task {containerId} on this node");
 
-    /// <param name="prefix">a task ID prefix</param>
     internal IEnumerable<ProcessPlan> All(string prefix = "")
     {
         if (!Directory.Exists(options.Root))
@@ -64,7 +63,8 @@ internal sealed class ProcessInspector(ProcessRuntimeOptions options)
         };
     }
 
-    private static ContainerObservation Exited(ContainerObservation observed, RunRecord? run, ExitRecord exit) => observed with
+    private static ContainerObservation Exited(
+        ContainerObservation observed, RunRecord? run, ExitRecord exit) => observed with
     {
         State = ContainerState.Exited,
         Pid = 0,

@@ -38,7 +38,8 @@ internal sealed class BasicAuthHandler
         var user = Encoding.Latin1.GetString(credential, 0, colon);
         var digest = Convert.ToHexString(SHA256.HashData(credential));
         if (!_verified.ContainsKey(digest)
-            && await VerifyAsync(user, credential[(colon + 1)..], digest, exchange.Http.RequestAborted) is { } rejection)
+            && await VerifyAsync(user, credential[(colon + 1)..], digest, exchange.Http.RequestAborted)
+                is { } rejection)
             return rejection;
 
         // The task must not see the password, nor mistake it for one of its own logins.

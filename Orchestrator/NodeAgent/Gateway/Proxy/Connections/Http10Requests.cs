@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
 /// <summary>
-/// Kestrel refuses an HTTP/1.0 POST or PUT without a length, which is how nginx forwards one without a body. This adds
+/// Kestrel rejects an HTTP/1.0 POST or PUT without a length, which is how nginx forwards one without a body. This adds
 /// the length. nginx opens a connection for each such request, so later requests of a connection are not examined.
 /// </summary>
 internal sealed class Http10Requests(ProxyLimits limits, TimeProvider time)

@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
 /// <summary>
-/// A connection to a task. A task may refuse an upload and close without reading it, but HttpClient reads an HTTP/1
+/// A connection to a task. A task may reject an upload and close without reading it, but HttpClient reads an HTTP/1
 /// response only after it has sent the whole request. The rest of the request is therefore discarded.
 /// </summary>
 internal sealed class TaskConnection(Socket socket) : NetworkStream(socket, ownsSocket: true)

@@ -2,7 +2,6 @@ using System.Net;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>The criteria for choosing a request's task.</summary>
 /// <param name="NeedsInferredPort">the request's route has no explicit port</param>
 /// <param name="Tried">tasks that have already failed this request</param>
 /// <param name="Affinity">equal values prefer the same task; null for none</param>

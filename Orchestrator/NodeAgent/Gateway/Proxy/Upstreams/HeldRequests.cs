@@ -1,10 +1,10 @@
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>Limits the requests that are queued until a service has a ready task. Also reports the demand: the list of
-/// services that need a task, for scaling up from zero.</summary>
+/// <summary>Limits the requests that are queued until a service has a ready task. Also reports activations: the list
+/// of services that need a task, for scaling up from zero.</summary>
 internal sealed class HeldRequests(ProxyLimits limits, TimeProvider time)
 {
-    /// <summary>How often demand is resent: a report is not acknowledged, and may be lost in a failover.</summary>
+    /// <summary>How often the list is resent: a report is not acknowledged, and may be lost in a failover.</summary>
     public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
@@ -26,7 +26,7 @@ internal sealed class HeldRequests(ProxyLimits limits, TimeProvider time)
             var fits = usage.Count < policy.MaxRequests && _count < limits.HeldRequests
                 && usage.Bytes + bytes <= limits.HeldBodyBytes / 2 && _bytes + bytes <= limits.HeldBodyBytes;
 
-            // Demand is reported even for a rejected request, or other services could keep this one scaled to zero.
+            // Even a rejected request reports an activation, or other services could keep this one scaled to zero.
             if (usage.Count == 0)
                 Announce(service);
             if (!fits)

@@ -38,7 +38,6 @@ internal sealed class RequestHold(Exchange exchange, Upstream upstream, HeldRequ
 
     /// <param name="choose">receives the current timestamp</param>
     /// <param name="wasRefused">the last connection failed, so the current tasks are retried after a pause</param>
-    /// <returns>the task for the next attempt, or null</returns>
     public async Task<Backend?> WaitAsync(Func<long, Backend?> choose, bool wasRefused)
     {
         var aborted = exchange.Http.RequestAborted;
