@@ -6,7 +6,7 @@ version=${VERSION:-$(cat /version)}
 
 pause() { sleep "$1" & wait $!; }
 # The client outside the cluster logs these requests.
-report() { timeout 3 wget -qO /dev/null "http://192.0.2.10:8000/$1-$version" 2>/dev/null; }
+report() { timeout 3 wget -qO /dev/null "http://192.0.2.10:8000/$1-$version" 2>/dev/null || true; }
 serve() { httpd -f -p "${PORT:-80}" -h /www & wait $!; }
 cgi() { printf '#!/bin/sh\n%s\n' "$2" >"/www/cgi-bin/$1"; chmod +x "/www/cgi-bin/$1"; }
 

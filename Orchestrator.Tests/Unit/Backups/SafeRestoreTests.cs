@@ -32,6 +32,24 @@ internal sealed class SafeRestoreTests
     }
 
     [Test]
+    public void Requests_are_held_while_a_listening_database_loads_its_dump()
+    {
+        var isHeld = new List<bool>();
+        _rig.Observe = () =>
+        {
+            if (_rig.Cluster.Plane.Running(_rig.Db) is not [{ IsIsolated: true } task])
+                return;
+            var listening = task with { Status = task.Status with { Detected = new() { Listening = [80] } } };
+            _rig.Cluster.Plane.Apply(Change.Update(listening));
+            isHeld.Add(PlannedOutages.Interrupts(_rig.State, _rig.State.Service(_rig.Db)!));
+        };
+
+        Load();
+
+        Assert.That(isHeld, Is.Not.Empty.And.All.True);
+    }
+
+    [Test]
     public void A_failure_changes_nothing_and_is_a_problem_until_a_restore_succeeds(
         [Values(ResticOperation.CopyVolume, ResticOperation.RestoreStream)] ResticOperation failing)
     {

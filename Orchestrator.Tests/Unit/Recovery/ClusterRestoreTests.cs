@@ -36,7 +36,7 @@ public sealed class ClusterRestoreTests
     public async Task A_decryptable_backup_without_valid_cluster_state_is_rejected_with_the_reason()
     {
         var image = await ImageAsync();
-        await RefusesAsync([0xC1], "cannot be used: cannot read BackupImage");
+        await RefusesAsync([0xC1], "cannot be used: cannot read SerializedBackup");
         await RefusesAsync(RecordSerializer.Serialize(image with { Format = 2 }), "format 2; this version supports only format 1");
         await RefusesAsync(RecordSerializer.Serialize(image with { State = new SerializedState() }), "it contains no cluster");
         var without = image.State with { Objects = [.. image.State.Objects.OfType<Cluster>().Select(cluster => cluster with { CaKey = "" })] };

@@ -16,7 +16,7 @@ public sealed class NamespaceScopeTests
     private static readonly Dictionary<string, string> Reviewed = new()
     {
         ["Certificates/DnsDomainWrites.cs"] = "resolves the secrets of settings that need a cluster-wide role",
-        ["Deployments/ScratchCluster.cs"] = "copies the state for handlers, which scope it",
+        ["Deployments/DryRunCluster.cs"] = "copies the state for handlers, which scope it",
         ["Doctor/DoctorEndpoints.cs"] = "needs a permission that only cluster-wide roles have",
         ["Doctor/ProblemView.cs"] = "filters each problem by its namespace",
         ["Events/EventStream.cs"] = "filters each event by its namespace attribute",

@@ -34,7 +34,7 @@ internal sealed class GeneratedOperationsTests
         if (Programs.Find("restic") is null || !File.Exists("/usr/sbin/dockerd"))
             Assert.Ignore("needs restic and /usr/sbin/dockerd");
         var failures = new ConcurrentQueue<string>();
-        var options = new ParallelOptions { MaxDegreeOfParallelism = (2 * Environment.ProcessorCount) + 1 };
+        var options = new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount + 2 };
         await Parallel.ForEachAsync(scripts, options, async (script, _) =>
         {
             var name = $"generated-{script.Seed}";

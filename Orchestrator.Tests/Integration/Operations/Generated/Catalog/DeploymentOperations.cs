@@ -75,7 +75,8 @@ internal static class DeploymentOperations
         step.AfterRound(async () =>
         {
             var service = defect == Defect.WorkerCrash ? "shop_worker" : "shop_web";
-            if (recovery == 0)
+            // A version that hangs is still being deployed, as the command has said, while the old one serves.
+            if (recovery == 0 && defect != Defect.Hang)
                 await Doctor.RepairAsync(world, service, () => HasGoodSpecAsync(step, service));
             var isApplied = defect is not (Defect.Build or Defect.Typo) && !await HasGoodSpecAsync(step, service);
             if (recovery == 1 && isApplied && !step.IsDisturbed && !previous.IsEmpty

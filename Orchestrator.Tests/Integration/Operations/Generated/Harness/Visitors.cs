@@ -115,7 +115,7 @@ internal sealed class Visitors(Lab lab, Violations violations, string authority)
     {
         try
         {
-            using var request = new HttpRequestMessage(method, url) { Headers = { ConnectionClose = true } };
+            using var request = new HttpRequestMessage(method, url);
             using var response = await _clients[host].SendAsync(request, ct);
             return new((int)response.StatusCode, await response.Content.ReadAsStringAsync(ct));
         }
@@ -137,6 +137,7 @@ internal sealed class Visitors(Lab lab, Violations violations, string authority)
             UseProxy = false,
             AllowAutoRedirect = false,
             ConnectTimeout = TimeSpan.FromSeconds(10),
+            PooledConnectionLifetime = TimeSpan.FromSeconds(5),
             SslOptions = { CertificateChainPolicy = trust },
             ConnectCallback = ConnectAsync,
         };
