@@ -1,4 +1,5 @@
 using Orchestrator.Control.Backups;
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Problems;
 

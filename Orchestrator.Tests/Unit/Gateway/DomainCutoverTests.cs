@@ -59,6 +59,18 @@ public sealed class DomainCutoverTests
         Assert.That(Routes(), Does.Not.Contain("held"));
     }
 
+    [TestCase("a.test/api", "held")]
+    [TestCase("c.test/api", "503")]
+    public void A_new_service_holds_the_requests_that_it_takes_from_a_shorter_path(string route, string expected)
+    {
+        _plane.AddNetworkedTask(Add("api", route), "api1", "one");
+        _plane.ChangeTask("api1", task => task with { Status = new() { State = TaskState.Starting } });
+        Assert.That(Routes(), Does.Contain($"{route}={expected}"));
+
+        _plane.ChangeTask("api1", task => task with { Status = new() { State = TaskState.Failed } });
+        Assert.That(Routes(), Does.Contain($"{route}=503"));
+    }
+
     private ServiceId Add(string name, string domain, string stack = "shop") => _plane.AddService(name, 1, spec => spec with
     {
         Labels = spec.Labels.Add(StackLabels.Namespace, stack).Add(GatewayOptions.Domains.Label, domain).Add(GatewayOptions.Port.Label, "80"),

@@ -9,8 +9,13 @@ namespace Orchestrator.Control.Gateway;
 /// A crashed service may not recover soon, so its requests fail at once. Pure.</summary>
 public static class PlannedOutages
 {
-    public static bool Interrupts(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values.Any(
-        task => IsSuspendedOrResumed(task) || (IsStartingReplacement(task) && MayServeSoon(state, service, task)));
+    public static bool Interrupts(StateSnapshot state, Service service)
+    {
+        var tasks = state.TasksOf(service.Id).Values;
+        return tasks.Any(task => IsSuspendedOrResumed(task) || IsLoadingDump(task)
+                || (IsStartingReplacement(task) && MayServeSoon(state, service, task)))
+            || (tasks.Any(IsStartingFirst) && RouteCutovers.ShadowsAnotherService(state, service));
+    }
 
     /// <summary>Whether new TCP connections are queued, like HTTP requests. A queued connection waits until its client
     /// times out. An unschedulable replacement therefore counts only during an update, which has a deadline and may
@@ -24,6 +29,7 @@ public static class PlannedOutages
     /// <summary>Whether a change of a task can change the results above.</summary>
     public static bool IsRelevantChange(ServiceTask before, ServiceTask after) =>
         IsSuspendedOrResumed(before) != IsSuspendedOrResumed(after)
+        || IsLoadingDump(before) != IsLoadingDump(after) || IsStartingFirst(before) != IsStartingFirst(after)
         || IsStartingReplacement(before) != IsStartingReplacement(after)
         || (IsStartingReplacement(after) && IsUnschedulable(before) != IsUnschedulable(after));
 
@@ -35,6 +41,14 @@ public static class PlannedOutages
         task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal()
         && (task.Suspension is not null // requested now, whereas the status also keeps a past suspension
             || (task.Status.Suspension is not null && (task.Status.IsRestarting || task.Status.IsServing)));
+
+    private static bool IsLoadingDump(ServiceTask task) =>
+        task is { IsIsolated: true, Desired: <= TaskState.Complete } && !task.Status.State.IsTerminal();
+
+    /// <summary>The first task of a slot that does not listen yet.</summary>
+    private static bool IsStartingFirst(ServiceTask task) =>
+        task is { Restart: null, Desired: TaskState.Running, Status.Detected: null or { Listening.IsEmpty: true } }
+        && !task.Status.State.IsTerminal() && !IsUnschedulable(task);
 
     private static bool IsStartingReplacement(ServiceTask task)
     {

@@ -100,6 +100,12 @@ public static class RouteCutovers
         return OwnerOf(after, current) is not null; // a covering route serves nothing once the deployment removes it
     }
 
+    /// <summary>Whether a route takes requests from another service's shorter path or wildcard host. Outside a
+    /// deployment, as with <c>docker stack deploy</c>, it does so before its own tasks are ready.</summary>
+    public static bool ShadowsAnotherService(StateSnapshot state, Service service) =>
+        GatewayOptions.RoutesOf(service.Spec).SelectMany(MatchingNames)
+            .Any(name => OwnerOf(state, name) is { } owner && owner.Id != service.Id);
+
     private static Service? OwnerOf(StateSnapshot state, string routeName) =>
         RouteIndex.Of(state).OwnerOf(HostOf(routeName), PathOf(routeName));
 

@@ -170,7 +170,8 @@ internal sealed class QueueCycle
     {
         if (_holders.TryGetValue(backlog.Queue, out var holder) && holder.Priority.Level >= backlog.Head.Priority.Level)
             return backlog.Queue;
-        return rank.IsBorrowing ? _queuesWithinFairShare.Find(queue => queue != backlog.Queue) : null;
+        var mayYield = rank.IsBorrowing && _queuesWithinFairShare.Count > 0;
+        return mayYield ? _queuesWithinFairShare.Find(queue => queue != backlog.Queue) : null;
     }
 
     private void ScheduleHolder(QueueShare queue)

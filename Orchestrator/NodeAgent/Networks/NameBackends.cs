@@ -23,8 +23,8 @@ internal sealed class NameBackends(NetworkView view)
         where selectors.Any(selector => !SlotTargets.HasSlot(selector) || SlotTargets.Includes(selector, task.Name))
         from address in task.Addresses
         where address.Network == dnsName.Spec.Network
-        let getsTraffic = task.IsReady || (dnsName.Spec.PublishNotReady && task.IsDesired) // desired: not terminating
-        select new NameBackend(service, task, address, getsTraffic);
+        select new NameBackend( // a desired task is one that is not terminating
+            service, task, address, task.IsReady || (dnsName.Spec.PublishNotReady && task.IsDesired));
 
     /// <summary>The DNS name's ports that the HTTP service mesh proxies to this service.</summary>
     public static IEnumerable<MappedPort> MeshPortsOf(RoutedName dnsName, RoutedService service)

@@ -60,8 +60,11 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             .Select(candidate => PlanFor(preemptor, candidate)).OfType<EvictionPlan>();
 
     /// <summary>Exempts these services' tasks on the node: a task of equal or higher priority needs them.</summary>
-    public void Protect(Candidate candidate, IEnumerable<ServiceId> services) =>
-        _protected.UnionWith(services.Select(service => (candidate, service)));
+    public void Protect(Candidate candidate, IEnumerable<ServiceId> services)
+    {
+        foreach (var service in services)
+            _protected.Add((candidate, service));
+    }
 
     /// <summary>Prefers a node where victims are already stopping for this task, then the cheapest plan within the
     /// disruption budgets. A budget is exceeded only as a last resort.</summary>
