@@ -30,15 +30,15 @@ public static class RunGroups
         if (!IsColdBackup(runs[0]))
             return null;
         var (catalog, ns) = (new BackupCatalog(state), runs[0].Namespace);
-        var members = Array.ConvertAll(runs, run => run.Volume);
+        var included = Array.ConvertAll(runs, run => run.Volume);
         var siblings = new VolumeSiblings(state, ns);
-        // Read the earlier members from the restic repository: a restored cluster state lacks the most recent runs.
-        var newestSnapshots = members.Select(history.DefaultOf).OfType<ResticSnapshot>();
-        var earlierMembers = newestSnapshots.SelectMany(SnapshotNames.SiblingsOf).ToArray();
-        var expected = members.SelectMany(siblings.Of);
-        if (!members.Any(IsMounted)) // the service was removed, so no spec defines the siblings
-            expected = expected.Concat(earlierMembers.Where(name => !IsMounted(name)));
-        return expected.Except(members).FirstOrDefault(name => CanJoinGroup(name) && WasInGroup(name));
+        // Read the earlier groups from the restic repository: a restored cluster state lacks the most recent runs.
+        var newestSnapshots = included.Select(history.DefaultOf).OfType<ResticSnapshot>();
+        var includedLastTime = newestSnapshots.SelectMany(SnapshotNames.SiblingsOf).ToArray();
+        var related = included.SelectMany(siblings.Of);
+        if (!included.Any(IsMounted)) // the service was removed, so no spec defines the siblings
+            related = related.Concat(includedLastTime.Where(name => !IsMounted(name)));
+        return related.Except(included).FirstOrDefault(name => CanJoinGroup(name) && WasInGroup(name));
 
         bool IsMounted(string name) => siblings.ServicesOf(name).Any();
 
@@ -47,7 +47,7 @@ public static class RunGroups
             catalog.PolicyOf(ns, name) is { Settings.Consistency: BackupConsistency.Stop }
             && BackupCatalog.ActiveCopies(state, ns, name).Length <= 1;
 
-        bool WasInGroup(string name) => earlierMembers.Contains(name)
+        bool WasInGroup(string name) => includedLastTime.Contains(name)
             || catalog.BackupsOf(ns, name).Any(run => run is { Phase: BackupPhase.Succeeded, Group.Length: > 0 });
     }
 
@@ -70,5 +70,5 @@ public static class RunGroups
     }
 
     private static bool IsColdBackup(BackupRun run) =>
-        !run.IsRestore && SnapshotNames.KindOf(run) == SnapshotNames.Stop;
+        !run.IsRestore && SnapshotNames.KindOf(run) == SnapshotNames.Stop; // the tasks are stopped during the backup
 }

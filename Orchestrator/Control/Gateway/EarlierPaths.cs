@@ -7,31 +7,31 @@ namespace Orchestrator.Control.Gateway;
 /// paths. A route is a host and a path prefix, like a rule of an Ingress. Pure.</summary>
 internal static class EarlierPaths
 {
-    /// <summary>Adds back each earlier route that was removed together with the last change of the task template,
-    /// provided that its host is still routed and that no other service owns the route.</summary>
+    /// <summary>Adds back the routes that the old tasks still need. If one update changes the image and replaces /v1
+    /// with /v2, then /v1 is added back. If a separate, later update removes /v1, then it stays removed.</summary>
     /// <param name="spec">the spec to add the routes to; it may differ from the service's stored spec</param>
     /// <param name="earlier">the spec of the old tasks, which still run or which a rollback restores</param>
     public static ServiceSpec WithRoutes(StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier)
     {
-        var routes = GatewayOptions.RoutesOf(spec);
-        var specAtTemplateChange = state.Revision(service.Id, service.TemplateRevision)!.Spec;
-        // Skip the present routes. Also skip those that survived the template change: a later update removed them.
-        var namesToSkip = routes.Concat(GatewayOptions.RoutesOf(specAtTemplateChange)).Select(GatewayOptions.NameOf);
-        var restored = GatewayOptions.Domains.Of(earlier).ExceptBy(namesToSkip, GatewayOptions.NameOf)
-            .Where(MayRestore).Select(route => WithNewPort(route, earlier, spec)).ToList();
-        return restored.Count == 0 ? spec : RouteCutovers.WithRoutes(spec, routes.Concat(restored));
+        var currentRoutes = GatewayOptions.RoutesOf(spec); // unlike Domains.Of, this includes redirects
+        var routesAfterTaskUpdate = GatewayOptions.RoutesOf(state.Revision(service.Id, service.TemplateRevision)!.Spec);
+        var keptNames = currentRoutes.Concat(routesAfterTaskUpdate).Select(GatewayOptions.NameOf);
+        var removedByTaskUpdate = GatewayOptions.Domains.Of(earlier).ExceptBy(keptNames, GatewayOptions.NameOf);
+        var restored = removedByTaskUpdate.Where(route => IsHostStillRouted(route) && IsUnowned(route))
+            .Select(route => WithPortOfNewTasks(route, earlier, spec)).ToList();
+        return restored.Count == 0 ? spec : RouteCutovers.WithRoutes(spec, currentRoutes.Concat(restored));
 
-        bool MayRestore(HttpRoute route) => routes.Any(other => other.Host == route.Host)
-            && RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is null;
+        bool IsHostStillRouted(HttpRoute route) => currentRoutes.Any(other => other.Host == route.Host);
+        bool IsUnowned(HttpRoute route) => RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is null;
     }
 
-    /// <summary>Gives a restored route the port of the new tasks. If /a and /b shared port 80, and the update removed
-    /// /a and moved /b to 8080, then /a gets 8080. The port of old tasks is looked up by the route's name.</summary>
-    private static HttpRoute WithNewPort(HttpRoute route, ServiceSpec earlier, ServiceSpec spec)
+    /// <summary>A restored route also reaches the new tasks, so it must name the port that they listen on. The old
+    /// tasks keep their old port through <see cref="TargetPorts.RouteOverridesOf"/>.</summary>
+    private static HttpRoute WithPortOfNewTasks(HttpRoute route, ServiceSpec earlier, ServiceSpec spec)
     {
         var (oldRoutes, newRoutes) = (GatewayOptions.Domains.Of(earlier), GatewayOptions.Domains.Of(spec));
-        // EarlierRouteOf maps a route of the first list to its counterpart in the second, so it also maps old to new.
-        return route with { Port = TargetPorts.EarlierRouteOf(route, oldRoutes, newRoutes)?.Port ?? route.Port };
+        var newCounterpart = TargetPorts.EarlierRouteOf(route, oldRoutes, newRoutes); // matches in either direction
+        return route with { Port = newCounterpart?.Port ?? route.Port };
     }
 
     /// <summary>Restores the earlier strip-prefix option: its service-wide value and per-route overrides.</summary>

@@ -7,8 +7,8 @@ using Orchestrator.Core.Templating;
 namespace Orchestrator.Control.Jobs;
 
 /// <summary>The temporary job that runs the command of <c>exec --new</c>, like <c>docker compose run</c>. It has a
-/// service's main container, files and networks, but none of its DNS names, ports, routes and probes. Its "data" is
-/// the volumes and the host paths that it mounts read-write, except for system paths. Pure.</summary>
+/// service's main container, secrets, configs and networks, but none of its DNS names, ports, routes and probes. Its
+/// data is the volumes and the host paths that it mounts read-write, except for system paths. Pure.</summary>
 /// <param name="Warning">about the data that the command shares with the service; null if it shares none</param>
 public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
 {
@@ -23,7 +23,6 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         ContainerOptions.ExpandsVariables,
     ];
 
-    /// <summary>The fields of templates that differ for each task.</summary>
     private static readonly string[] PerTaskFields = [".Node.", ".Task.ID", ".Task.Name", ".Task.IP"];
 
     /// <summary>The job locks its data: tasks that would also write there do not start while it has a task.</summary>
@@ -137,15 +136,16 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         return ContainerTemplates.Map(container, text => Expand(text, context));
     }
 
-    /// <summary>Expands templates now, because the job's own name and slot would select other volumes.</summary>
+    /// <summary>Expands Go templates now, because the job's own name and slot would select other volumes.</summary>
     private static string Expand(string text, TemplateContext context)
     {
         if (Array.Exists(PerTaskFields, field => text.Contains(field, StringComparison.Ordinal)))
             return text;
         var expanded = TemplateExpander.Expand(text, context);
-        return ContainerTemplates.HasAction(expanded) ? text : expanded;
+        return ContainerTemplates.HasAction(expanded) ? text : expanded; // a "{{" in the result would be expanded again
     }
 
+    /// <summary>Constrains the job to the node that has the service's data, if any.</summary>
     private static Placement PlacementOf(StateSnapshot state, Service service, ServiceTask? sourceTask)
     {
         var source = service.Spec;
@@ -154,11 +154,10 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         if (VolumeMounts.Of(source, service.Id, sourceTask?.Slot ?? 1)
             .Any(mount => CurrentCopies.Of(state, mount.Name) is [{ IsBound: true }]))
             return placement;
-        // Other data needs a constraint: to the node that the service's host paths pin it to, or else to the task's.
-        // An active task's node is used for any mount, and a stopped task's node only for host paths.
         var isTaskActive = sourceTask is { Desired: <= TaskState.Complete };
-        var usesTaskNode = isTaskActive ? source.Template.HasMounts() : HostPathPins.HostPathsOf(source).Any();
-        var node = HostPathPins.Of(state, source)?.NodeId ?? (usesTaskNode ? sourceTask?.NodeId : null);
+        var mayHaveDataOnTaskNode = isTaskActive ? source.Template.HasMounts() : HostPathPins.HostPathsOf(source).Any();
+        var pinnedNode = HostPathPins.Of(state, source)?.NodeId; // has the files of the service's bind mounts
+        var node = pinnedNode ?? (mayHaveDataOnTaskNode ? sourceTask?.NodeId : null);
         return node is null ? placement : placement with { Constraints = [$"node.id=={node}"] };
     }
 }

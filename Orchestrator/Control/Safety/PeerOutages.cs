@@ -5,10 +5,9 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>
-/// Decides whether a task's stop must wait for a peer to recover. Peers are services that seem to be replicas of one
-/// database (<see cref="DatabasePeers"/>). Every wait has a timeout, because they may in fact be unrelated. Pure.
-/// </summary>
+/// <summary>Decides whether a task's stop must wait for a peer to recover. Peers are services that seem to be replicas
+/// of one database (<see cref="DatabasePeers"/>). Every wait has a timeout, because they may in fact be unrelated.
+/// Pure.</summary>
 internal static class PeerOutages
 {
     /// <summary>The timeout, counted from a peer's last progress towards recovery, or from a drain's start.</summary>
@@ -22,16 +21,24 @@ internal static class PeerOutages
     {
         var tasks = state.TasksOf(peer.Id).Values.ToArray();
         var active = Array.FindAll(tasks, t => t.Desired <= TaskState.Complete); // not being shut down
-        // The peer is up. Its new version may only look ready, if it has no health check, so its update must end first.
-        if (Array.Find(active, t => isServing(t)) is { } ready)
-            return IsReplacingTasks(state, peer) && ready.Revision == peer.TemplateRevision;
-        // The peer is down. Waiting helps only if it was healthy before, and can recover while the task runs.
+        if (Array.Find(active, t => isServing(t)) is not { } serving)
+            return MustWaitForRecovery(state, peer, task, tasks, active, now);
+        // Without a health check, a broken new version may look ready, so it is trusted only once the update has ended.
+        var servesNewVersion = serving.Revision == peer.TemplateRevision;
+        return IsReplacingTasks(state, peer) && servesNewVersion;
+    }
+
+    /// <summary>Waiting for a peer that is down helps only if it was healthy before, and can recover now.</summary>
+    private static bool MustWaitForRecovery(
+        StateSnapshot state, Service peer, ServiceTask task, ServiceTask[] tasks, ServiceTask[] active,
+        DateTimeOffset now)
+    {
         var onceHealthy = Array.FindAll(tasks, WasHealthy);
         var canRecover = onceHealthy.Length > 0 && !Array.Exists(active, t => CannotRecover(state, t, tasks));
         if (!canRecover || MayDeadlock(state, peer, onceHealthy, task))
             return false;
         if (Array.Exists(active, t => t.Suspension is not null))
-            return true; // the backup, restore or move that suspended the task limits this wait
+            return true; // a backup, restore or volume move has stopped the peer, and its end limits this wait
         // A drain has its own timeout, so it waits even for a peer that an earlier drain stopped long ago.
         var isDrainRecent = NodeEviction.IsDrained(state, task) && now < (task.Eviction?.At ?? now) + MaxWait;
         return now < LastProgressOf(state, onceHealthy, active) + TimeoutOf(state, peer) || isDrainRecent;
@@ -50,10 +57,9 @@ internal static class PeerOutages
         && slotTasks.Where(WasHealthy).MaxBy(t => t.Meta.CreatedAt)?.Id == task.Id
         && !DatabasePeers.OthersOf(state, service).IsEmpty;
 
-    /// <summary>Whether the peer may itself be waiting: for the task's service to start (depends_on), or for the drain
-    /// of their common node to end.</summary>
+    /// <summary>Whether the peer may be waiting for the task's service, or for the drain of their node.</summary>
     private static bool MayDeadlock(StateSnapshot state, Service peer, ServiceTask[] onceHealthy, ServiceTask task) =>
-        (IsReplacingTasks(state, peer) && StartGate.ReasonToWait(state, peer) is not null)
+        (IsReplacingTasks(state, peer) && StartGate.ReasonToWait(state, peer) is not null) // depends_on
         || (NodeEviction.IsDrained(state, task) && onceHealthy.MaxBy(t => t.Meta.CreatedAt)!.NodeId == task.NodeId);
 
     private static TimeSpan TimeoutOf(StateSnapshot state, Service peer)
@@ -64,7 +70,7 @@ internal static class PeerOutages
 
     private static bool IsReplacingTasks(StateSnapshot state, Service peer) =>
         peer.UpdateStatus is { IsInProgress: true, From: { } from } && from != peer.TemplateRevision
-        && !UpdateGate.IsBlocked(state, peer); // the update does not wait for a job or for pruning
+        && !UpdateGate.IsBlocked(state, peer); // blocked: it waits for a job, or for the peer's removal
 
     /// <summary>When the peer last progressed towards recovery: the last change of a once healthy task or of its first
     /// replacement. Further restart attempts do not count.</summary>

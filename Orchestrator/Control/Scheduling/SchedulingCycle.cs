@@ -13,6 +13,12 @@ namespace Orchestrator.Control.Scheduling;
 internal sealed class SchedulingCycle(
     StateSnapshot state, CycleNetworks networks, RankingCache rankings, DateTimeOffset now, ulong seed)
 {
+    /// <param name="Range">the batch's indexes among all pending tasks, and its tasks' common requirements</param>
+    /// <param name="State">the per-node data that the filters and the ranking read</param>
+    /// <param name="Dependencies">the services that the batch needs on its nodes; null if none</param>
+    private readonly record struct Batch(
+        ServiceTask[] Tasks, TaskGroup Range, TaskGroupContext State, IReadOnlySet<ServiceId>? Dependencies);
+
     private readonly Colocation _colocation = new(state, rankings.Table);
     private readonly Dictionary<TaskId, Nomination> _nominations = [];
     private readonly Dictionary<int, string> _unschedulable = [];
@@ -22,7 +28,6 @@ internal sealed class SchedulingCycle(
     private Candidate?[] _assigned = [];
     private DateTimeOffset? _requeueAt;
 
-    /// <inheritdoc cref="Scheduler.StackDelay"/>
     public TimeSpan StackDelay { get; init; }
 
     public CandidateTable Table { get; } = rankings.Table;
@@ -36,7 +41,7 @@ internal sealed class SchedulingCycle(
 
     public DateTimeOffset Now => now;
 
-    /// <summary>If set, collects the unschedulable tasks, and leaves preemption to the caller (the queues).</summary>
+    /// <summary>Set by the fair-share queues, which decide on preemption themselves for the tasks added here.</summary>
     public List<BlockedTasks>? Blocked { get; set; }
 
     public bool IsPlaced(int index) => _assigned[index] is not null;
@@ -60,123 +65,123 @@ internal sealed class SchedulingCycle(
     /// <summary>Places tasks of one service revision. If one does not fit, the remaining ones do not either.</summary>
     /// <param name="tasks">all pending tasks; the same array in every call</param>
     /// <returns>the events that could make the remaining tasks schedulable; none if all are placed</returns>
-    public RequeueEvents Place(ServiceTask[] tasks, TaskGroup batch)
+    public RequeueEvents Place(ServiceTask[] tasks, TaskGroup range)
     {
         if (Retained.IsEmpty)
-            return PlaceBatch(tasks, batch);
-        var service = batch.Request.Service;
-        // Free the retained resources only for replacements that do not wait for a volume.
-        var ready = tasks[batch.From..batch.To]
-            .Where(task => task.Restart is not null && Volumes.BlockerOf(task) is null)
+            return PlaceBatch(tasks, range);
+        var service = range.Request.Service;
+        var replacements = tasks[range.From..range.To]
+            .Where(task => task.Restart is not null && Volumes.BlockerOf(task) is null) // not waiting for a volume
             .Select(task => task.Id).ToHashSet();
-        // Tasks of other services that share this one's network or volumes release theirs too, or they would block it.
-        Retained.ReleaseFor(service, task => task.ServiceId == service ? ready.Contains(task.Id) : ready.Count > 0);
-        var events = PlaceBatch(tasks, batch);
+        // Free the resources that were kept for these replacements. If there are any, also free those of other
+        // services' tasks that share this service's network or volumes, because they would block its placement.
+        Retained.ReleaseFor(
+            service, task => task.ServiceId == service ? replacements.Contains(task.Id) : replacements.Count > 0);
+        var events = PlaceBatch(tasks, range);
         // Retained resources also become free when a replacement is placed, or when a volume move ends.
         var lacksResources = events.HasFlag(RequeueEvents.TaskEnds);
         return lacksResources ? events | RequeueEvents.TaskPlaced | RequeueEvents.Volumes : events;
     }
 
-    private RequeueEvents PlaceBatch(ServiceTask[] tasks, TaskGroup batch)
+    private RequeueEvents PlaceBatch(ServiceTask[] tasks, TaskGroup range)
     {
         Array.Resize(ref _assigned, tasks.Length);
-        var dependencies = batch.Request.Dependencies.IsEmpty ? null : _colocation.NeededBy(batch.Request);
-        var group = batch.IsWholeService
-            ? new TaskGroupContext(batch.Request, Table, _colocation, networks)
-            : GroupFor(batch.Request);
-        var context = new BatchContext(tasks, batch, group, dependencies);
-        if (tasks[batch.From].PinnedNode is not null)
-            return PlacePinnedTasks(context);
-        // The batch may be a slice of a larger group, so also count the tasks that earlier slices replace.
-        for (var index = batch.From - batch.SliceOffset; index < batch.To; index++)
+        var dependencies = range.Request.Dependencies.IsEmpty ? null : _colocation.NeededBy(range.Request);
+        var batchState = range.IsWholeService
+            ? new TaskGroupContext(range.Request, Table, _colocation, networks)
+            : GroupFor(range.Request);
+        var batch = new Batch(tasks, range, batchState, dependencies);
+        if (tasks[range.From].PinnedNode is not null)
+            return PlacePinnedTasks(batch);
+        // Identical tasks may be split into several batches, so also count the tasks that the earlier batches replace.
+        for (var index = range.From - range.SliceOffset; index < range.To; index++)
             if (NodeOfReplaced(tasks[index]) is { } node)
-                group.AddTerminating(node.Value);
-        return Volumes.AppliesTo(batch.Request.Service, batch.Request.Spec)
-            ? PlaceWithVolumes(context)
-            : PlaceWithoutVolumes(context);
+                batchState.AddTerminating(node.Value);
+        return Volumes.AppliesTo(range.Request.Service, range.Request.Spec)
+            ? PlaceWithVolumes(batch)
+            : PlaceWithoutVolumes(batch);
     }
 
-    private RequeueEvents PlaceWithoutVolumes(BatchContext context)
+    private RequeueEvents PlaceWithoutVolumes(Batch batch)
     {
-        var (batch, placeNext) = (context.Batch, NodePickerFor(context.Group, context.Batch));
-        for (var index = batch.From; index < batch.To; index++)
-            if (!TryPlaceAnywhere(context, index, placeNext))
-                return RejectAll(context, [.. Enumerable.Range(index, batch.To - index)]);
+        var (range, placeNext) = (batch.Range, NodePickerFor(batch));
+        for (var index = range.From; index < range.To; index++)
+            if (!TryPlaceAnywhere(batch, index, placeNext))
+                return RejectAll(batch, [.. Enumerable.Range(index, range.To - index)]);
         return RequeueEvents.None;
     }
 
     /// <summary>Tasks with a volume node affinity are placed first, so that the others spread around them.</summary>
-    private RequeueEvents PlaceWithVolumes(BatchContext context)
+    private RequeueEvents PlaceWithVolumes(Batch batch)
     {
-        var batch = context.Batch;
-        if (Volumes.HasNewVolume(context.Tasks[batch.From]) && WaitsForStack(batch.Request.Spec))
+        if (Volumes.HasNewVolume(batch.Tasks[batch.Range.From]) && WaitsForStack(batch.Range.Request.Spec))
             return RequeueEvents.None;
         var (events, withoutAffinity) = (RequeueEvents.None, new List<int>());
-        for (var index = batch.From; index < batch.To; index++)
+        for (var index = batch.Range.From; index < batch.Range.To; index++)
         {
-            events |= PlaceOnVolumeNode(context, index);
+            events |= PlaceOnVolumeNode(batch, index);
             if (!IsPlaced(index) && !_unschedulable.ContainsKey(index))
                 withoutAffinity.Add(index);
         }
-        return withoutAffinity.Count == 0 ? events : events | PlaceWithoutAffinity(context, withoutAffinity);
+        return withoutAffinity.Count == 0 ? events : events | PlaceWithoutAffinity(batch, withoutAffinity);
     }
 
-    private RequeueEvents PlaceWithoutAffinity(BatchContext context, List<int> withoutAffinity)
+    private RequeueEvents PlaceWithoutAffinity(Batch batch, List<int> withoutAffinity)
     {
-        var placeNext = NodePickerFor(context.Group, context.Batch);
+        var placeNext = NodePickerFor(batch);
         var (newlyBound, failed) = (new List<int>(), new List<int>());
         foreach (var index in withoutAffinity)
-            if (!Volumes.Locate(context.Tasks[index]).Required.IsEmpty)
+            if (!Volumes.Locate(batch.Tasks[index]).Required.IsEmpty)
                 newlyBound.Add(index); // placing an earlier task has bound their shared volume to a node
-            else if (failed.Count > 0 || !TryPlaceAnywhere(context, index, placeNext))
+            else if (failed.Count > 0 || !TryPlaceAnywhere(batch, index, placeNext))
                 failed.Add(index);
-        var events = failed.Count == 0 ? RequeueEvents.None : RejectAll(context, [.. failed]) | RequeueEvents.Volumes;
+        var events = failed.Count == 0 ? RequeueEvents.None : RejectAll(batch, [.. failed]) | RequeueEvents.Volumes;
         foreach (var index in newlyBound)
-            events |= PlaceOnVolumeNode(context, index);
+            events |= PlaceOnVolumeNode(batch, index);
         return events;
     }
 
     /// <summary>Tries the nodes that have the task's volumes. If none accepts it, the task waits for a required node,
     /// or for a preferred node that will be free soon. Otherwise the caller may place it on any node.</summary>
-    private RequeueEvents PlaceOnVolumeNode(BatchContext context, int index)
+    private RequeueEvents PlaceOnVolumeNode(Batch batch, int index)
     {
-        var (task, group, events) = (context.Tasks[index], context.Group, RequeueEvents.None);
-        var locality = group.Locality = Volumes.Locate(task); // the node filters read it
+        var (task, batchState, events) = (batch.Tasks[index], batch.State, RequeueEvents.None);
+        var locality = batchState.Locality = Volumes.Locate(task); // the node filters read it
         var nodes = locality.Nodes.Select(id => Table.Find(id.Value)).OfType<Candidate>().ToArray();
-        if (nodes.Where(node => Accepts(node, task, group)).MinBy(group.RankOf) is { } best)
-            PlaceOn(context, index, best);
+        if (nodes.Where(node => Accepts(node, task, batchState)).MinBy(batchState.RankOf) is { } best)
+            PlaceOn(batch, index, best);
         else if (!locality.Required.IsEmpty)
         {
             var withAllVolumes = nodes.FirstOrDefault(node => locality.MissingOn(node.Node.Id) is null);
-            events = WaitForNode(context, index, withAllVolumes, locality.ExplainRejection(group, Table));
+            events = WaitForNode(batch, index, withAllVolumes, locality.ExplainRejection(batchState, Table));
         }
-        else if (nodes.FirstOrDefault(node => IsFreeSoon(node, task, group)) is { } preferred)
+        else if (nodes.FirstOrDefault(node => IsFreeSoon(node, task, batchState)) is { } preferred)
         {
             events = RequeueEvents.All;
-            _unschedulable.Add(index, UnschedulableReason.ForPinnedTask(group, preferred).Text);
+            _unschedulable.Add(index, UnschedulableReason.ForPinnedTask(batchState, preferred).Text);
         }
-        group.Locality = DataLocation.Anywhere;
+        batchState.Locality = DataLocation.Anywhere;
         return events;
     }
 
     /// <summary>A task may restart next to its data on a node that fails only the ready or disk filter.</summary>
-    private bool Accepts(Candidate node, ServiceTask task, TaskGroupContext group) =>
-        NodeFilters.All.FirstFailing(group, node) is not { } rejection
+    private bool Accepts(Candidate node, ServiceTask task, TaskGroupContext batchState) =>
+        NodeFilters.All.FirstFailing(batchState, node) is not { } rejection
         || (IsWaivable(rejection) && VolumeDrains.MayPlaceOn(state, node.Node, task)
-            && NodeFilters.All.RemoveAll(IsWaivable).PassAll(group, node));
+            && NodeFilters.All.RemoveAll(IsWaivable).PassAll(batchState, node));
 
     private static bool IsWaivable(NodeFilter filter) => filter.Name is "ready" or "disk";
 
     /// <summary>Whether this is the replica's previous node, and it is worth waiting for: the node has only missed a
     /// heartbeat, or only the old task blocks it.</summary>
-    private bool IsFreeSoon(Candidate node, ServiceTask task, TaskGroupContext group)
+    private bool IsFreeSoon(Candidate node, ServiceTask task, TaskGroupContext batchState)
     {
         if (Volumes.LastTaskOf(task)?.Eviction is not null || Volumes.LastNodeOf(task) != node.Node.Id)
             return false;
         if (node.Node.Status.State == NodeState.Unknown)
             return true;
         // In a start-first update, the old task stops only after this one runs, so waiting would never end.
-        return Volumes.HasPredecessorOn(node.Node.Id, task) && NodeFilters.Static.PassAll(group, node)
+        return Volumes.HasPredecessorOn(node.Node.Id, task) && NodeFilters.Static.PassAll(batchState, node)
             && state.Service(task.ServiceId)?.Spec.Update?.Order != UpdateOrder.StartFirst;
     }
 
@@ -191,91 +196,91 @@ internal sealed class SchedulingCycle(
     }
 
     /// <summary>Each task is pinned to its own node, as in a global service, so each is placed separately.</summary>
-    private RequeueEvents PlacePinnedTasks(BatchContext context)
+    private RequeueEvents PlacePinnedTasks(Batch batch)
     {
         var events = RequeueEvents.None;
-        for (var index = context.Batch.From; index < context.Batch.To; index++)
-            events |= PlacePinnedTask(context, index);
+        for (var index = batch.Range.From; index < batch.Range.To; index++)
+            events |= PlacePinnedTask(batch, index);
         return events;
     }
 
-    private RequeueEvents PlacePinnedTask(BatchContext context, int index)
+    private RequeueEvents PlacePinnedTask(Batch batch, int index)
     {
-        var (task, group) = (context.Tasks[index], context.Group);
+        var (task, batchState) = (batch.Tasks[index], batch.State);
         if (Volumes.BlockerOf(task) is { } blocker) // waits for a backup, restore, move or node report
         {
-            _unschedulable.Add(index, blocker.ExplainRejection(group, Table).Text);
+            _unschedulable.Add(index, blocker.ExplainRejection(batchState, Table).Text);
             return RequeueEvents.Volumes;
         }
         var node = Table.Find(task.PinnedNode!.Value.Value);
-        if (node is null || NodeFilters.All.FirstFailing(group, node) is not null)
-            return WaitForNode(context, index, node, UnschedulableReason.ForPinnedTask(group, node))
+        if (node is null || NodeFilters.All.FirstFailing(batchState, node) is not null)
+            return WaitForNode(batch, index, node, UnschedulableReason.ForPinnedTask(batchState, node))
                 | RequeueEvents.Volumes; // the end of a restore makes the restored task preemptible
-        PlaceOn(context, index, node);
+        PlaceOn(batch, index, node);
         return RequeueEvents.None;
     }
 
-    private bool TryPlaceAnywhere(BatchContext context, int index, Func<Candidate?> placeNext)
+    private bool TryPlaceAnywhere(Batch batch, int index, Func<Candidate?> placeNext)
     {
-        if (!PassesClusterFilters(context.Group) || placeNext() is not { } node)
+        if (!PassesClusterFilters(batch.State) || placeNext() is not { } node)
             return false;
-        RecordPlacement(context, index, node);
+        RecordPlacement(batch, index, node);
         return true;
     }
 
-    private void PlaceOn(BatchContext context, int index, Candidate node)
+    private void PlaceOn(Batch batch, int index, Candidate node)
     {
         Table.ChangeLog.Add(node.Index); // tells the cached node rankings that this node has changed
-        context.Group.Place(node);
-        RecordPlacement(context, index, node);
+        batch.State.Place(node);
+        RecordPlacement(batch, index, node);
     }
 
-    private void RecordPlacement(BatchContext context, int index, Candidate node)
+    private void RecordPlacement(Batch batch, int index, Candidate node)
     {
-        var (task, group) = (context.Tasks[index], context.Group);
+        var (task, batchState) = (batch.Tasks[index], batch.State);
         _assigned[index] = node;
         Retained.MarkPlaced(task);
-        if (group.LastAllocation is { } allocation) // the allocated node resources, such as host ports
+        if (batchState.LastAllocation is { } allocation) // the allocated node resources, such as host ports
             _allocations.Add(index, allocation);
-        if (!group.Request.Networks.IsEmpty)
-            _addresses.Add(index, networks.AllocateAddresses(group.Request.Networks));
-        if (group.Request.Spec.Template.HasMounts())
+        if (!batchState.Request.Networks.IsEmpty)
+            _addresses.Add(index, networks.AllocateAddresses(batchState.Request.Networks));
+        if (batchState.Request.Spec.Template.HasMounts())
             _volumes.Add(index, Volumes.Bind(task, node.Node));
-        if (context.Dependencies is { } dependencies)
+        if (batch.Dependencies is { } dependencies)
             Preemptions.Protect(node, dependencies);
         _colocation.Placed.Add(task, node.Index);
     }
 
     /// <summary>These filters reject all nodes or none, so one node is enough to test them.</summary>
-    private bool PassesClusterFilters(TaskGroupContext group) =>
-        Table.Count > 0 && NodeFilters.Cluster.PassAll(group, Table[0]);
+    private bool PassesClusterFilters(TaskGroupContext batchState) =>
+        Table.Count > 0 && NodeFilters.Cluster.PassAll(batchState, Table[0]);
 
-    private RequeueEvents RejectAll(BatchContext context, int[] indexes) =>
-        RejectOrPreempt(context, indexes, UnschedulableReason.Of(context.Group, Table), requiredNode: null);
+    private RequeueEvents RejectAll(Batch batch, int[] indexes) =>
+        RejectOrPreempt(batch, indexes, UnschedulableReason.Of(batch.State, Table), requiredNode: null);
 
     /// <param name="node">the only node that the task can use; if there is none, the task preempts nothing</param>
-    private RequeueEvents WaitForNode(BatchContext context, int index, Candidate? node, UnschedulableReason reason)
+    private RequeueEvents WaitForNode(Batch batch, int index, Candidate? node, UnschedulableReason reason)
     {
         if (node is not null)
-            return RejectOrPreempt(context, [index], reason, node);
+            return RejectOrPreempt(batch, [index], reason, node);
         _unschedulable.Add(index, reason.Text);
         return reason.RequeueOn;
     }
 
     /// <param name="requiredNode">null if the tasks may run on any node</param>
     private RequeueEvents RejectOrPreempt(
-        BatchContext context, int[] indexes, UnschedulableReason reason, Candidate? requiredNode)
+        Batch batch, int[] indexes, UnschedulableReason reason, Candidate? requiredNode)
     {
-        var (group, priority) = (context.Group, context.Batch.Priority);
+        var (batchState, priority) = (batch.State, batch.Range.Priority);
         foreach (var index in indexes)
             _unschedulable.Add(index, reason.Text);
-        if ((Blocked is null && !priority.MayPreempt) || !PassesClusterFilters(group))
+        if ((Blocked is null && !priority.MayPreempt) || !PassesClusterFilters(batchState))
             return reason.RequeueOn;
-        var preemptor = new Preemptor(group, priority, _colocation.NeededBy(group.Request))
+        var preemptor = new Preemptor(batchState, priority, _colocation.NeededBy(batchState.Request))
         {
             OnlyNode = requiredNode, AreQueuesEnabled = Blocked is not null,
         };
-        var blocked = Array.ConvertAll(indexes, index => context.Tasks[index]);
+        var blocked = Array.ConvertAll(indexes, index => batch.Tasks[index]);
         if (Blocked is not null)
             Blocked.Add(new BlockedTasks(preemptor, blocked, indexes, reason.Text));
         else
@@ -310,12 +315,12 @@ internal sealed class SchedulingCycle(
     /// <summary>Builds a batch's per-node state, including this pass's placements and reserved capacity.</summary>
     public TaskGroupContext GroupFor(SchedulingRequest request)
     {
-        var group = new TaskGroupContext(request, Table, _colocation, networks).LoadFromState(state, now);
+        var batchState = new TaskGroupContext(request, Table, _colocation, networks).LoadFromState(state, now);
         foreach (var (_, node) in _colocation.Placed.Of(request.Service))
-            group.AddTasks(Table[node].Node.Key, 1);
-        Preemptions.AddReservationsTo(group);
-        Retained.CountTasksIn(group);
-        return group;
+            batchState.AddTasks(Table[node].Node.Key, 1);
+        Preemptions.AddReservationsTo(batchState);
+        Retained.CountTasksIn(batchState);
+        return batchState;
     }
 
     /// <summary>The node of the task that this one replaces in a move or an update. Spreading must ignore the old task,
@@ -328,17 +333,9 @@ internal sealed class SchedulingCycle(
         return old.Eviction is { IsGraceful: true } || old.Revision != task.Revision ? old.NodeId : null;
     }
 
-    private Func<Candidate?> NodePickerFor(TaskGroupContext group, TaskGroup batch)
-    {
-        if (group.Request.Strategy == SchedulingStrategy.Random)
-            return new RandomPlacement(group, Table, seed + ((ulong)batch.SliceOffset << 32)).PlaceNext;
-        return new RankedPlacement(group, rankings.For(group), Table).PlaceNext;
-    }
-
-    /// <param name="Group">the batch's scheduling state for each node, which the filters and the ranking read</param>
-    /// <param name="Dependencies">the services that the batch needs on its nodes; null if none</param>
-    private readonly record struct BatchContext(
-        ServiceTask[] Tasks, TaskGroup Batch, TaskGroupContext Group, IReadOnlySet<ServiceId>? Dependencies);
+    private Func<Candidate?> NodePickerFor(Batch batch) => batch.State.Request.Strategy == SchedulingStrategy.Random
+        ? new RandomPlacement(batch.State, Table, seed + ((ulong)batch.Range.SliceOffset << 32)).PlaceNext
+        : new RankedPlacement(batch.State, rankings.For(batch.State), Table).PlaceNext;
 }
 
 /// <summary>Identical tasks that fit nowhere now.</summary>

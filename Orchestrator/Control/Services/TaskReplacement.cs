@@ -7,10 +7,10 @@ namespace Orchestrator.Control.Services;
 /// <summary>The next step in replacing an old task with a new one.</summary>
 internal enum ReplacementPhase
 {
-    /// <summary>Handled outside the update: the task has ended, or is a global task on a drained node.</summary>
+    /// <summary>The update does nothing, because the task has ended, or is a global task on a drained node.</summary>
     Elsewhere,
 
-    /// <summary>The task must leave its node, but no other node can run it. Its stop awaits no replacement.</summary>
+    /// <summary>The task must leave its node, but no other node can run it. It is stopped anyway, if allowed.</summary>
     Stranded,
 
     /// <summary>The task is a database's primary. It is replaced only after all standbys have been.</summary>
@@ -19,7 +19,8 @@ internal enum ReplacementPhase
     /// <summary>The replacement can be placed only after the old task has freed its ports or reservations.</summary>
     BlocksReplacement,
 
-    /// <summary>The old task stops once its replacement runs or, with stop-first, only has to start.</summary>
+    /// <summary>The replacement exists. With start-first, the old task stops once the replacement is running. With
+    /// stop-first, it stops once the replacement is prepared to start.</summary>
     HandsOver,
 
     /// <summary>A volume backup, restore or move has stopped the task. A replacement would time out pending.</summary>
@@ -58,14 +59,14 @@ internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause 
                let slot = progress.SlotOf(old)
                select new TaskReplacement(slot, old, progress.CauseOf(old)!.Value, newTasks.GetValueOrDefault(slot)),
         ];
-        var primaryLast = new Lazy<PrimaryLast>(() => CreatePrimaryLast(plan, progress, pairs));
+        var primaryOrdering = new Lazy<PrimaryLast>(() => OrderPrimaryLast(plan, progress, pairs));
         var hasCanaryLimit = progress.CanariesLeft != long.MaxValue;
         return Array.ConvertAll(
-            pairs, pair => pair with { Phase = pair.FindPhase(plan, primaryLast, blocking, hasCanaryLimit) });
+            pairs, pair => pair with { Phase = pair.FindPhase(plan, primaryOrdering, blocking, hasCanaryLimit) });
     }
 
     private ReplacementPhase FindPhase(
-        TaskPlan plan, Lazy<PrimaryLast> primaryLast, HashSet<TaskId> blocking, bool hasCanaryLimit)
+        TaskPlan plan, Lazy<PrimaryLast> primaryOrdering, HashSet<TaskId> blocking, bool hasCanaryLimit)
     {
         if (Old is { PinnedNode: not null, Eviction.IsDrain: true })
             return ReplacementPhase.Elsewhere;
@@ -73,8 +74,8 @@ internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause 
             return ReplacementPhase.Stranded;
         // The old task may have become the primary after its replacement was created. It then waits for the standbys,
         // unless the replacement already has permission to start, which cannot be revoked.
-        var mayWait = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Replacement is not { MayStart: true };
-        if (mayWait && primaryLast.Value.ReasonToWait([Old]) is not null)
+        var goesLast = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Replacement is not { MayStart: true };
+        if (goesLast && primaryOrdering.Value.ReasonToWait([Old]) is not null)
             return ReplacementPhase.AwaitsStandbys;
         if (Replacement is null)
             return PhaseWithoutReplacement(hasCanaryLimit);
@@ -100,7 +101,7 @@ internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause 
 
     /// <summary>Makes the primary wait until the standbys are replaced. In an update, it also waits until the new
     /// standbys are ready, so that one of them can take over.</summary>
-    private static PrimaryLast CreatePrimaryLast(TaskPlan plan, UpdateProgress progress, TaskReplacement[] pairs)
+    private static PrimaryLast OrderPrimaryLast(TaskPlan plan, UpdateProgress progress, TaskReplacement[] pairs)
     {
         var pendingSlots = pairs.Where(pair => !pair.Old.Status.State.IsTerminal() && !HasFailedReplacement(pair))
             .Select(pair => pair.Old.SlotKey).ToHashSet();

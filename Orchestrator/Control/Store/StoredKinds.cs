@@ -7,7 +7,7 @@ public static class StoredKinds
 {
     /// <summary>The newest log format. Raise it for every new kind or field: an older manager would skip an unknown
     /// field, and its state would diverge. Lower formats stay readable. Each format is named after a release or a
-    /// feature, such as Teams for namespaces and RBAC.</summary>
+    /// feature: Teams added namespaces and RBAC, and DataSafety added the records of release 0.4.</summary>
     public const int CurrentFormat = Formats.Version05;
 
     public static readonly StoredKind<Cluster> Clusters =
@@ -27,7 +27,7 @@ public static class StoredKinds
 
     public static readonly StoredKind<Secret> Secrets = new(Table.Secrets, "secret", Formats.Secrets)
     {
-        FieldFormat = FormatRules.OfFile,
+        FieldFormat = FormatRules.OfFile, // secrets and configs share their rules, as both are mounted as files
         Events = EventRules.Lifecycle<Secret>(secret => secret.Name),
     };
 
@@ -64,7 +64,7 @@ public static class StoredKinds
         Events = EventRules.Tasks,
     };
 
-    public static readonly StoredKind<AttachedContainer> Containers =
+    public static readonly StoredKind<AttachedContainer> Containers = // non-task containers on attachable networks
         new(Table.Containers, "container", Formats.Networks) { FieldFormat = FormatRules.OfContainer };
 
     public static readonly StoredKind<WebUiToken> WebUiTokens = new(Table.PageTokens, "web UI token", Formats.Secrets);
@@ -72,7 +72,7 @@ public static class StoredKinds
     public static readonly StoredKind<PlacementRecord> Placements =
         new(Table.Placements, "placement", Formats.Volumes) { FieldFormat = FormatRules.OfPlacement };
 
-    public static readonly StoredKind<StandaloneContainer> Standalones =
+    public static readonly StoredKind<StandaloneContainer> Standalones = // placed by a manager for docker run
         new(Table.Standalones, "standalone container", Formats.Standalones);
 
     public static readonly StoredKind<UnplacedVolume> UnplacedVolumes =
@@ -117,7 +117,7 @@ public static class StoredKinds
 
     public static readonly StoredKind<InternalCa> InternalCas = new(Table.InternalCas, "internal CA", Formats.Gateway);
 
-    public static readonly StoredKind<ServiceNameRecord> ServiceNames = new(
+    public static readonly StoredKind<ServiceNameRecord> ServiceNames = new( // like Kubernetes Services
         Table.ServiceNames, "service-name", Formats.Pods)
     {
         Events = EventRules.Lifecycle<ServiceNameRecord>(name => name.Spec.Name),

@@ -6,12 +6,13 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Pins the services of one deployment to the nodes that have the files of their relative bind mounts, like a
-/// required node affinity. Services that share paths, volumes or a network stack form a group. A member without paths
-/// is pinned only so that it starts on its group's node. For each service, the first matching rule applies:
+/// required node affinity. For each service, the first matching rule applies:
 /// 1. It keeps its stored pin, if that pin is still valid.
 /// 2. It stays unpinned, if it has already run without a pin.
-/// 3. It gets the first eligible node that has its own data or its group's, or else a newly chosen node.
-/// A pin is unconfirmed until a task runs there or a user picks the node. Pure; one instance per decision.</summary>
+/// 3. It is pinned to the node of its data or of a related service, or else to a newly chosen node.</summary>
+/// <remarks>Services that share paths, volumes or a network stack form a group. A member without paths is pinned only
+/// so that it starts on its group's node. A pin is unconfirmed until a task runs there or a user picks the node. A
+/// <see cref="PlacementRecord"/> stores a service's pin and the nodes where it last ran. Pure; single use.</remarks>
 /// <param name="state">the view of the stack's namespace</param>
 /// <param name="origin">the node that has the Compose project's folder, or is most likely to have it</param>
 /// <param name="isLocal">the client runs on that node, so the folder is known to be there</param>
@@ -29,8 +30,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     /// <summary>Copies an existing pin to a new service that mounts the pinned path by its absolute name.</summary>
     public static IEnumerable<Change> Inherit(StateSnapshot state, ServiceSpec spec, DateTimeOffset now)
     {
-        if (state.Placements.IsEmpty || !HostPathPins.HostPathsOf(spec).Any()
-            || HostPathPins.Of(state, spec) is not null)
+        if (state.Placements.IsEmpty || !HostPathPins.HostPathsOf(spec).Any() || HasPinForMountedPath(state, spec))
             return [];
         var service = new ServicePaths(spec, HostPathPins.HostPathsOf(spec));
         var pin = HostPathPins.RecordsIn(state, spec.Namespace).Select(record => record.Pin!).FirstOrDefault(
@@ -61,6 +61,9 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     private bool IsNew(ServicePaths service) => state.ServiceNamed(service.Spec.Name) is null;
 
+    private static bool HasPinForMountedPath(StateSnapshot state, ServiceSpec spec) =>
+        HostPathPins.Of(state, spec) is not null;
+
     /// <summary>Whether the pin's node suits the service. True for a removed node: the service then waits.</summary>
     private static bool MayRunOn(HostPathPin pin, ServicePaths service, StateSnapshot state) =>
         state.Node(pin.NodeId) is not { } node || NodeEligibility.Allows(node, service.Spec);
@@ -85,13 +88,13 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     /// <summary>Whether the service already runs without a pin. It gets none, as its data may be on any node.</summary>
     private bool StaysUnpinned(ServicePaths service)
     {
-        if (UnpinnedDataNodesOf(service.Spec).Skip(1).Any())
-            return true; // it has written on several nodes
+        if (NodesWrittenWithoutPin(service.Spec).Skip(1).Any())
+            return true; // its data is already on several nodes
         if (state.ServiceNamed(service.Spec.Name)?.Spec is not { } stored)
             return false;
         if (service.Paths.IsEmpty)
             return true; // a pin without paths only affects the first start
-        var wasUnpinned = !ServiceOptions.VolumeFailover.Of(stored) && HostPathPins.Of(state, stored) is null;
+        var wasUnpinned = !ServiceOptions.VolumeFailover.Of(stored) && !HasPinForMountedPath(state, stored);
         return wasUnpinned && BindsSameSourcesOrTargets(stored, service);
     }
 
@@ -109,39 +112,42 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         // A service that no longer mounts any path keeps its confirmed pin, in case it mounts the paths again.
         if (service.Paths.IsEmpty && HostPathPins.StoredFor(state, service.Spec) is { IsConfirmed: true })
             return;
-        var ownPaths = PinTo(origin) with { Paths = service.Paths }; // ShareData compares only paths, not nodes
-        var peers = RecordsWithSamePaths(service).ToLookup(peer => HostPathPins.ShareData(ownPaths, peer.Pin!));
-        var (peersSharingWrites, readOnlyPeers) = (peers[true].ToList(), peers[false]);
-        var ownDataPins = RecordedDataNodesOf(service).Select(PinTo);
-        var peerPins = peersSharingWrites.Concat(readOnlyPeers).Select(peer => peer.Pin!);
-        var groupPins = group.Select(member => _newRecords.GetValueOrDefault(member.Key)?.Pin).OfType<HostPathPin>();
-        var groupDataPins = group.SelectMany(RecordedDataNodesOf).Select(PinTo);
-        var candidates = ownDataPins.Concat(peerPins).Concat(groupPins).Concat(groupDataPins); // best first
-        var pin = candidates.FirstOrDefault(item => MayRunOn(item, service, state)) ?? NewPin(service, group);
+        var (sharingWrites, sharingReads) = OtherServicesOnSamePaths(service);
+        var candidatesBestFirst = PinsToDataOf(service)
+            .Concat(sharingWrites.Concat(sharingReads).Select(other => other.Pin!))
+            .Concat(group.Select(member => _newRecords.GetValueOrDefault(member.Key)?.Pin).OfType<HostPathPin>())
+            .Concat(group.SelectMany(PinsToDataOf));
+        var pin = candidatesBestFirst.FirstOrDefault(item => MayRunOn(item, service, state)) ?? NewPin(service, group);
         RecordPin(service, pin with { Paths = service.Paths });
         if (!service.Paths.IsEmpty)
-            AddWarnings(service, pin, peersSharingWrites);
+            AddWarnings(service, pin, sharingWrites);
     }
 
-    /// <summary>The other services that pin overlapping paths. Skips removed services' unconfirmed pins.</summary>
-    private IEnumerable<PlacementRecord> RecordsWithSamePaths(ServicePaths service)
+    /// <summary>Finds the other services that are pinned for one of this service's paths, split by whether either
+    /// service writes to the common path. Skips the unconfirmed pins of removed services.</summary>
+    private (List<PlacementRecord> SharingWrites, IEnumerable<PlacementRecord> SharingReads) OtherServicesOnSamePaths(
+        ServicePaths service)
     {
+        var ownPaths = PinTo(origin) with { Paths = service.Paths }; // ShareData takes pins, but ignores their nodes
         var stored = HostPathPins.RecordsIn(state, service.Spec.Namespace)
             .Where(record => record.Pin!.IsConfirmed || state.ServiceNamed(record.DisplayName) is not null);
-        return _newRecords.Values.UnionBy(stored, record => record.Key) // this deployment's records win
-            .Where(record => record.Key != service.Key && record.Pin!.Paths.Any(service.Overlaps));
+        var byEitherWrites = _newRecords.Values.UnionBy(stored, record => record.Key) // this deployment's records win
+            .Where(record => record.Key != service.Key && record.Pin!.Paths.Any(service.Overlaps))
+            .ToLookup(record => HostPathPins.ShareData(ownPaths, record.Pin!));
+        return (byEitherWrites[true].ToList(), byEitherWrites[false]);
     }
 
-    private void AddWarnings(ServicePaths service, HostPathPin pin, List<PlacementRecord> peersSharingWrites)
+    private void AddWarnings(ServicePaths service, HostPathPin pin, List<PlacementRecord> sharingWrites)
     {
         var (name, source) = (service.Spec.Name, service.Paths[0].Source);
-        if (peersSharingWrites.Find(record => record.Pin!.NodeId != pin.NodeId) is { } peer)
-            Warnings.Add($"{name} and {peer.DisplayName} mount the same path, but constraints or volumes keep them on "
-                + $"nodes {pin.Hostname} and {peer.Pin!.Hostname}: they will not see each other's files");
-        foreach (var nodes in service.NodesWithContent.Where(nodes => !nodes.Contains(pin.Hostname)))
-            Warnings.Add($"{name} starts on node {pin.Hostname}, but {nodes.Key} has content only on "
-                + $"{string.Join(", ", nodes)}. To use that data, run: swarmnet volume reset --node {nodes.First()} "
-                + $"{ShellWords.Quote(nodes.Key)}{Namespaces.Flag(service.Spec.Namespace)}");
+        if (sharingWrites.Find(record => record.Pin!.NodeId != pin.NodeId) is { } other)
+            Warnings.Add($"{name} and {other.DisplayName} mount the same path, but constraints or volumes keep them on "
+                + $"nodes {pin.Hostname} and {other.Pin!.Hostname}: they will not see each other's files");
+        // NodesWithContent comes from a search of the nodes' disks. It lists, by path, the hosts that have files there.
+        foreach (var hosts in service.NodesWithContent.Where(hosts => !hosts.Contains(pin.Hostname)))
+            Warnings.Add($"{name} starts on node {pin.Hostname}, but {hosts.Key} has content only on "
+                + $"{string.Join(", ", hosts)}. To use that data, run: swarmnet volume reset --node {hosts.First()} "
+                + $"{ShellWords.Quote(hosts.Key)}{Namespaces.Flag(service.Spec.Namespace)}");
         if (AutoscaleOptions.MaxConcurrency(service.Spec) > 1 && state.Nodes.Count > 1)
             Warnings.Add($"all replicas of {name} run on the node that has {source}. If every node has it, set "
                 + $"{ServiceOptions.VolumeFailover.Label}: \"true\" under deploy.labels");
@@ -155,7 +161,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         if (nodes.Count == 0)
             return PinTo(origin);
         // Relative paths are expected on the origin node. If all paths are absolute (their Name is empty), prefer the
-        // nodes where a disk search found files at them, then the nodes with the fewest tasks.
+        // nodes that have files at those paths, and then the nodes with the fewest tasks.
         if (group.SelectMany(item => item.Paths).All(path => path.Name.Length == 0))
             nodes = [.. nodes.Where(node => node.IsSchedulable).DefaultIfEmpty(nodes[0]).OrderBy(Rank)];
         else if (isLocal && nodes[0].Id == origin.Id)
@@ -163,7 +169,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         return PinTo(nodes[0]) with { Alternatives = [.. nodes.Skip(1).Take(MaxAlternatives).Select(n => n.Id)] };
 
         (int, int) Rank(Node node) => (
-            -group.SelectMany(item => item.NodesWithContent).Count(nodes => nodes.Contains(node.Description.Hostname)),
+            -group.SelectMany(item => item.NodesWithContent).Count(hosts => hosts.Contains(node.Description.Hostname)),
             state.TasksOn(node.Id).Values.Count(task => task.Desired <= TaskState.Complete));
     }
 
@@ -175,18 +181,21 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             .OrderBy(node => node.Id != origin.Id),
     ];
 
-    private IEnumerable<Node> RecordedDataNodesOf(ServicePaths service) => service.LocalVolumeNames
+    /// <summary>Pins to the nodes that have the service's local volumes, or its writes to unpinned paths.</summary>
+    private IEnumerable<HostPathPin> PinsToDataOf(ServicePaths service) => service.LocalVolumeNames
         .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(pair => pair.Value.IsBound)
-        .Select(pair => state.Node(pair.Value.NodeId)).OfType<Node>().Concat(UnpinnedDataNodesOf(service.Spec));
+        .Select(pair => state.Node(pair.Value.NodeId)).OfType<Node>()
+        .Concat(NodesWrittenWithoutPin(service.Spec)).Select(PinTo);
 
-    /// <summary>The nodes where tasks of this service name have written to unpinned host paths.</summary>
-    private IEnumerable<Node> UnpinnedDataNodesOf(ServiceSpec spec)
+    private IEnumerable<Node> NodesWrittenWithoutPin(ServiceSpec spec)
     {
         var writes = HostPathPins.HostPathsOf(state.ServiceNamed(spec.Name)?.Spec ?? spec)
             .Any(path => path.IsWritable && MountSources.MayContainData(path.Source));
-        return writes && PlacementRecords.RecordOf(state, spec, now) is { Pin: not { IsConfirmed: true } } record
-            ? record.Nodes.Distinct().Select(id => state.Node(new NodeId(id))).OfType<Node>() // where they last ran
-            : [];
+        if (!writes)
+            return [];
+        var history = PlacementRecords.RecordOf(state, spec, now);
+        var lastRanOn = history.Nodes.Distinct().Select(id => state.Node(new NodeId(id))).OfType<Node>();
+        return history.Pin is { IsConfirmed: true } ? [] : lastRanOn;
     }
 
     private static HostPathPin PinTo(Node node) => new() { NodeId = node.Id, Hostname = node.Description.Hostname };

@@ -3,8 +3,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Decides which tasks may run on a drained or paused node because their volumes are there. Pure.</summary>
-/// <remarks>A volume's data on one node is a copy. If the copy is bound, like a local PersistentVolume, all tasks that
-/// mount the volume need that node. Otherwise only the replicas that the copy lists in <c>Slots</c> do.</remarks>
+/// <remarks>A volume has a copy on each node that stores its data. If the copy is bound, like a local PersistentVolume,
+/// all tasks that mount the volume need that node. Otherwise only the replicas that use this copy do.</remarks>
 internal static class VolumeDrains
 {
     /// <summary>Under <c>drain --move-volumes</c>, a task stays until its volumes have moved.</summary>
@@ -26,12 +26,13 @@ internal static class VolumeDrains
     /// <summary>The task's predecessor on this node was evicted for a backup, restore or move of its volume.</summary>
     private static bool ReplacesEvictedTask(StateSnapshot state, Node node, ServiceTask task) =>
         task.Restart is { } restart && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
-        && VolumeLocks.EvictedByLock(old);
+        && VolumeLocks.EvictedByLock(old); // these operations lock the volume, which evicts its tasks
 
     /// <summary>Whether the task needs this node's copy of a volume. False with <c>--volume-failover</c>: such a volume
     /// is a cache, which is not worth moving.</summary>
     private static bool HasDataOn(StateSnapshot state, Node node, ServiceTask task) =>
         VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always && VolumeMounts.Of(state, task)
             .SelectMany(mount => state.Volumes.StartingWith($"{mount.Name}/{node.Key}/")).Select(pair => pair.Value)
-            .Any(copy => copy.IsActive && (copy.IsBound || copy.Slots.Contains(state.NameOf(task))));
+            .Where(copy => copy.IsActive) // neither replaced by another copy nor being removed
+            .Any(copy => copy.IsBound || copy.Slots.Contains(state.NameOf(task))); // replica names, such as db.1
 }

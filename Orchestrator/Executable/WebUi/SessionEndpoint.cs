@@ -10,8 +10,8 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Executable.WebUi;
 
-/// <summary>Tells the web UI the caller's permissions and when the session expires. Also sets the cookie that
-/// authenticates requests for static files, which carry no bearer token.</summary>
+/// <summary>Tells the web UI the caller's permissions, whether they are read-only, and when the session expires.
+/// Also sets the cookie that authenticates requests for static files, which carry no bearer token.</summary>
 internal sealed class SessionEndpoint(ApiContext api, string basePath)
 {
     public void Map(IEndpointRouteBuilder routes) =>
@@ -31,7 +31,7 @@ internal sealed class SessionEndpoint(ApiContext api, string basePath)
             session.Permissions = [.. PermissionCatalog.All.Where(caller.Has).Select(p => p.ToString())];
             session.ClusterPermissions =
                 [.. PermissionCatalog.All.Where(p => caller.Has(p, Namespaces.All)).Select(p => p.ToString())];
-            session.LooksOnly = PermissionCatalog.All.All(p => p.Verb == Verb.Read || !caller.Has(p)); // read-only
+            session.LooksOnly = !PermissionCatalog.All.Any(p => p.Verb != Verb.Read && caller.Has(p)); // read-only
         }
         else
         {

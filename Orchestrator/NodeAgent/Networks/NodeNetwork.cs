@@ -11,14 +11,14 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>This host's data plane, like kube-proxy plus a CNI plugin. It programs the kernel from the agent's tasks
-/// and from the view, its cache of the cluster's network state. The configuration keeps working while the daemon is
-/// down. The "router" is the network namespace for overlay traffic.</summary>
-/// <remarks>Managers send versioned updates, each a full sync or a delta. An update passes through these steps:
-/// 1. <see cref="Receive"/> merges it into the view.
-/// 2. The apply loop programs the kernel. Connections depend on it, so it never waits for the disk or a slow tool.
-/// 3. The proxy loop configures the proxy, and then acknowledges the update's version in <see cref="Applied"/>.
-/// The maintenance loop does the slow work that starting tasks wait for: it runs the DNS helper process and opens the
-/// host's firewall. It also saves the view. A fourth loop probes other nodes.</remarks>
+/// and from a <see cref="NetworkView"/>, its cache of the cluster's network state. The configuration keeps working
+/// while the daemon is down. Overlay traffic passes through a router, which is a separate network namespace.</summary>
+/// <remarks>Managers send versioned updates, which <see cref="Receive"/> merges into the view. Four loops run:
+/// 1. The apply loop programs the kernel. Connections depend on it, so it never waits for the disk or a slow tool.
+/// 2. The proxy loop then configures the proxy, and acknowledges the update's version in <see cref="Applied"/>.
+/// 3. The maintenance loop does the slow work that starting tasks wait for: it runs the DNS helper process and opens
+///    the host's firewall. It also saves the view.
+/// 4. The probe loop checks which other nodes are reachable.</remarks>
 public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 {
     /// <summary>Batches changes, except those that a task is waiting for.</summary>
@@ -48,11 +48,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private readonly ClientNamespaces _dnsClients; // the network namespace of each task that uses the DNS helper
     private readonly SemaphoreSlim _applyLock = new(1);
     private readonly SemaphoreSlim _maintenanceLock = new(1);
-    private readonly Lock _gate = new(); // guards _waiting, _desired, _description and the versions
+    private readonly Lock _gate = new(); // guards _waiting, _desired, _status and the versions
     private readonly List<WaitingTask> _waiting = [];
 
     private DesiredNetworkState _desired = new(NetworkView.Empty, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
-    private NodeNetworking _description;
+    private NodeNetworking _status; // reported to the managers as part of the node's description
     private NetworkReconciler? _reconciler;
     private ProxyInput? _proxyInput; // written by the apply loop, read by the proxy loop
     private ulong _appliedVersion;
@@ -72,7 +72,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         _activationRequests = new(new ProxyControl(settings.ProxyDirectory, time), time, () => Changed());
         _viewFile = new ViewFile(settings);
         _dnsClients = new ClientNamespaces(settings.DnsTableFile);
-        _description = new NodeNetworking
+        _status = new NodeNetworking
         {
             DataAddress = settings.DataAddress,
             Error = NetworkSupport.CheckPrerequisites(Environment.IsPrivilegedProcess, ProgramFiles.Has),
@@ -81,7 +81,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         };
     }
 
-    public NodeNetworking Description => Volatile.Read(ref _description);
+    public NodeNetworking Description => Volatile.Read(ref _status);
 
     public ulong Applied => Volatile.Read(ref _appliedVersion);
 
@@ -157,7 +157,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         Task[] loops =
         [
             ApplyLoopAsync(stop.Token), ProxyLoopAsync(stop.Token), MaintenanceLoopAsync(stop.Token),
-            ProbePeersAsync(stop.Token),
+            ProbeLoopAsync(stop.Token),
         ];
         await Task.WhenAny(loops);
         await stop.CancelAsync();
@@ -204,7 +204,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public async Task JoinAsync(TaskId task, int pid, ImmutableArray<string> attachments, CancellationToken ct)
     {
-        var connector = _reconciler?.Connector ?? await FindConnectorAsync(ct);
+        var connector = _reconciler?.Connector ?? await FindConnectorAsync(ct); // attaches containers to the router
         ImmutableArray<Attachment> joins =
         [
             .. attachments.Where(text => text.Length > 0).Select(text => Attachment.Parse(text)
@@ -345,14 +345,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             _skipDebounce.Set();
             _wakeApply.Set();
         }
-        var hasNewAck = input.FullyApplied is { } version && Acknowledge(version);
+        var hasNewAck = input.VersionToAcknowledge is { } version && Acknowledge(version);
         var (error, failing) = (proxy.Error, proxy.FailingRoutes);
-        var hasRaisedChanged = UpdateDescription(before =>
-            before.ProxyError == error && before.FailingRoutes.SequenceEqual(failing)
-                ? before
-                : before with { ProxyError = error, FailingRoutes = failing });
-        if (hasNewAck && !hasRaisedChanged)
-            Changed();
+        UpdateStatus(before => before.ProxyError == error && before.FailingRoutes.SequenceEqual(failing)
+            ? before
+            : before with { ProxyError = error, FailingRoutes = failing }, hasNewAck);
     }
 
     private async Task MaintenanceLoopAsync(CancellationToken ct)
@@ -382,7 +379,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    private async Task ProbePeersAsync(CancellationToken ct)
+    private async Task ProbeLoopAsync(CancellationToken ct)
     {
         var monitor = new PeerMonitor();
         while (true)
@@ -399,7 +396,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             {
                 // The other loops report and repair a broken router.
             }
-            UpdateDescription(before => before.UnreachablePeers.SequenceEqual(unreachable)
+            UpdateStatus(before => before.UnreachablePeers.SequenceEqual(unreachable)
                 ? before
                 : before with { UnreachablePeers = unreachable });
         }
@@ -408,7 +405,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private void ReportHostRoutes()
     {
         var routes = HostRoutes.Read(_settings.HostNetns);
-        UpdateDescription(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
+        UpdateStatus(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
     }
 
     private async Task MaintainAsync(bool fullCheck, CancellationToken ct)
@@ -416,13 +413,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         using var permit = await _maintenanceLock.AcquireAsync(ct);
         if (_removed || _reconciler is not { } reconciler)
             return;
-        var changed = !reconciler.IsMaintained || _joinError.Length > 0;
+        var hadPendingWork = !reconciler.IsMaintained || _joinError.Length > 0;
         if (await reconciler.MaintainAsync(fullCheck, ct) is not { } view)
             return;
         _joinError = "";
-        if (changed)
+        if (hadPendingWork)
             _wakeApply.Set(); // tasks may be waiting for the maintenance
-        if (changed || fullCheck || _viewFile.IsUrgent(view))
+        if (hadPendingWork || fullCheck || _viewFile.IsUrgent(view))
             Save(view);
     }
 
@@ -446,7 +443,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         if (await NetworkSupport.CheckAsync(_tools, ct) is { Length: > 0 } hostError)
             return hostError;
         if (await new Tunnel(_tools, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
-            UpdateDescription(before => before with { PublicKey = key });
+            UpdateStatus(before => before with { PublicKey = key });
         await UseSavedViewAsync(repairs: false, ct);
         return "";
     }
@@ -481,17 +478,15 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         if (_removed || desired.View.Self == 0)
             return;
         // An earlier daemon may have left a router, whose addresses may have to change.
-        var applies = hostError.Length == 0
+        var programsKernel = hostError.Length == 0
             && (desired.NeedsRouter || _reconciler is not null || HasFilesOfEarlierDaemon());
-        if (applies)
+        if (programsKernel)
             await ProgramKernelAsync(desired, fullCheck, ct);
-        // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
-        var hasNewAck = !applies && Acknowledge(version);
+        // With nothing to program, skip the proxy loop and acknowledge at once, so that the leader does not wait.
+        var hasNewAck = !programsKernel && Acknowledge(version);
         CompleteWaiting(hostError, desired, waiting);
-        var hasRaisedChanged = ReportError(hostError.Length > 0 ? hostError : _joinError);
-        if (hasNewAck && !hasRaisedChanged)
-            Changed();
-        if (applies)
+        ReportError(hostError.Length > 0 ? hostError : _joinError, hasNewAck);
+        if (programsKernel)
             PassToProxy(new ProxyInput(desired, version));
     }
 
@@ -500,11 +495,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         _reconciler ??= await NetworkReconciler.CreateAsync(_tools, _settings, _logger, ct);
         // Not cancellable: a half-applied state would stay until the next daemon reaches the managers.
         await _reconciler.ApplyAsync(desired, fullCheck, OnRoutesApplied, CancellationToken.None);
-        if (!_reconciler.IsMaintained)
+        if (!_reconciler.IsMaintained) // the maintenance loop has work to do before tasks can join
             _wakeMaintenance.Set();
 
         // The proxy may use the new routes early, but the version must not be acknowledged until all else is applied.
-        void OnRoutesApplied() => PassToProxy(new ProxyInput(desired, _proxyInput?.FullyApplied));
+        void OnRoutesApplied() => PassToProxy(new ProxyInput(desired, _proxyInput?.VersionToAcknowledge));
     }
 
     private bool HasFilesOfEarlierDaemon() =>
@@ -516,15 +511,14 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         _wakeProxy.Set();
     }
 
-    /// <returns>whether <see cref="Applied"/> has changed</returns>
     private bool Acknowledge(ViewVersion version)
     {
         lock (_gate)
         {
-            var changed = version.FullSyncs == _fullSyncs && Applied < version.Value;
-            if (changed)
+            var isNewAck = version.FullSyncs == _fullSyncs && Applied < version.Value;
+            if (isNewAck)
                 Volatile.Write(ref _appliedVersion, version.Value);
-            return changed;
+            return isNewAck;
         }
     }
 
@@ -549,26 +543,25 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         ReportError(error.Message);
     }
 
-    /// <returns>whether the description has changed, which raises <see cref="Changed"/></returns>
-    private bool ReportError(string error)
+    private void ReportError(string error, bool hasNewAck = false)
     {
         var conflicts = _reconciler?.PortConflicts ?? [];
-        return UpdateDescription(before => before.Error == error && before.PortConflicts.SequenceEqual(conflicts)
+        UpdateStatus(before => before.Error == error && before.PortConflicts.SequenceEqual(conflicts)
             ? before
-            : before with { Error = error, PortConflicts = conflicts });
+            : before with { Error = error, PortConflicts = conflicts }, hasNewAck);
     }
 
-    private bool UpdateDescription(Func<NodeNetworking, NodeNetworking> change)
+    /// <summary>Raises <see cref="Changed"/> once if there is a new status or acknowledgement to report.</summary>
+    private void UpdateStatus(Func<NodeNetworking, NodeNetworking> change, bool hasNewAck = false)
     {
         lock (_gate)
         {
-            var after = change(_description);
-            if (ReferenceEquals(after, _description))
-                return false;
-            Volatile.Write(ref _description, after);
+            var after = change(_status);
+            if (ReferenceEquals(after, _status) && !hasNewAck)
+                return;
+            Volatile.Write(ref _status, after);
         }
         Changed();
-        return true;
     }
 
     private string WriteResolvConf(TaskNetworks task)
@@ -604,7 +597,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private string ResolvConfPath(TaskId task) => Path.Combine(_settings.Directory, "resolv", task.Value);
 
     /// <summary>A desired state whose routes are applied, and the last version that was applied in full.</summary>
-    private sealed record ProxyInput(DesiredNetworkState Desired, ViewVersion? FullyApplied);
+    private sealed record ProxyInput(DesiredNetworkState Desired, ViewVersion? VersionToAcknowledge);
 
     /// <summary>Each full sync restarts the versions, so a version is valid only with the count of syncs.</summary>
     private readonly record struct ViewVersion(ulong Value, int FullSyncs);

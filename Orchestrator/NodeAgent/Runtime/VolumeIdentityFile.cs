@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Runtime;
 internal static class VolumeIdentityFile
 {
     private const string Name = "swarmnet-identity";
-    private const string RestoreIdKey = "fork=";
+    private const string RestoreIdPrefix = "fork="; // restoring a cluster backup forks the cluster's history
 
     /// <summary>Limits the reported volume list, so that the node's description stays below its size limit.</summary>
     private const int MaxInventoryBytes = 160 * 1024;
@@ -30,7 +30,6 @@ internal static class VolumeIdentityFile
         }
     }
 
-    /// <returns>false if the stored identity was not replaced</returns>
     public static bool Update(string dataDir, VolumeIdentity identity)
     {
         if (PathOf(dataDir) is not { } path || !identity.MayOverwrite(Read(dataDir)))
@@ -55,11 +54,12 @@ internal static class VolumeIdentityFile
     /// <summary>Writes one field per line, then the identity of the volume that replaced this one, then the ID of the
     /// cluster restore that issued the identity. Version 0.4 ignores the last two parts.</summary>
     private static string Format(VolumeIdentity identity) => string.Join(
-        '\n', identity.Name, identity.Id, identity.StoredDataId, identity.Generation, StateOf(identity),
-        identity.IsPerNode ? "per-node" : "bound", // one of several independent copies, or the only active one
+        '\n', identity.Name, identity.Id, identity.StoredDataId, // the data ID stays the same when a volume moves
+        identity.Generation, StateOf(identity),
+        identity.IsPerNode ? "per-node" : "bound", // each node has its own data, or the volume is bound to one node
         string.Join(' ', identity.Slots), identity.Signature, // Slots: the replicas whose data is here, such as db.1
         identity.Successor is { } successor ? Format(successor.ToIdentity(identity.Name)) : "")
-        + (identity.RestoreId is { } restoreId ? RestoreIdKey + restoreId : "");
+        + (identity.RestoreId is { } restoreId ? RestoreIdPrefix + restoreId : "");
 
     private static string StateOf(VolumeIdentity identity) => identity switch
     {
@@ -71,18 +71,18 @@ internal static class VolumeIdentityFile
     private static VolumeIdentity? Parse(string text)
     {
         if (text.Split('\n', count: 9) is not
-            [var name, var id, var lineageId, var number, var state, var kind, var slots, var signature, var rest]
+            [var name, var id, var dataId, var number, var state, var kind, var slots, var signature, var rest]
             || !long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var generation))
             return null;
         var lastLine = rest.Split('\n')[^1];
-        var hasRestoreId = lastLine.StartsWith(RestoreIdKey, StringComparison.Ordinal);
+        var hasRestoreId = lastLine.StartsWith(RestoreIdPrefix, StringComparison.Ordinal);
         return new VolumeIdentity
         {
-            Name = name, Id = id, StoredDataId = lineageId, Generation = generation, IsStale = state != "current",
+            Name = name, Id = id, StoredDataId = dataId, Generation = generation, IsStale = state != "current",
             IsPerNode = kind == "per-node", Slots = [.. slots.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
             IsIncomplete = state == "incomplete", Signature = signature,
             Successor = Parse(rest) is { } successor ? VolumeSuccessor.Of(successor) : null,
-            RestoreId = hasRestoreId ? lastLine[RestoreIdKey.Length..] : null,
+            RestoreId = hasRestoreId ? lastLine[RestoreIdPrefix.Length..] : null,
         };
     }
 }

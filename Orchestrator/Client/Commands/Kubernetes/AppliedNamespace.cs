@@ -7,12 +7,12 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>The changes of an <c>apply</c> or <c>delete</c> in one namespace, validated but not yet sent.</summary>
-/// <remarks>Kubernetes objects are translated into services, secrets and configs; a Kubernetes Service becomes a
-/// "service name". These are labeled with their origin: the <c>Kind/name</c> of the object that they come from. Each
-/// object's manifest is also stored in a config, for the next command to compare with.</remarks>
+/// <remarks>Kubernetes objects are translated into services, secrets and configs, each labeled with its origin: the
+/// object's <c>Kind/name</c>. Each manifest is also stored in a config, like kubectl's last-applied-configuration, for
+/// the next command to compare with.</remarks>
 internal sealed class AppliedNamespace(StackState state)
 {
-    private readonly Dictionary<string, StoredObject> _stored =
+    private readonly Dictionary<string, StoredObject> _lastApplied =
         StoredObject.In(state).ToDictionary(obj => obj.Origin, StringComparer.Ordinal);
 
     public StackState State { get; } = state;
@@ -22,10 +22,9 @@ internal sealed class AppliedNamespace(StackState state)
     /// <summary>The configs that store the applied manifests, by <c>Kind/name</c>.</summary>
     public required IReadOnlyDictionary<string, TaskFileSpecDto> Configs { get; init; }
 
-    /// <summary>The <c>Kind/name</c> of each stored object that is being deleted, or whose service is gone.</summary>
+    /// <summary>The <c>Kind/name</c> of each applied object that is being deleted, or whose service is gone.</summary>
     public required IReadOnlySet<string> Removed { get; init; }
 
-    /// <summary>Whether a PVC of this namespace depends on a given PersistentVolume.</summary>
     private Func<Manifest, bool> ClaimsVolume { get; init; } = _ => false;
 
     /// <summary>Groups objects by namespace. A cluster-wide object, such as a PersistentVolume, is added to the
@@ -61,7 +60,7 @@ internal sealed class AppliedNamespace(StackState state)
             && !events.Contains("upgrade", StringComparison.Ordinal);
     }
 
-    /// <summary>Includes objects that an interrupted command has created but not yet stored.</summary>
+    /// <summary>The <c>Kind/name</c> of every applied object, even if its manifest has not been stored yet.</summary>
     public static IReadOnlySet<string> OriginsIn(StackState state) => DeployedOrigins(state)
         .Concat(StoredObject.In(state).Select(obj => obj.Origin)).ToHashSet(StringComparer.Ordinal);
 
@@ -73,7 +72,7 @@ internal sealed class AppliedNamespace(StackState state)
         var planner = ComposeFiles.Read(cli, () => new ApplyPlanner(ns, state, applied, []), areManifests: true);
         ComposeFiles.Warn(cli, planner.NewWarnings(applied.Select(obj => obj.Location.Source)));
         var configs = new Dictionary<string, TaskFileSpecDto>(StringComparer.Ordinal);
-        // A stored Namespace would keep its namespace from being removed.
+        // A Namespace's manifest is not stored, because that config would keep the namespace from being removed.
         foreach (var obj in applied.Where(obj => KubeKind.Of(obj) != KubeKind.Namespace))
         {
             var config = configs[KubeName.Of(obj).Origin] = StoredObject.RequestFor(obj);
@@ -132,14 +131,14 @@ internal sealed class AppliedNamespace(StackState state)
         };
     }
 
-    /// <summary>Stores the objects last, so that a rerun of an interrupted command finds the same changes.</summary>
+    /// <summary>Stores the manifests last, so that a rerun of an interrupted command finds the same changes.</summary>
     public static async Task DeployAsync(
         IReadOnlyList<AppliedNamespace> namespaces, bool isDryRun, CancellationToken ct)
     {
         var deployment = new StackDeployment(
             [.. namespaces.Select(ns => ns.Deploy)], TextWriter.Null, namespaces.SelectMany(ns => ns.ConfigRequests()))
         {
-            // The Raft index for optimistic concurrency. ExistingCli avoids a namespace that is yet to be created.
+            // The Raft index for optimistic concurrency, requested through a namespace that already exists.
             BaseIndex = isDryRun || namespaces.Count == 0
                 ? null
                 : await namespaces[0].Deploy.ExistingCli.Api.GetDeploymentBaseIndexAsync(ct),
@@ -149,12 +148,12 @@ internal sealed class AppliedNamespace(StackState state)
             await deployment.SendAsync(retrier: null, waits: false, ct);
     }
 
-    /// <summary>Adds the removal of services and service names that no apply created.</summary>
-    public void AlsoRemove(IEnumerable<ServiceDto> services, IEnumerable<ServiceNameDto> names) =>
+    /// <summary>Adds the removal of services and Kubernetes Services that no apply created.</summary>
+    public void AlsoRemove(IEnumerable<ServiceDto> services, IEnumerable<ServiceNameDto> kubeServices) =>
         Deploy.Changes = Deploy.Changes with
         {
             Removed = [.. Deploy.Changes.Removed.Union(services)],
-            RemovedNames = [.. Deploy.Changes.RemovedNames.Union(names)],
+            RemovedNames = [.. Deploy.Changes.RemovedNames.Union(kubeServices)],
         };
 
     /// <returns>the result as kubectl prints it: created, configured or unchanged</returns>
@@ -162,10 +161,10 @@ internal sealed class AppliedNamespace(StackState state)
     {
         if (name.Kind == KubeKind.Namespace)
             return Deploy.IsNew ? "created" : "unchanged";
-        var stored = Removed.Contains(name.Origin) ? null : _stored.GetValueOrDefault(name.Origin);
-        if (stored is null && !DeployedOrigins(State).Contains(name.Origin))
+        var previous = Removed.Contains(name.Origin) ? null : _lastApplied.GetValueOrDefault(name.Origin);
+        if (previous is null && !DeployedOrigins(State).Contains(name.Origin))
             return "created";
-        return stored?.Has(Configs[name.Origin]) == true && !HasChanges(name) ? "unchanged" : "configured";
+        return previous?.Has(Configs[name.Origin]) == true && !HasChanges(name) ? "unchanged" : "configured";
     }
 
     private bool HasChanges(KubeName name)
@@ -187,11 +186,11 @@ internal sealed class AppliedNamespace(StackState state)
     {
         if (planner.StorageChanges.ToList() is [_, ..] remounted)
             throw targets.In(ns).Hints.Apply(StackConflicts.StorageChangeError(remounted));
-        // An invalid policy would be missing from the translation, so its workloads would accept every caller.
-        if (planner.MissingPolicies.ToList() is [_, ..] invalidPolicies)
+        // The translation omits an invalid NetworkPolicy, so its workloads would accept every caller.
+        if (planner.MissingPolicies.ToList() is [_, ..] omittedPolicies)
             throw new CliException(
                 ExitCode.Conflict, "an applied NetworkPolicy is invalid, so nothing was sent",
-                string.Join('\n', invalidPolicies), "Apply a corrected NetworkPolicy, or delete it.");
+                string.Join('\n', omittedPolicies), "Apply a corrected NetworkPolicy, or delete it.");
         state = await state.CompareSecretsAsync(targets.In(ns), planner.Plan, ct);
         return await targets.CheckAsync(ns, planner.Quota, planner.Plan, state, planner.Diff(state), ct);
     }
@@ -203,23 +202,23 @@ internal sealed class AppliedNamespace(StackState state)
 
     private IEnumerable<StackRequest> ConfigRequests()
     {
-        var (api, kind) = (Deploy.Cli.Api, SecretOrConfigClient.Config);
+        var (api, kind) = (Deploy.Cli.Api, SecretOrConfigClient.Config); // the API calls secrets and configs "files"
         foreach (var (origin, config) in Configs)
-            if (_stored.GetValueOrDefault(origin) is not { } stored)
+            if (_lastApplied.GetValueOrDefault(origin) is not { } previous)
                 yield return ConfigRequest("create", origin, config, ct => api.CreateFileAsync(kind, config, ct));
-            else if (!stored.Has(config))
+            else if (!previous.Has(config))
                 yield return ConfigRequest(
-                    "rotate", origin, config, ct => api.CreateFileVersionAsync(kind, stored.Config.Id, config, ct));
-        foreach (var (origin, stored) in _stored)
+                    "rotate", origin, config, ct => api.CreateFileVersionAsync(kind, previous.Config.Id, config, ct));
+        foreach (var (origin, previous) in _lastApplied)
             if (Removed.Contains(origin) && !Configs.ContainsKey(origin))
                 yield return ConfigRequest(
-                    "remove", origin, null, ct => api.RemoveFileAsync(kind, stored.Config.Id, ct));
+                    "remove", origin, null, ct => api.RemoveFileAsync(kind, previous.Config.Id, ct));
     }
 
     private StackRequest ConfigRequest(
         string verb, string origin, TaskFileSpecDto? config, Func<CancellationToken, Task> send)
     {
-        var name = (_stored.GetValueOrDefault(origin)?.Config.Spec ?? config)!.Name!;
+        var name = (_lastApplied.GetValueOrDefault(origin)?.Config.Spec ?? config)!.Name!;
         return new(Deploy.Cli, $"{verb} config", name, send)
         {
             Subject = origin, Body = config, Phase = DeploymentPhases.Finish,

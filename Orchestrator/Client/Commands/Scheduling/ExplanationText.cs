@@ -6,6 +6,7 @@ using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Commands.Scheduling;
 
+/// <summary>Prints the scheduler's explanation of a service, task or node, like <c>kubectl describe</c>.</summary>
 internal static class ExplanationText
 {
     private const int MaxPendingServices = 20;
@@ -25,16 +26,16 @@ internal static class ExplanationText
             DecisionText.WriteMore(cli.Out, service.UnreadyTasks - unready.Count);
         foreach (var cause in unprintedCauses.Values)
             cause.WriteTo(cli.Out);
-        var (pendingTasks, nextPlacement) = (service.Waiting, service.Next);
-        var subject = pendingTasks == 0
+        var (pendingCount, nextPlacement) = (service.Waiting, service.Next);
+        var subject = pendingCount == 0
             ? "no pending tasks; an additional task"
-            : $"{DecisionText.Count(pendingTasks, "task")} pending "
+            : $"{DecisionText.Count(pendingCount, "task")} pending "
                 + $"for {Age(cli, service.WaitingSince)}; next task";
         cli.Out.WriteLine($"Service {service.Name}: {subject}: {DecisionText.Summary(nextPlacement)}");
         if (service.Err is { } reason && reason != nextPlacement.Reason)
             cli.Out.WriteLine($"Last scheduling attempt: {reason}");
         // The placement of an additional task would distract from the failure.
-        if (pendingTasks > 0 || service.FailingTasks == 0)
+        if (pendingCount > 0 || service.FailingTasks == 0)
             DecisionText.Write(cli.Out, nextPlacement);
         if (service.Closed is { Count: > 0 } unreachableNodes)
             WriteUnreachableNodes(cli.Out, unreachableNodes);
@@ -57,15 +58,15 @@ internal static class ExplanationText
             WriteFailing(cli, failing, task.Name[..task.Name.LastIndexOf('.')], output);
         else
             FailureReport.WriteOutput(cli.Out, output);
-        var willNotRestart = task.Failing is { Again: null };
-        if (task.Node is { } verdict && !willNotRestart)
-            cli.Out.WriteLine(verdict.Fits
-                ? $"{verdict.Name} is still suitable for the task"
-                : $"{verdict.Name} is no longer suitable for the task: {verdict.Detail}; {verdict.Remedy}");
-        if (task.Next is { } placement)
+        var willNotRestart = task.Failing is { Again: null }; // no restart time is set
+        if (task.Node is { } nodeCheck && !willNotRestart) // the result of the scheduler's filters for its node
+            cli.Out.WriteLine(nodeCheck.Fits
+                ? $"{nodeCheck.Name} is still suitable for the task"
+                : $"{nodeCheck.Name} is no longer suitable for the task: {nodeCheck.Detail}; {nodeCheck.Remedy}");
+        if (task.Next is { } nextPlacement)
         {
-            cli.Out.WriteLine($"Now: {DecisionText.Summary(placement)}");
-            DecisionText.Write(cli.Out, placement);
+            cli.Out.WriteLine($"Now: {DecisionText.Summary(nextPlacement)}");
+            DecisionText.Write(cli.Out, nextPlacement);
         }
     }
 
@@ -145,8 +146,8 @@ internal static class ExplanationText
         foreach (var finding in findings)
         {
             cli.Out.WriteLine($"  {finding.Severity}: {finding.What}");
-            if (finding.Why is { } why)
-                cli.Out.WriteLine($"    {why}");
+            if (finding.Why is { } consequence)
+                cli.Out.WriteLine($"    {consequence}");
             if (finding.Fix is { } fix)
                 cli.Out.WriteLine($"    Fix: {fix}");
         }

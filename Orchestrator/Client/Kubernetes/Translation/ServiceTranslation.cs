@@ -8,17 +8,17 @@ namespace Orchestrator.Client.Kubernetes.Translation;
 /// <param name="Target">null if <c>targetPort</c> is a name that no selected workload defines</param>
 internal sealed record ServicePort(Field Field, string? Name, string Protocol, uint Port, uint? Target);
 
-/// <summary>Translates a Kubernetes Service into the equivalent object, a <see cref="PlannedServiceName"/>.</summary>
+/// <summary>Translates a Kubernetes Service into swarmnet's equivalent, which the API calls a "service name".</summary>
 internal sealed class ServiceTranslation
 {
     private const int MaxNameLength = 63;
 
-    public ServiceTranslation(KubernetesObject source, ObjectSet set)
+    public ServiceTranslation(KubernetesObject manifest, ObjectSet set)
     {
-        Source = source;
-        var spec = source.Spec;
-        if (!ObjectNames.IsValid(source.Name, MaxNameLength, "-"))
-            source.Root["metadata"]["name"].Error($"use at most {MaxNameLength} letters, digits and hyphens");
+        Source = manifest;
+        var spec = manifest.Spec;
+        if (!ObjectNames.IsValid(manifest.Name, MaxNameLength, "-"))
+            manifest.Root["metadata"]["name"].Error($"use at most {MaxNameLength} letters, digits and hyphens");
         var isExternal = spec["type"].Text == "ExternalName";
         var isHeadless = !isExternal && spec["clusterIP"].Text == "None";
         if (isExternal && spec["externalName"].Text is null)
@@ -29,8 +29,9 @@ internal sealed class ServiceTranslation
             spec.Error("at least one port is required");
         Backends = isExternal ? [] : ServiceBackends.Select(spec["selector"], set);
         Ports = isExternal ? [] : [.. spec["ports"].Items.Select(ResolvePort)];
-        Name = new PlannedServiceName(TranslateSpec(set, isExternal, isHeadless), source.Root.Location);
-        if (ServiceNameRules.ProblemOf(Name.Spec) is { } problem)
+        var translated = TranslateSpec(set, isExternal, isHeadless);
+        Name = new PlannedServiceName(translated, manifest.Root.Location);
+        if (ServiceNameRules.ProblemOf(translated) is { } problem)
             spec.Error(problem);
     }
 
@@ -40,7 +41,7 @@ internal sealed class ServiceTranslation
 
     public ServicePort[] Ports { get; }
 
-    /// <summary>The translated Service: a DNS name, its ports and its backends.</summary>
+    /// <summary>The whole translated Service: its DNS name, ports and backends.</summary>
     public PlannedServiceName Name { get; }
 
     /// <summary>If the Service selects one StatefulSet pod: the name, such as <c>swarmnet.slot=2</c>, that makes a
@@ -62,7 +63,7 @@ internal sealed class ServiceTranslation
             Headless = isHeadless,
             PublishNotReady = Source.Spec["publishNotReadyAddresses"].IsTrue
                 || Source.Annotations["service.alpha.kubernetes.io/tolerate-unready-endpoints"].IsTrue,
-            BySource = Source.Spec["sessionAffinity"].Text == "ClientIP" && !isHeadless && !isExternal,
+            BySource = Source.Spec["sessionAffinity"].Text == "ClientIP" && !isHeadless && !isExternal, // by source IP
             ExternalName = isExternal ? Source.Spec["externalName"].Text : null,
         };
     }

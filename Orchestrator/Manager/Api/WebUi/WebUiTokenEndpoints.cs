@@ -12,7 +12,8 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.WebUi;
 
-/// <summary>Web UI tokens (<see cref="PageTokenDto"/>). They belong to no user, and apply to all namespaces.</summary>
+/// <summary>Manages the bearer tokens that sign in to the web UI. They belong to no user, and apply to all namespaces.
+/// In the API's released names, "page" means the web UI, not pagination.</summary>
 internal sealed class WebUiTokenEndpoints(ApiContext context)
 {
     private const string Path = "/swarmnet/v1/page/tokens";
@@ -41,7 +42,7 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.PageTokenRequestDto);
-        ClusterFormat.Require(manager, Formats.Secrets, "web UI tokens"); // fails until all managers support them
+        ClusterFormat.Require(manager, Formats.Secrets, "web UI tokens"); // all managers must support this format
         var isReadOnly = request.LooksOnly;
         AccessRole[] roles = isReadOnly ? [AccessRole.WebUiViewer] : [AccessRole.WebUiEditor, AccessRole.WebUiCommand];
         foreach (var role in roles) // prevents privilege escalation: the caller must have each role of the token

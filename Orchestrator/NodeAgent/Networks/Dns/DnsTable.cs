@@ -4,22 +4,22 @@ using System.Text.Json.Serialization;
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>The DNS records of a node's networks. The daemon writes the table to a JSON file, which the DNS server
-/// reloads. The property names are part of that file's format. A client is a container that sends queries.</summary>
+/// reloads, so the property names are part of that format. The server identifies a client, a container that sends
+/// queries, by its source IP address. That address is the key of the first three maps.</summary>
 public sealed record DnsTable
 {
-    /// <summary>The search list of each client IP address: the numbers of its networks, in search order.</summary>
+    /// <summary>Search lists: the numbers of the networks whose zones the client may query, in search order.</summary>
     public Dictionary<string, int[]> Askers { get; init; } = [];
 
-    /// <summary>The upstream DNS servers of each client IP address that does not use the host's servers.</summary>
+    /// <summary>Forwarding settings, only for the clients that do not use the host's upstream DNS servers.</summary>
     public Dictionary<string, DnsClient> Clients { get; set; } = [];
 
-    /// <summary>The task behind each client IP address, for records that depend on the querying task.</summary>
+    /// <summary>Split-horizon data: the records that depend on which task is querying.</summary>
     public Dictionary<string, DnsCaller> Callers { get; set; } = [];
 
-    /// <summary>The DNS zone of each network, by network number.</summary>
+    /// <summary>Zones: the records of each network, by network number.</summary>
     public Dictionary<int, NamedNetwork> Networks { get; init; } = [];
 
-    /// <exception cref="FormatException">the file is not a valid table</exception>
     internal static DnsTable Read(Stream file)
     {
         try
@@ -39,6 +39,7 @@ public sealed record DnsTable
 /// <param name="IsGuest">the client is a standalone container, not a task</param>
 public sealed record DnsClient(string[] Servers, bool AsksEngine = false, bool IsGuest = false);
 
+/// <summary>The DNS zone of one network.</summary>
 public sealed record NamedNetwork
 {
     /// <summary>The network's name: <c>NAME.NETWORK</c> is resolved on this network only.</summary>
@@ -47,7 +48,7 @@ public sealed record NamedNetwork
     /// <summary>If all networks of a client are internal, its queries are not forwarded from the host.</summary>
     public bool Internal { get; init; }
 
-    /// <summary>By name in lower case: a service, an alias, <c>tasks.NAME</c>, a task.</summary>
+    /// <summary>The A and AAAA records, by the lowercase name of a service, alias, task or <c>tasks.NAME</c>.</summary>
     public Dictionary<string, NamedAddresses> Names { get; init; } = [];
 
     /// <summary>The namespace of the unqualified names, as users write it; null if there are none.</summary>
@@ -59,7 +60,7 @@ public sealed record NamedNetwork
 
 /// <summary>The querying task's own stack, name and service.</summary>
 /// <param name="Stack">empty outside of stacks</param>
-/// <param name="Self">null without a subdomain</param>
+/// <param name="Self">null if the task has no subdomain</param>
 public sealed record DnsCaller(string Stack, DnsSelf? Self, DnsOwnService? Service = null);
 
 /// <summary>When a task queries its own service's name, it gets these addresses instead of the ready tasks'.</summary>
@@ -80,7 +81,7 @@ public sealed record DnsServiceName(
 /// <param name="HasSubdomain">whether the Service is the task's subdomain, so reverse lookups prefer it</param>
 public sealed record DnsHost(NamedAddresses Addresses, bool IsListed, bool HasSubdomain);
 
-/// <param name="Label"><c>_NAME._PROTOCOL</c></param>
+/// <param name="Label">the prefix of the port's SRV record: <c>_NAME._PROTOCOL</c></param>
 public sealed record DnsPort(string Label, int Number);
 
 /// <summary>The A and AAAA records of one name.</summary>

@@ -3,8 +3,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>A relative path that a Compose file bind-mounts, such as <c>./data</c>. A deployment replaces it with a
-/// volume, an upload (a secret that contains the local files), or a volume that is populated from an upload.</summary>
+/// <summary>The volume or upload that replaces a relative bind mount source of a Compose file, such as <c>./data</c>.
+/// An upload is a secret that contains the local files. It is mounted read-only, or it populates the volume.</summary>
 /// <param name="Volume">null for a read-only upload</param>
 internal sealed record PathRoot(string Stack, string Name, LocalTree Tree, string? Volume)
 {
@@ -16,7 +16,8 @@ internal sealed record PathRoot(string Stack, string Name, LocalTree Tree, strin
         .Add(UploadNames.PathLabel, Name);
 }
 
-/// <summary>Replaces one container's bind mount, <paramref name="Use"/>, with a mount of a root or a subpath.</summary>
+/// <summary>Replaces one container's bind mount with a mount of a <see cref="PathRoot"/>, or of its subpath.</summary>
+/// <param name="Use">the original bind mount, and its container</param>
 internal sealed record PathMount(ProjectMount Use, PathRoot Root, string Target, string Subpath)
 {
     /// <summary>Adds nested mount points to the upload, because Docker cannot create them if it is read-only.</summary>
@@ -57,8 +58,8 @@ internal sealed record PathMount(ProjectMount Use, PathRoot Root, string Target,
         {
             // World-writable, because the user who writes to an empty folder is unknown. An upload sets its own mode.
             Labels = Root.Labels.Add(ContainerOptions.WorldWritableLabel, "true"),
-            // Docker may copy the image's files only into a writable mount of a whole volume that has no upload.
-            // The node would mistake those files for a task's data, and would not apply the upload.
+            // Let Docker copy the image's files only into a writable mount of a whole volume that has no upload.
+            // A node never writes an upload into a volume that contains other files, as they may be a task's data.
             NoCopy = secret is not null || subpath.Length > 0 || Use.Mount.ReadOnly,
             Subpath = subpath.Length > 0 ? subpath : null,
         };

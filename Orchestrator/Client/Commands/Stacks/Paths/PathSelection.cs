@@ -14,56 +14,60 @@ internal sealed record ProjectMount(string Name, PlannedService Service, Contain
     public string Target => Path.TrimEndingDirectorySeparator(Mount.Target!);
 }
 
-/// <summary>
-/// Decides which project paths stay bind mounts on the nodes. The others become volumes, or uploads (secrets that hold
-/// the local files). The first deployment of a path decides for all later ones, so that its data stays in use. Paths
-/// that overlap must show the same files, so a path that contains or lies inside a bind mount is bind-mounted too.
-/// </summary>
+/// <summary>Decides which project paths stay bind mounts on the nodes, and which are converted to a volume or to an
+/// upload (a secret that holds the local files). For each path, the first matching rule applies:
+/// 1. A path that is already converted, or lies inside a mounted volume, is converted, so that its data stays in use.
+/// 2. A path that was deployed as a bind mount stays one, for the same reason.
+/// 3. A new path stays a bind mount if its files are expected on the nodes.
+/// 4. A path that contains or lies inside a bind mount stays one too, because both must show the same files.
+/// 5. Any other path is converted.</summary>
 internal static class PathSelection
 {
-    /// <returns>the mounts that become uploads or volumes</returns>
+    /// <param name="earlier">the bind mounts of earlier deployments</param>
+    /// <returns>the mounts to convert</returns>
     public static async Task<List<ProjectMount>> ChooseAsync(
         Invocation cli, StackPlan plan, DeployedPaths deployed, IEnumerable<BoundPathDto> earlier, CancellationToken ct)
     {
         var mounts = ProjectMountsOf(plan);
-        var mayMount = (await cli.Api.GetIdentityAsync(null, null, null, ct)).Permissions.Contains("use host-mount");
-        // Uploads need local files, which the web UI lacks. If the CLI runs on a node, a new stack uses bind mounts,
-        // provided that the user may mount host paths.
-        var isRemote = cli.Address.SocketPath is null;
-        var prefersUploads = cli.Context.PathExists(plan.Folder)
-            && (isRemote || !mayMount || deployed.HasUploadsOrVolumes);
-        // This includes the paths of leftover volumes, which no service mounts.
-        var volumePaths = deployed.OverlappingVolumePaths([.. mounts.Select(mount => mount.Name)]);
-        var bindPaths = ExistingBindPaths(plan, mounts, deployed, earlier);
-        foreach (var mount in mounts.Where(IsNewPath))
-            if (!prefersUploads || HasTemplate(mount) || (mayMount && IsAssumedOnEveryNode(cli, mount)))
+        var mayBind = (await cli.Api.GetIdentityAsync(null, null, null, ct)).Permissions.Contains("use host-mount");
+        var isCliOnNode = cli.Address.SocketPath is not null;
+        var hasLocalFiles = cli.Context.PathExists(plan.Folder); // false in the web UI
+        var bindsNewPaths = !hasLocalFiles || (isCliOnNode && mayBind && !deployed.HasUploadsOrVolumes);
+        var pathsWithVolume = deployed.OverlappingVolumePaths([.. mounts.Select(mount => mount.Name)]);
+        var bindPaths = ExistingBindPaths(plan, mounts, deployed, earlier); // rule 2
+        foreach (var mount in mounts) // rule 3
+        {
+            var isKnownPath = deployed.IsInUse(mount.Name) || bindPaths.Contains(mount.Name)
+                || pathsWithVolume.Exists(path => PathNames.Overlap(path, mount.Name)); // even an unmounted volume
+            if (isKnownPath)
+                continue;
+            if (bindsNewPaths || HasTemplate(mount) || (mayBind && IsAssumedOnEveryNode(cli, mount)))
                 bindPaths.Add(mount.Name);
-            else if (MayHaveLeftoverData(mount))
+            else if (MayHaveOldData(cli, plan, deployed, mount))
             {
                 cli.Error.WriteLine($"Warning: {mount.Name} stays a path on the nodes, where the removed service "
                     + $"{mount.Service.Spec.Name} may have left data. To start without that data, use a named volume.");
                 bindPaths.Add(mount.Name);
             }
-        // Check overlaps twice: a bind mount of ./a/b forces one of its parent ./a, which then forces one of ./a/c.
-        var forcedPaths = mounts.Where(mount => MustBind(mount.Name, bindPaths)).Select(mount => mount.Name);
-        var allBindPaths = bindPaths.Concat(forcedPaths).ToHashSet();
-        return mounts.FindAll(mount => !MustBind(mount.Name, allBindPaths));
+        }
+        // Rule 4 needs two passes: a bind mount of ./a/b forces one of its parent ./a, which then forces one of ./a/c.
+        bindPaths.UnionWith(mounts.FindAll(StaysBindMount).Select(mount => mount.Name));
+        return mounts.FindAll(mount => !StaysBindMount(mount));
 
-        bool IsMountedAsUploadOrVolume(string path) => deployed.IsInUse(path);
-
-        bool IsNewPath(ProjectMount mount) => !IsMountedAsUploadOrVolume(mount.Name) && !bindPaths.Contains(mount.Name)
-            && !volumePaths.Exists(path => PathNames.Overlap(path, mount.Name));
-
-        bool MayHaveLeftoverData(ProjectMount mount) => !mount.Mount.ReadOnly
-            && deployed.Bindings.RemovedWriters.Contains(mount.Service.Spec.Name) // it had a writable bind mount
-            && !PathUploads.IsConfiguration(plan, [mount], LocalTree.Read(cli.Context, mount.Source, []));
-
-        bool IsInMountedVolume(string path) => volumePaths.Exists(
-            root => PathNames.RelativePath(root, path) is not null && IsMountedAsUploadOrVolume(root));
-
-        bool MustBind(string path, HashSet<string> bound) => bound.Any(other => PathNames.Overlap(other, path))
-            && !IsMountedAsUploadOrVolume(path) && !IsInMountedVolume(path);
+        bool StaysBindMount(ProjectMount mount) => bindPaths.Any(path => PathNames.Overlap(path, mount.Name))
+            && !IsAlreadyConverted(mount.Name, deployed, pathsWithVolume); // rule 1
     }
+
+    /// <summary>Whether a deployed service mounts the path's upload or volume, or the volume of a parent.</summary>
+    private static bool IsAlreadyConverted(string path, DeployedPaths deployed, List<string> pathsWithVolume) =>
+        deployed.IsInUse(path)
+        || pathsWithVolume.Exists(root => PathNames.RelativePath(root, path) is not null && deployed.IsInUse(root));
+
+    /// <summary>Whether a removed service of the same name may have written to this path on a node. A path that looks
+    /// like configuration files is assumed to hold no data.</summary>
+    private static bool MayHaveOldData(Invocation cli, StackPlan plan, DeployedPaths deployed, ProjectMount mount) =>
+        !mount.Mount.ReadOnly && deployed.Bindings.RemovedWriters.Contains(mount.Service.Spec.Name)
+        && !PathUploads.IsConfiguration(plan, [mount], LocalTree.Read(cli.Context, mount.Source, []));
 
     private static List<ProjectMount> ProjectMountsOf(StackPlan plan) => (
         from service in plan.Services

@@ -12,9 +12,6 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 [SuppressMessage("Design", "CA1001", Justification = "Kestrel owns the stream that the body wraps.")]
 internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : HttpTransformer
 {
-    private const string GrpcStatus = "grpc-status";
-    private const string TransportSecurity = "Strict-Transport-Security";
-
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
     /// <summary>How long a response of unknown length may continue once the service's last task is about to stop. It is
@@ -36,7 +33,6 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     public bool IsGrpc { get; private set; }
 
-    /// <summary>Part of the request body has been consumed, so the request cannot be sent again.</summary>
     public bool HasReadBody => _body?.WasRead == true;
 
     /// <summary>The task may have received this attempt, even if it ended with a failed connection.</summary>
@@ -60,7 +56,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     public bool AwaitsResponse => exchange.Status == 0 && _body?.HasEnded != false;
 
     /// <summary>Counts the outcome for the task's revision. A success may later become a failure, but not the reverse.
-    /// Retries are not counted, so that requests which failed on one revision do not affect another's counts.</summary>
+    /// Only a request's first attempt counts: a retry may reach another revision, and skew its error rate.</summary>
     public void CountOutcome(bool hasFailed)
     {
         var isNew = _countedAsFailed is null;
@@ -106,8 +102,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     {
         (exchange.Backend, RetryBackend, HasServerError, IsComplete, _countedAsFailed) =
             (backend, null, false, false, null);
-        var isImmediate = exchange.Attempts++ == 0 && exchange.Hold is null; // not retried, and not queued for a task
-        _startedAt = isImmediate ? exchange.BeganAt : exchange.Time.GetTimestamp();
+        var (isFirstAttempt, wasQueued) = (exchange.Attempts++ == 0, exchange.Hold is not null);
+        _startedAt = isFirstAttempt && !wasQueued ? exchange.BeganAt : exchange.Time.GetTimestamp();
         (_message, _isHalfOpen) = (null, backend.Breaker.IsEjected);
         backend.Breaker.OnChosen(_startedAt);
         _lastTaskStopping = exchange.Upstream!.Outage;
@@ -214,7 +210,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     private void AdjustHeaders(HttpResponseMessage proxyResponse, HttpResponse response, bool mayHaveBody)
     {
         // YARP drops the HSTS header, so restore the value that the application sent.
-        if (proxyResponse.Headers.NonValidated.TryGetValues(TransportSecurity, out var security))
+        if (proxyResponse.Headers.NonValidated.TryGetValues("Strict-Transport-Security", out var security))
             response.Headers.StrictTransportSecurity = security.ToString();
         if (!mayHaveBody)
             response.ContentLength = null; // Kestrel would fail the response
@@ -253,7 +249,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     /// <returns>whether grpc-status is present. In the response headers, it means that no body follows.</returns>
     private bool ReadGrpcStatus(HttpHeaders headers)
     {
-        if (!headers.NonValidated.TryGetValues(GrpcStatus, out var values))
+        if (!headers.NonValidated.TryGetValues("grpc-status", out var values))
             return false;
 
         var code = values.ToString();
@@ -267,7 +263,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     private BackendQuery BackendQueryAt(long now)
     {
-        // Like sessionAffinity: ClientIP. The alias is the Kubernetes Service that the client dialled, if any.
+        // sessionAffinity: ClientIP may be set on the service, or on the Kubernetes Service that the client dialled.
         var byClientIp = exchange.Upstream!.Service.BySource || exchange.Alias is { BySource: true };
         var affinity = byClientIp ? StableHash.Of(exchange.Client.Text) : _stickyHash;
         var needsInferredPort = exchange.Port == 0; // the route names no port
