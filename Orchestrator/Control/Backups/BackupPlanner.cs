@@ -7,7 +7,8 @@ namespace Orchestrator.Control.Backups;
 /// stopping tasks and timing out. A run is one volume's backup or restore. The runs for all volumes of the same tasks
 /// form a consistency group, which advances as a unit and is represented by its first run. Pure.</summary>
 /// <remarks>A backup's phases are Queued, Preparing, Precopying and Stopping (only if it stops tasks), Saving, Pruning.
-/// A restore of files has Queued, Preparing, Restoring, Stopping. For dumps see <see cref="RunTransitions"/>.</remarks>
+/// A restore of files has Queued, Preparing, Restoring (into a new Docker volume), and Stopping (to switch the tasks to
+/// it). A restore of a database dump loads it in Importing, after Starting a task if it uses a new volume.</remarks>
 public static class BackupPlanner
 {
     /// <summary>The maximum number of concurrent backups per namespace. Restores are not limited.</summary>
@@ -42,11 +43,8 @@ public static class BackupPlanner
     /// <returns>one transaction; empty if nothing can advance</returns>
     public static ImmutableArray<Change> Decide(StateSnapshot state, DateTimeOffset now, Func<string, bool> hasWorker)
     {
-        BackupRun[] active =
-        [
-            .. state.All(StoredKinds.BackupRuns).Values.Where(run => !run.IsFinished)
-                .OrderBy(run => !run.IsRestore).ThenBy(run => run.IsCluster).ThenBy(run => run.Meta.CreatedAt),
-        ];
+        var active = state.All(StoredKinds.BackupRuns).Values.Where(run => !run.IsFinished)
+            .OrderBy(run => !run.IsRestore).ThenBy(run => run.IsCluster).ThenBy(run => run.Meta.CreatedAt).ToArray();
         var started = Array.FindAll(active, run => run.Phase != BackupPhase.Queued);
         var restoringVolumes = active.Where(run => run.IsRestore).Select(run => run.TargetKey).ToHashSet();
         return active.Where(run => run.IsFirstInGroup)
@@ -66,7 +64,7 @@ public static class BackupPlanner
         if (ErrorOf(run, transitions, restoringVolumes, now) is { } error)
             return [.. runs.Select(member => Change.Update(member with { Error = error }))];
         // Keep the tasks running while another run uses the repository, whose pruning lock would add to their downtime.
-        if (IsBackupWaitingToStop(run) && runs.Any(member => IsRepositoryBusy(member, started)))
+        if (IsPostponedBackup(run) && runs.Any(member => IsRepositoryBusy(member, started)))
             return [];
         if (AreAllStopping(runs))
             return transitions.StopTasks();
@@ -89,7 +87,7 @@ public static class BackupPlanner
             return error;
         if (transitions.WasResumedEarly)
             return Suspensions.ResumedError;
-        var blocksRestore = IsBackupWaitingToStop(run) && runs.Any(item => restoringVolumes.Contains(item.TargetKey));
+        var blocksRestore = IsPostponedBackup(run) && runs.Any(item => restoringVolumes.Contains(item.TargetKey));
         return blocksRestore ? "cancelled for a restore, while it waited to stop the tasks" : null;
     }
 
@@ -100,8 +98,6 @@ public static class BackupPlanner
         .FirstOrDefault(text => text is not null);
 
     private static bool AreAllStopping(BackupRun[] runs) => runs.All(member => member.Phase == BackupPhase.Stopping);
-
-    private static bool IsBackupWaitingToStop(BackupRun run) => !run.IsRestore && IsWaitingToStop(run);
 
     private static ImmutableArray<Change> TryAdmit(
         StateSnapshot state, BackupRun run, RunTransitions transitions, BackupRun[] started, DateTimeOffset now)
@@ -120,11 +116,14 @@ public static class BackupPlanner
 
     /// <summary>Whether the run may not stop its tasks yet, for the reason in <see cref="BackupRun.Waiting"/>. It must
     /// not block other runs, because it may be waiting for one of them to restore another replica.</summary>
-    private static bool IsWaitingToStop(BackupRun run) =>
+    private static bool IsPostponed(BackupRun run) =>
         run is { Phase: BackupPhase.Stopping, StoppedAt: null, Waiting.Length: > 0 };
 
+    private static bool IsPostponedBackup(BackupRun run) => !run.IsRestore && IsPostponed(run);
+
+    /// <summary>Called for queued or postponed runs. Neither kind uses the repository, so none blocks itself.</summary>
     private static bool IsRepositoryBusy(BackupRun run, BackupRun[] started) => started.Any(other =>
-        !IsWaitingToStop(other) && SharesRepository(run, other)
+        !IsPostponed(other) && SharesRepository(run, other)
         && (other.Namespace == run.Namespace || other.Phase == BackupPhase.Preparing));
 
     private static bool SharesRepository(BackupRun run, BackupRun other) =>
@@ -140,7 +139,7 @@ public static class BackupPlanner
         return now - since <= limit ? null
             : $"the limit of {limit.TotalHours:0} h was reached in the phase {run.Phase.ToString().ToLowerInvariant()}"
                 + (run.Waiting.Length > 0 ? $": {run.Waiting}" : "")
-                + (IsBackupWaitingToStop(run) ? ". A dump or a live backup needs no stop" : "");
+                + (IsPostponedBackup(run) ? ". A dump or a live backup needs no stop" : "");
     }
 
     /// <summary>Backups of one namespace to one repository run serially, because pruning locks the repository. Other
@@ -156,7 +155,7 @@ public static class BackupPlanner
         if (IsRepositoryBusy(run, started))
             return "another backup or restore is using the repository";
         var active = started.Where(other => other is { IsFirstInGroup: true, IsRestore: false })
-            .Count(other => other.Namespace == run.Namespace && !IsWaitingToStop(other));
+            .Count(other => other.Namespace == run.Namespace && !IsPostponed(other));
         return active >= MaxActive ? $"{MaxActive} other backups are in progress" : null;
     }
 }

@@ -44,7 +44,8 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     /// <inheritdoc cref="Result"/>
     public IReadOnlyList<VolumeSnapshots> Listings => _listings;
 
-    /// <summary>The Docker volume on the run's node that this phase reads from or restores into.</summary>
+    /// <summary>The Docker volume on the run's node that this phase uses. Restoring writes files into a new, still
+    /// incomplete volume. The other phases, such as Importing a database dump, use the one that tasks mount.</summary>
     /// <exception cref="StorageException">the run no longer has the lock on that volume</exception>
     public Volume Copy => run.Replica is not null // one replica of a database runs the command, without a lock
         ? new ReplicaRun(state, run).RequireCopy()
@@ -53,7 +54,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     /// <exception cref="StorageException">the step cannot be executed</exception>
     public IEnumerable<StepCall> Calls() => (run.Phase switch
     {
-        BackupPhase.Preparing when run.IsRestore => ListGroup(ResticOperation.List).Concat(ListRelatedVolumes()),
+        BackupPhase.Preparing when run.IsRestore => ListGroup(ResticOperation.List).Concat(ListSiblings()),
         BackupPhase.Preparing => ListGroup(ResticOperation.Prepare),
         BackupPhase.Pruning => Prune(),
         _ => Transfer(),
@@ -97,7 +98,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         var request = Request(operation, run.IsRestore ? run.Source : run.Volume) with
         {
             Tags = run.IsRestore ? [] : SnapshotNames.TagsOf(run, state.Cluster!, copy, _groupRuns),
-            Snapshot = run.IsRestore ? run.Snapshot : run.Parent,
+            Snapshot = run.IsRestore ? run.Snapshot : run.Parent, // for a backup, this is restic's --parent
             FileName = SnapshotNames.FileOf(run),
             Volume = copy is null || run.Replica is not null ? null : VolumeReference.To(copy),
         };
@@ -161,25 +162,24 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         }
     }
 
-    /// <summary>Lists the snapshots of volumes outside the group that were once backed up with its volumes. A failure
-    /// is stored in that volume's listing, and does not fail the phase.</summary>
-    private IEnumerable<StepCall> ListRelatedVolumes()
+    /// <summary>Lists the snapshots of siblings: volumes that were once backed up with the group's volumes, but are not
+    /// in the group now. A failure is stored in that volume's listing, and does not fail the phase.</summary>
+    private IEnumerable<StepCall> ListSiblings()
     {
-        var relatedVolumes = _listings.SelectMany(listing => listing.Result.Snapshots.Reverse())
+        var siblings = _listings.SelectMany(listing => listing.Result.Snapshots.Reverse())
             .SelectMany(SnapshotNames.SiblingsOf).Except(_listings.Select(listing => listing.Volume))
             .Take(RunGroups.MaxVolumes).ToArray();
         var policyRepo = _catalog.PolicyOf(run.Namespace, _listings[0].Volume)?.Settings.Repository;
-        foreach (var related in relatedVolumes)
+        foreach (var sibling in siblings)
         {
-            // The run's repository overrides that of the policy. The override also applies to related
-            // volumes whose policies use the same repository.
-            var relatedRepo = _catalog.PolicyOf(run.Namespace, related)?.Settings.Repository;
-            var repository = relatedRepo is null || relatedRepo.Location == policyRepo?.Location
+            // The run's repository overrides that of its policy, also for siblings whose policies use the same one.
+            var siblingRepo = _catalog.PolicyOf(run.Namespace, sibling)?.Settings.Repository;
+            var repository = siblingRepo is null || siblingRepo.Location == policyRepo?.Location
                 ? run.Settings.Repository
-                : relatedRepo;
-            var call = new StepCall(repository, Request(ResticOperation.List, related));
+                : siblingRepo;
+            var call = new StepCall(repository, Request(ResticOperation.List, sibling));
             yield return call;
-            _listings.Add(new(related, repository, call.Result));
+            _listings.Add(new(sibling, repository, call.Result));
         }
     }
 
@@ -189,7 +189,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
             throw StorageException.Conflict("a restore is reading the repository");
         // Snapshots are listed only to apply a retention policy, or to detect that a volume has become empty.
         if (_groupRuns.Any(member => !member.Settings.Retention.KeepsAll || member.BytesDone == 0))
-            foreach (var call in ListGroup(ResticOperation.List).Concat(ListRelatedVolumes()))
+            foreach (var call in ListGroup(ResticOperation.List).Concat(ListSiblings()))
                 yield return call;
         var history = new SnapshotHistory(state, run.Namespace, _listings);
         var retention = new SnapshotRetention(history, volume => SettingsOf(volume)?.Retention, run.PhaseStartedAt);

@@ -16,7 +16,6 @@ internal sealed class NodeReservations
 
     private static readonly TimeSpan QueueCooldown = TimeSpan.FromMinutes(10);
 
-    /// <summary>The cluster allows one reservation per this many nodes, and at least one.</summary>
     private const int NodesPerReservation = 10;
 
     private readonly SchedulingCycle _cycle;
@@ -61,6 +60,7 @@ internal sealed class NodeReservations
     }
 
     /// <summary>Starts or renews the task's reservation, and sets the capacity aside in this cycle.</summary>
+    /// <param name="pending">the identical pending tasks that include this one, and their requirements</param>
     public Nomination? TryReserve(PendingGroup pending, ServiceTask task)
     {
         var ns = pending.Group.Request.Spec.Namespace;
@@ -92,8 +92,8 @@ internal sealed class NodeReservations
     {
         if (_inCooldown.Contains(ns) || _reservingTasks.ContainsKey(ns))
             return false;
-        return _reservingTasks.Count < Math.Max(1, _cycle.Table.Count / NodesPerReservation)
-            && _cycle.IsDue(pending.Since + MinPendingTime);
+        var maxReservations = Math.Max(1, _cycle.Table.Count / NodesPerReservation); // the table lists the nodes
+        return _reservingTasks.Count < maxReservations && _cycle.IsDue(pending.Since + MinPendingTime);
     }
 
     private Candidate? ReservedNodeIfUsable(PendingGroup pending, Nomination reservation) =>
@@ -103,16 +103,15 @@ internal sealed class NodeReservations
     /// <summary>Among the nodes whose resources are taken by other tasks, the one with the least shortage.</summary>
     private Candidate? ChooseNode(PendingGroup pending)
     {
-        var best = pending
-            .NodesToSearch(_cycle.Table, _cycle.Now, MinPendingTime, out var isPartial)
+        var best = pending.NodesToSearch(_cycle.Table, _cycle.Now, MinPendingTime, out var hasUnsearchedNodes)
             .Where(node => AllocatedAfterJobs(pending, node) is not null && NeedsReservation(pending, node))
             .MinBy(node => (Shortage(pending.Group.Request, node), node.TieBreaker));
-        if (best is null && isPartial)
+        if (best is null && hasUnsearchedNodes) // the next search covers other nodes
             _cycle.RequeueAt(_cycle.Now + MinPendingTime);
         return best;
     }
 
-    /// <summary>No reservation is needed if the end of any single job would free enough for the task.</summary>
+    /// <summary>True if some job would free too little for the task, so that smaller tasks take the capacity.</summary>
     private bool NeedsReservation(PendingGroup pending, Candidate node) => JobsOn(node).Any(job =>
         !ResourceAmount.Of(job.Spec).IsEmpty
         && !Preemptions.FitsWith(job.SubtractFrom(node.Allocated), pending.Group, node));

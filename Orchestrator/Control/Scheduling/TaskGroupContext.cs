@@ -9,8 +9,8 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>The per-node scheduling state of a group of identical pending tasks: the service's task and failure counts,
 /// its affinities, and its dependencies (tasks whose network or volumes it shares).</summary>
-/// <remarks>For a node without such state, the scheduler reuses its cached <see cref="NodeRanking"/> rank. The
-/// others are tracked in <see cref="GroupRanked"/>, and <see cref="RankOf"/> ranks each for this group.</remarks>
+/// <remarks>A node with such state is "group-ranked": <see cref="RankOf"/> ranks it for this group. All other nodes are
+/// "cache-ranked": the scheduler reuses their rank from its <see cref="NodeRanking"/> cache.</remarks>
 internal sealed class TaskGroupContext
 {
     /// <summary>With this many failures within <see cref="FailureWindow"/>, a node ranks last.</summary>
@@ -43,13 +43,13 @@ internal sealed class TaskGroupContext
         (_affinities, _dependencies) = (colocation.AffinitiesOf(request), colocation.DependenciesOf(request));
         if (_affinities != GroupAffinities.None)
             foreach (var node in _affinities.NodesWithOwnRank())
-                Track(table[node]);
+                MarkGroupRanked(table[node]);
         foreach (var node in _dependencies.NodesOfFirst()) // only nodes that run the first dependency are eligible
-            Track(table[node]);
+            MarkGroupRanked(table[node]);
         foreach (var node in colocation.NodesOfDatabasePeers(request))
         {
             _databaseMembers ??= [];
-            _databaseMembers[Track(node)] = _databaseMembers.GetValueOrDefault(node) + 1;
+            _databaseMembers[MarkGroupRanked(node)] = _databaseMembers.GetValueOrDefault(node) + 1;
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed class TaskGroupContext
         foreach (var task in failures.Values)
             if (task.Revision == Request.Revision && now - task.Status.Timestamp < FailureWindow
                 && task.NodeId is { } nodeId && _table.Find(nodeId.Value) is { } candidate)
-                Track(candidate).AddFailure();
+                MarkGroupRanked(candidate).AddFailure();
         return this;
     }
 
@@ -90,14 +90,14 @@ internal sealed class TaskGroupContext
     public void AddTasks(string node, int count)
     {
         if (_table.Find(node) is { } candidate)
-            Track(candidate).AddTasks(count);
+            MarkGroupRanked(candidate).AddTasks(count);
     }
 
     /// <summary>Records a task that is being replaced. It counts for per-node limits, but not for spreading.</summary>
     public void AddTerminating(string node)
     {
         if (_table.Find(node) is { } candidate)
-            Track(candidate).AddTerminating();
+            MarkGroupRanked(candidate).AddTerminating();
     }
 
     /// <summary>Counts one more task of the group on the node, like kube-scheduler's "assume" step.</summary>
@@ -108,12 +108,12 @@ internal sealed class TaskGroupContext
         LastAllocation = NodeAllocator.Choose(this, candidate.Node, candidate.Allocated, candidate.FailuresIn(_groupId),
             _dependencies.Choose(candidate));
         Allocate(candidate, LastAllocation);
-        var violationsBefore = SoftAffinitiesViolatedByUntrackedNodes;
+        var violationsBefore = _affinities.UnmetSoftCountWithoutMatch;
         var changed = _affinities.Place(candidate);
         foreach (var node in changed)
-            Track(_table[node]);
+            MarkGroupRanked(_table[node]);
         // If a soft affinity just got its first match, all nodes without a match now violate it and rank lower.
-        if (violationsBefore != SoftAffinitiesViolatedByUntrackedNodes)
+        if (violationsBefore != _affinities.UnmetSoftCountWithoutMatch)
             return _groupRanked;
         return changed.Count == 0 ? [] : changed.Select(node => _table[node]).ToArray();
     }
@@ -130,13 +130,12 @@ internal sealed class TaskGroupContext
     /// <summary>Counts an earlier <see cref="Reserve"/>, whose resources are already allocated on the node.</summary>
     public void AddReservation(Candidate candidate)
     {
-        Track(candidate).AddTasks(1);
+        MarkGroupRanked(candidate).AddTasks(1);
         AddToAffinities(candidate);
     }
 
     public int TasksOn(Candidate candidate) => candidate.TasksIn(_groupId);
 
-    /// <summary>The tasks that are not terminating. Only these count for spreading.</summary>
     public int ActiveTasksOn(Candidate candidate) => candidate.ActiveTasksIn(_groupId);
 
     public bool IsGroupRanked(Candidate candidate) => candidate.HasCountersFor(_groupId);
@@ -151,7 +150,7 @@ internal sealed class TaskGroupContext
 
     public bool MeetsDependencies(Candidate candidate) => _dependencies.AreMet(candidate);
 
-    /// <summary>Call only for a node with an unmet dependency.</summary>
+    /// <summary>The first unmet dependency, and its service's tasks. Call only for a node that has one.</summary>
     public Sources UnmetDependency(Candidate candidate) => _dependencies.FirstUnmet(candidate)!;
 
     /// <summary>Compares failures, then soft violations, then the service's tasks, then load. Lower wins.</summary>
@@ -164,6 +163,7 @@ internal sealed class TaskGroupContext
         // The usage strategy spreads by task count only if there are dependencies. Otherwise it adds a load penalty.
         var isUsageStrategy = Request.Estimate is not null; // only that strategy estimates a task's usage
         var spreadsByCount = isUsageStrategy ? !_dependencies.IsEmpty : Request.Strategy == SchedulingStrategy.Spread;
+        // With dependencies, Load divides the node's task count by the number of tasks there that they can attach to.
         var tasks = spreadsByCount ? _dependencies.Load(candidate, ActiveTasksOn(candidate)) : 0;
         var penalty = isUsageStrategy && !spreadsByCount ? ReplicasPenalty(candidate) : 0;
         return new GroupRank(
@@ -173,11 +173,9 @@ internal sealed class TaskGroupContext
             CachedRank: rank with { SoftViolations = 0, LoadScore = rank.LoadScore + penalty });
     }
 
-    /// <summary>Makes the cached rank of an untracked node comparable with <see cref="RankOf"/>.</summary>
+    /// <summary>Makes the rank of a cache-ranked node comparable with <see cref="RankOf"/>.</summary>
     public GroupRank RankOfCacheRanked(NodeRank rank) =>
-        new(0, rank.SoftViolations + SoftAffinitiesViolatedByUntrackedNodes, 0, rank with { SoftViolations = 0 });
-
-    private int SoftAffinitiesViolatedByUntrackedNodes => _affinities.UnmetSoftCountWithoutMatch;
+        new(0, rank.SoftViolations + _affinities.UnmetSoftCountWithoutMatch, 0, rank with { SoftViolations = 0 });
 
     private long ReplicasPenalty(Candidate candidate) =>
         AllReplicasPenalty * ActiveTasksOn(candidate) / Math.Max(1, Request.Replicas - 1);
@@ -185,7 +183,7 @@ internal sealed class TaskGroupContext
     private void AddToAffinities(Candidate candidate)
     {
         foreach (var node in _affinities.Place(candidate))
-            Track(_table[node]);
+            MarkGroupRanked(_table[node]);
     }
 
     private void Allocate(Candidate candidate, TaskAllocation? allocation)
@@ -193,11 +191,11 @@ internal sealed class TaskGroupContext
         candidate.Allocated = candidate.Allocated.With(Request.Spec, allocation, +1);
         if (_table.Loads.IsActive)
             _table.Loads.Add(candidate, Request);
-        Track(candidate).AddTasks(1);
+        MarkGroupRanked(candidate).AddTasks(1);
     }
 
-    /// <summary>On first use, resets the node's counters for this group and adds it to the tracked nodes.</summary>
-    private Candidate Track(Candidate candidate)
+    /// <summary>On the first call for a node, resets its task and failure counters for this group.</summary>
+    private Candidate MarkGroupRanked(Candidate candidate)
     {
         if (candidate.UseCountersFor(_groupId))
             _groupRanked.Add(candidate);

@@ -4,18 +4,19 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Blocks a service's update until the jobs in its <c>depends_on</c> have completed their new run, or if the
-/// service is about to be pruned. Both an update and a rollback also wait for the one-shot tasks, such as a migration,
-/// of an earlier deployment. Nothing is stored, so the update continues as soon as a run succeeds. Pure.</summary>
+/// <summary>Blocks a service's update while one of these conditions holds. Nothing is stored. Pure.
+/// 1. A job in the service's <c>depends_on</c> has not completed its new run.
+/// 2. A job or migration that an earlier deployment started (a one-shot) still runs. This also blocks a rollback.
+/// 3. The service is about to be pruned.</summary>
 public static class UpdateGate
 {
     public static bool IsBlocked(StateSnapshot state, Service service) => AwaitedJobs(state, service).Any()
-        || DescribeAwaitedOneShot(state, service) is not null || AwaitsPruning(service);
+        || DescribeEarlierRun(state, service) is not null || AwaitsPruning(service);
 
     /// <summary>The status for clients. If a job has failed, it is Paused, so that clients stop waiting.</summary>
     public static UpdateStatus? StatusOf(StateSnapshot state, Service service)
     {
-        if (DescribeAwaitedOneShot(state, service) is { } reason)
+        if (DescribeEarlierRun(state, service) is { } reason)
             return service.UpdateStatus!.WithMessage($"update waits for {reason}", UpdateReason.Held);
         // A failed job is reported before one that is still running.
         if (AwaitedJobs(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Active) is not { } awaited)
@@ -30,7 +31,8 @@ public static class UpdateGate
 
     /// <summary>The jobs that the update waits for. Only an update that changes the task template waits.</summary>
     public static IEnumerable<Service> AwaitedJobs(StateSnapshot state, Service service) =>
-        service.UpdateStatus is { State: UpdateState.Updating, From: { } before } && before != service.TemplateRevision
+        service.UpdateStatus is { State: UpdateState.Updating, From: { } oldRevision }
+        && oldRevision != service.TemplateRevision
             ? RequiredJobs(state, service).Where(job => OutcomeOf(state, job) != JobOutcome.Complete)
             : [];
 
@@ -43,7 +45,7 @@ public static class UpdateGate
     private static bool AwaitsPruning(Service service) =>
         service is { FormerRoutes.IsPruned: true, UpdateStatus.State: UpdateState.Updating };
 
-    private static string? DescribeAwaitedOneShot(StateSnapshot state, Service service) =>
+    private static string? DescribeEarlierRun(StateSnapshot state, Service service) =>
         service.UpdateStatus is { IsInProgress: true } ? OneShots.AwaitedBy(state, service) : null;
 
     private static UpdateStatus? WithStopDelayReason(StateSnapshot state, Service service)
@@ -74,11 +76,11 @@ public static class UpdateGate
         if (service.PreviousRevision is null
             && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackCompleted })
             return JobOutcome.Failed;
-        var active = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
-        if (active.Count == 0)
+        var desiredToRun = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
+        if (desiredToRun.Count == 0)
             return IsScaledToZero(state, service) ? JobOutcome.Complete : JobOutcome.Active;
-        var current = active.FindAll(new UpToDate(state, service).Includes);
-        if (current.Count(task => task.Status.State == TaskState.Complete) == active.Count)
+        var current = desiredToRun.FindAll(new UpToDate(state, service).Includes);
+        if (current.Count(task => task.Status.State == TaskState.Complete) == desiredToRun.Count)
             return JobOutcome.Complete;
         var hasFailed = service.UpdateStatus is { HasFailed: true }
             || current.Exists(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(state, task));

@@ -65,15 +65,16 @@ public static class HostPathPins
                 yield return Change.Update(record with { Pin = pin with { NodeId = node.Id } });
     }
 
-    /// <summary>Confirms the pin when a task has run, or tries another node if a path is missing there.</summary>
+    /// <summary>Updates a service's pin from a task's status. Once the task has run, the pin is confirmed, or removed
+    /// if it has no paths. If the task was rejected for a missing path, the pin moves to the next node.</summary>
     /// <param name="task">the task with its new status</param>
     /// <param name="changed">the uncommitted record changes of this batch of task statuses, by key</param>
     public static void UpdateFrom(StateSnapshot state, ServiceTask task, IDictionary<string, PlacementRecord> changed)
     {
         var spec = state.SpecOf(task);
         var record = WithPendingChange(state.Placements[KeyOf(spec)]);
-        if (record.Pin is not { } pin || task.Desired > TaskState.Complete
-            || task.NodeId is not { } id || state.Node(id) is not { } node)
+        var isShuttingDown = task.Desired > TaskState.Complete;
+        if (record.Pin is not { } pin || isShuttingDown || task.NodeId is not { } id || state.Node(id) is not { } node)
             return;
         if (VolumeMounts.HasRun(task))
         {
@@ -108,14 +109,10 @@ public static class HostPathPins
         if (!group.TrueForAll(record => record.Pin!.Alternatives.Contains(next.Id)))
             return;
         foreach (var record in group)
-            changed[record.Key] = record with
-            {
-                Pin = record.Pin! with
-                {
-                    NodeId = next.Id,
-                    Hostname = next.Description.Hostname,
-                    Alternatives = record.Pin.Alternatives.Remove(next.Id).Add(previous),
-                },
-            };
+        {
+            var others = record.Pin!.Alternatives.Remove(next.Id).Add(previous);
+            var pin = record.Pin with { NodeId = next.Id, Hostname = next.Description.Hostname, Alternatives = others };
+            changed[record.Key] = record with { Pin = pin };
+        }
     }
 }

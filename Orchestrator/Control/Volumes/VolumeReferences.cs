@@ -7,8 +7,9 @@ using Orchestrator.Core.Templating;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Decides whether a node's copy of a volume is <see cref="InUse"/>, and must not be deleted. Pure.</summary>
-/// <remarks>Tasks mount only active copies. A bound copy serves all tasks, like a bound PersistentVolume, and other
-/// copies serve individual replicas. A stale copy has been replaced by another one.</remarks>
+/// <remarks>An active copy is in use if a task or service needs it. A bound copy serves all tasks, like a bound
+/// PersistentVolume, and other active copies serve individual replicas. A stale copy has been replaced by another one,
+/// and is protected only while it may have the newest available data.</remarks>
 public sealed class VolumeReferences(StateSnapshot state, (Service Service, ServiceSpec Spec)[] specs)
 {
     private readonly Dictionary<NodeId, ILookup<string, Service>> _servicesByNode = [];
@@ -63,11 +64,11 @@ public sealed class VolumeReferences(StateSnapshot state, (Service Service, Serv
     }
 
     /// <summary>Checks a Docker volume that the cluster state lists as inactive, or not at all. Its data may be newer
-    /// than the state if the node's inventory shows a later generation of the copy, or an unknown copy.</summary>
+    /// than the state if the node reports an unknown copy, or that this copy has become active since.</summary>
     private string? RejectionFromInventory(Node node, string engineName, Volume? stored)
     {
         var reported = node.Description.Volumes?.Find(engineName);
-        var name = stored?.Name ?? reported?.CopyOf ?? engineName;
+        var name = stored?.Name ?? reported?.CopyOf ?? engineName; // the volume's name, without a copy's ID suffix
         var isManaged = reported is { Id.Length: > 0 } or { Identity: not null };
         var mayBeNewerThanState = stored is null ? isManaged : VolumeReference.To(stored).HasBecomeCurrent(reported);
         if (CopiesOf(name).Any())
@@ -109,7 +110,7 @@ public sealed class VolumeReferences(StateSnapshot state, (Service Service, Serv
     {
         if (!service.Spec.Mode.IsGlobal)
             return SlotsOf(service).Any(slot => copy.Slots.Contains($"{service.Spec.Name}.{slot}"));
-        // A global service has no task on an available node only if its constraints exclude the node.
+        // A global service needs each node's copy, unless it skips a schedulable node because of its constraints.
         return state.Node(copy.NodeId) is { } node && (!node.IsSchedulable || service.Spec.Mode.IsJob
             || state.TasksOf(service.Id).Values.Any(task => task.PinnedNode == node.Id
                 && task.Desired <= TaskState.Complete));

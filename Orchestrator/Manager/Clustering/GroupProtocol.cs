@@ -26,7 +26,7 @@ public sealed record RaftJoinRequest
     /// <summary>Chosen at random each time a host becomes a manager; never 0.</summary>
     [Key(0)] public ulong MemberId { get; init; }
 
-    /// <summary>The Raft cluster ID (as in etcd) of the member's log. A forced recovery creates a new ID.</summary>
+    /// <summary>The Raft cluster ID, as in etcd; not a restart counter. A forced recovery creates a new ID.</summary>
     [Key(1)] public ulong Incarnation { get; init; }
 
     /// <summary>The advertised address, <c>ip:port</c>. The member must already be listening on it.</summary>

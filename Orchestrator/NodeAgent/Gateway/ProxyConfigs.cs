@@ -22,17 +22,16 @@ internal static class ProxyConfigs
         var services = WithFormerAliases(ServicesOf(view, LocalNetworks(desired), retained), view, before);
         if (services.IsEmpty)
             return new ProxyConfig();
+        // The proxy uses a task as soon as it is ready, without waiting for minReadySeconds.
         var ready = view.Tasks.Values.Where(task => (task.IsReady || task.AwaitsMinReady) && !task.Addresses.IsEmpty)
             .ToLookup(task => task.Service);
+        var withTasks = services.Select(service =>
+            service with { Tasks = [.. ready[service.Id].Select(task => ConfigOf(task, view))] });
         return new ProxyConfig
         {
             SourceAddress = OverlayAddresses.NextHop4(view.Self),
             Settings = WithTrustedSources(view.Proxy ?? new ProxySettings()),
-            Services =
-            [
-                .. services.Select(service =>
-                    service with { Tasks = [.. ready[service.Id].Select(task => ConfigOf(task, view))] }),
-            ],
+            Services = [.. withTasks],
             Callers = services.Any(service => !service.VirtualAddresses.IsEmpty) ? [.. CallersOf(view)] : [],
             Certificates = [.. view.Certificates.Values],
             Networks = NetworksOf(desired),
@@ -83,15 +82,14 @@ internal static class ProxyConfigs
         NetworkView view, HashSet<NetworkId> networks, HashSet<ServiceId> retained)
     {
         var aliases = AliasesOf(view, networks);
-        return
-        [
-            .. from service in view.Services.Values
-               let isInMesh = service.Http is { MeshPorts.IsEmpty: false } || retained.Contains(service.Id)
-               where isInMesh || service.Http is not null
-               let config = ConfigOf(service, isInMesh ? networks : []) with { Aliases = [.. aliases[service.Id]] }
-               where !config.Http.Routes.IsEmpty || !config.VirtualAddresses.IsEmpty || config.Http.IsAuthServer
-               select config,
-        ];
+        var configs =
+            from service in view.Services.Values
+            let isInMesh = service.Http is { MeshPorts.IsEmpty: false } || retained.Contains(service.Id)
+            where isInMesh || service.Http is not null
+            let config = ConfigOf(service, isInMesh ? networks : []) with { Aliases = [.. aliases[service.Id]] }
+            where !config.Http.Routes.IsEmpty || !config.VirtualAddresses.IsEmpty || config.Http.IsAuthServer
+            select config;
+        return [.. configs];
     }
 
     private static ILookup<ServiceId, MeshAlias> AliasesOf(NetworkView view, HashSet<NetworkId> networks)
@@ -134,22 +132,20 @@ internal static class ProxyConfigs
             .Concat(service.Aliases.Where(alias => !alias.IsFormer)
                 .Select(alias => new MeshTarget(alias.Address, alias.Port))));
 
-    /// <summary>The networks from which clients reach the proxy: each overlay, and the uplink from the host.</summary>
+    /// <summary>The networks from which clients reach the proxy: overlays, and the host's veth pair (uplink).</summary>
     private static ImmutableArray<ProxyNetwork> NetworksOf(DesiredNetworkState desired)
     {
         var withDomains = desired.View.Services.Values.Where(service => service.Http is { Routes.IsEmpty: false })
             .SelectMany(service => service.Endpoints, (service, endpoint) => (endpoint.Network, service.Id))
             .ToLookup(pair => pair.Network, pair => pair.Id);
-        return
-        [
-            .. desired.Networks.Select(network => new ProxyNetwork
-            {
-                Subnets = network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6).RemoveAll(string.IsNullOrEmpty),
-                Namespace = network.Namespace,
-                ReachableServices = network.Ingress ? [] : [.. withDomains[network.Id]],
-            }),
-            new() { Subnets = [.. UplinkRange.All.Select(range => range.Block.ToString())], IsUplink = true },
-        ];
+        var overlays = desired.Networks.Select(network => new ProxyNetwork
+        {
+            Subnets = network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6).RemoveAll(string.IsNullOrEmpty),
+            Namespace = network.Namespace,
+            ReachableServices = network.Ingress ? [] : [.. withDomains[network.Id]],
+        });
+        var hostLinkSubnets = UplinkRange.All.Select(range => range.Block.ToString());
+        return [.. overlays, new() { Subnets = [.. hostLinkSubnets], IsUplink = true }];
     }
 
     private static HashSet<NetworkId> LocalNetworks(DesiredNetworkState desired) => WithoutIngress(
@@ -186,7 +182,7 @@ internal static class ProxyConfigs
         Targets = task.Targets,
         Revision = task.Revision,
         IsSuspended = task.IsSuspended,
-        IsFallback = task.IsFallback,
+        IsFallback = task.IsFallback, // an old task, which the proxy uses only as a last resort
         IsRemote = task.Node != view.Self,
     };
 

@@ -25,12 +25,13 @@ public sealed record LongRequests
     /// <returns>the step that enters or continues phase 2, or that begins phase 3; null to drain as usual</returns>
     internal static Step? Next(TaskRecord task, InspectResult.Present inspected, DateTimeOffset now)
     {
-        if (task.DrainingSince is not { } drainStart) // phase 3 resets this time
+        if (task.DrainingSince is not { } drainStart) // null if the task is not draining; phase 3 restarts this time
             return null;
-        if (task.Status.AwaitsLongRequest)
+        var isInPhase2 = task.Status.AwaitsLongRequest;
+        if (isInPhase2)
             return ContinuePhase2(task, inspected, drainStart, now);
         // Phase 3 begins by waiting until all nodes know that the task has left load balancing again.
-        var isInPhase3 = task.LongRequests is not null;
+        var isInPhase3 = task.LongRequests is not null; // this record is stored on entering phase 2, and then kept
         if (isInPhase3 && now >= drainStart && now < drainStart + TaskStepper.PropagationDelay)
             return new Step.Wait(drainStart + TaskStepper.PropagationDelay);
         var phase1Start = task.LongRequests?.Since ?? drainStart;
@@ -50,8 +51,8 @@ public sealed record LongRequests
         if (now < drainStart || now >= drainStart + task.StopGracePeriod || haveRequestsEnded)
             return Report(task, isAwaiting: false, now) with { DrainingSince = now }; // enters phase 3
         if (inspected.ProbedAt + PollInterval is { } nextPoll && nextPoll > now)
-            return new Step.Wait(nextPoll) { IsWatching = true };
-        // Step.Drain only polls for connections: here, those of the slow requests. OnlyProxied overrides OnlyUnread.
+            return new Step.Wait(nextPoll) { IsWatching = true }; // a container event also ends the wait
+        // Check whether the slow requests' connections are still open. OnlyUnread is required, but has no effect here.
         return new Step.Drain(inspected.Container, now, OnlyUnread: true)
         {
             OnlyProxied = true, WaitsForProxies = true, OnlyPeers = task.LongRequests?.Peers ?? [],

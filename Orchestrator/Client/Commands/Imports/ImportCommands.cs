@@ -4,9 +4,9 @@ using Orchestrator.Client.Specs;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary><c>swarmnet import</c>, from Docker Swarm (<c>Old</c>) to this cluster (<c>New</c>). Each argument names a
-/// unit: a stack, or a service outside a stack. Planning yields findings: notes, warnings and blockers. A blocker, or a
-/// warning that the user has not accepted, stops the command. The error messages call these "open points".</summary>
+/// <summary><c>swarmnet import</c>, which moves stacks from Docker Swarm (<c>Old</c>) to this cluster (<c>New</c>).
+/// A service outside a stack is treated like a stack of its own; <c>Units</c> lists both. Planning yields notes,
+/// warnings and blockers. A blocker, or a warning that the user has not accepted, stops the command.</summary>
 internal static class ImportCommands
 {
     private const string All = "--all";
@@ -51,63 +51,44 @@ internal static class ImportCommands
         Flag.Switch(All, "Roll back everything that was cut over"),
     ];
 
-    private static CliCommand BuildPlan() => new(
+    private static CliCommand BuildPlan() => CommandForStacks(
         "import swarm", "Read a running Docker swarm, and show what an import would create and what it cannot carry "
-        + "over. Nothing is changed.", PlanAsync)
-    {
-        Examples =
-        [
-            "swarmnet import swarm --from unix:///var/run/docker.sock",
-            "swarmnet import swarm --from ssh://root@manager1 shop",
-        ],
-        Usage = "[STACK...]",
-        MaxArguments = CliCommand.Unlimited,
-        Flags = PlanFlags,
-    };
+        + "over. Nothing is changed.", PlanAsync, PlanFlags,
+        "swarmnet import swarm --from unix:///var/run/docker.sock",
+        "swarmnet import swarm --from ssh://root@manager1 shop");
 
-    private static CliCommand BuildPrepare() => new(
+    private static CliCommand BuildPrepare() => CommandForStacks(
         "import prepare", "Copy the node labels, networks, configs and secrets of a Docker swarm, or of some of its "
-        + "stacks. No service is stopped or created.", PrepareAsync)
-    {
-        Examples = ["swarmnet import prepare --from unix:///var/run/docker.sock --secrets-dir secrets"],
-        Usage = "[STACK...]",
-        MaxArguments = CliCommand.Unlimited,
-        Flags = PrepareFlags,
-    };
+        + "stacks. No service is stopped or created.", PrepareAsync, PrepareFlags,
+        "swarmnet import prepare --from unix:///var/run/docker.sock --secrets-dir secrets");
 
-    private static CliCommand BuildCutover() => new(
+    private static CliCommand BuildCutover() => CommandForStacks(
         "import cutover", "Stop stacks, or services outside stacks, in a Docker swarm, and start them in this cluster "
-        + "on the same data. Run it again to finish an interrupted cutover.", CutOverAsync)
-    {
-        Examples =
-        [
-            "swarmnet import cutover --from unix:///var/run/docker.sock --read-secrets busybox shop",
-            "swarmnet import cutover --from ssh://root@manager1 --secrets-dir secrets --all",
-        ],
-        Usage = "[STACK...]",
-        MaxArguments = CliCommand.Unlimited,
-        Flags = CutoverFlags,
-    };
+        + "on the same data. Run it again to finish an interrupted cutover.", CutOverAsync, CutoverFlags,
+        "swarmnet import cutover --from unix:///var/run/docker.sock --read-secrets busybox shop",
+        "swarmnet import cutover --from ssh://root@manager1 --secrets-dir secrets --all");
 
-    private static CliCommand BuildRollback() => new(
+    private static CliCommand BuildRollback() => CommandForStacks(
         "import rollback", "Remove imported stacks from this cluster, and start them again in the Docker swarm on the "
-        + "same data. It also reverses an interrupted cutover.", RollBackAsync)
+        + "same data. It also reverses an interrupted cutover.", RollBackAsync, RollbackFlags,
+        "swarmnet import rollback --from unix:///var/run/docker.sock shop");
+
+    private static CliCommand CommandForStacks(
+        string path, string summary, Func<Invocation, CancellationToken, Task<int>> run, Option[] flags,
+        params string[] examples) => new(path, summary, run)
     {
-        Examples = ["swarmnet import rollback --from unix:///var/run/docker.sock shop"],
-        Usage = "[STACK...]",
-        MaxArguments = CliCommand.Unlimited,
-        Flags = RollbackFlags,
+        Examples = examples, Usage = "[STACK...]", MaxArguments = CliCommand.Unlimited, Flags = flags,
     };
 
     private static async Task<int> PlanAsync(Invocation cli, CancellationToken ct)
     {
         using var import = new ImportRun(cli, PlanFlags);
         var state = await import.ReadAsync(ct);
-        var objects = new ObjectPlan(state, NamedUnits(cli));
-        var plans = CutoverPlan.For(state, NamedUnits(cli) ?? state.Units);
+        var objects = new ObjectPlan(state, NamedStacks(cli));
+        var plans = CutoverPlan.For(state, NamedStacks(cli) ?? state.Units);
         foreach (var plan in plans) // a dry run on the managers; it skips placement while node labels are missing
             plan.Findings.AddRange(await ManagerCheck.RunAsync(cli, state.New, plan, objects.Labels.Count == 0, ct));
-        PlanText.Write(cli.Out, state, objects, plans, NamedUnits(cli) ?? state.Units);
+        PlanText.Write(cli.Out, state, objects, plans, NamedStacks(cli) ?? state.Units);
         return ExitCode.Ok;
     }
 
@@ -116,7 +97,7 @@ internal static class ImportCommands
         using var import = new ImportRun(cli, PrepareFlags);
         var state = await import.ReadAsync(ct);
         await ObjectImport.RunAsync(
-            import, state, new ObjectPlan(state, NamedUnits(cli)), CutoverPlan.GlobalFindings(state), ct);
+            import, state, new ObjectPlan(state, NamedStacks(cli)), CutoverPlan.GlobalFindings(state), ct);
         return ExitCode.Ok;
     }
 
@@ -125,11 +106,11 @@ internal static class ImportCommands
         RequireSelection(cli);
         using var import = new ImportRun(cli, CutoverFlags);
         var state = await import.ReadAsync(ct);
-        var units = NamedUnits(cli) ?? [.. state.Units];
-        foreach (var unit in units.Where(state.IsMoved))
-            import.Log($"{unit} is already in swarmnet.");
-        var plans = CutoverPlan.For(state, units);
-        var objects = new ObjectPlan(state, NamedUnits(cli));
+        var stacks = NamedStacks(cli) ?? [.. state.Units];
+        foreach (var stack in stacks.Where(state.IsMoved))
+            import.Log($"{stack} is already in swarmnet.");
+        var plans = CutoverPlan.For(state, stacks);
+        var objects = new ObjectPlan(state, NamedStacks(cli));
         // A resumed cutover has already accepted its warnings, so only blockers can stop it.
         if (plans.All(plan => plan.IsInProgress))
             objects.Findings.RemoveAll(finding => !finding.Blocks);
@@ -166,13 +147,13 @@ internal static class ImportCommands
         using var import = new ImportRun(cli, RollbackFlags);
         var state = await import.ReadAsync(ct);
         await import.Old.RemoveSecretReadersAsync(ct); // temporary Swarm services that an import may have left behind
-        var plan = new SwarmRollbackPlan(state, NamedUnits(cli) ?? [.. state.Units]);
+        var plan = new SwarmRollbackPlan(state, NamedStacks(cli) ?? [.. state.Units]);
         // Once swarmnet's services are gone, a warning would only prolong the downtime.
         import.RequireAccepted(
             plan.Findings.Where(finding => finding.Blocks || plan.ServicesToRemove.Count > 0),
             "the rollback has open points, so nothing was changed");
-        foreach (var unit in cli.Arguments.Except(plan.Units))
-            import.Log($"{unit} is not cut over.");
+        foreach (var stack in cli.Arguments.Except(plan.Units))
+            import.Log($"{stack} is not cut over.");
         if (plan.Services.Count == 0)
             return ExitCode.Ok;
         foreach (var note in plan.Findings.Where(finding => finding.Risk is null)) // only a warning has a Risk
@@ -182,7 +163,7 @@ internal static class ImportCommands
         return ExitCode.Ok;
     }
 
-    private static IReadOnlyList<string>? NamedUnits(Invocation cli) => cli.Arguments.Count > 0 ? cli.Arguments : null;
+    private static IReadOnlyList<string>? NamedStacks(Invocation cli) => cli.Arguments.Count > 0 ? cli.Arguments : null;
 
     private static void RequireSelection(Invocation cli)
     {

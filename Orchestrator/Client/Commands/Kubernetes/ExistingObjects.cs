@@ -7,27 +7,27 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>Finds the existing Secrets, ConfigMaps and PersistentVolumeClaims that manifests can use. Pure.</summary>
-/// <remarks>Each key of a Secret or ConfigMap is one Docker secret or config, named <c>NAME.KEY</c>.</remarks>
+/// <remarks>Each key of a Secret or ConfigMap is one Docker secret or config, which tasks mount as a file. It is named
+/// <c>NAME.KEY</c>. If that name would be invalid or ambiguous, it gets a hashed name without a dot.</remarks>
 internal static class ExistingObjects
 {
     /// <param name="stack">the stack being deployed; its objects are omitted, as its manifests define them</param>
     public static ImmutableArray<ExistingObject> In(string ns, StackState state, string stack)
     {
         // The manifests that "swarmnet apply" has stored form a stack of their own. Their Origin is "Kind/name".
-        var applied = stack == StackNames.Applied ? [] : StoredObject.In(state).ToDictionary(obj => obj.Origin);
-        return
-        [
-            .. OwnersOf(KeyFiles.Secret, state.Secrets), .. OwnersOf(KeyFiles.ConfigMap, state.Configs),
-            .. Claims(ns, applied.Keys),
-        ];
+        var manifests = stack == StackNames.Applied ? [] : StoredObject.In(state).ToDictionary(obj => obj.Origin);
+        var secrets = OwnersOf(KeyFiles.Secret, state.Secrets);
+        var configMaps = OwnersOf(KeyFiles.ConfigMap, state.Configs);
+        return [.. secrets, .. configMaps, .. Claims(ns, manifests.Keys)];
 
         IEnumerable<ExistingObject> OwnersOf(string kind, IEnumerable<TaskFileDto> files) =>
             from file in files
             where StackNames.Of(file.Spec.Labels) != stack
             let owner = OwnerOf(ns, kind, file.Spec)
             where owner is not null
-            group file.Spec.Name! by owner into names
-            select WithKeys(names.Key, [.. names], applied.GetValueOrDefault($"{kind}/{names.Key.Name}"));
+            group file.Spec.Name! by owner into fileNames
+            let owner = fileNames.Key
+            select WithKeys(owner, [.. fileNames], manifests.GetValueOrDefault($"{kind}/{owner.Name}"));
     }
 
     /// <summary>Finds the Kubernetes object that owns a Docker secret or config, from its Kind/name label. Without
@@ -42,19 +42,19 @@ internal static class ExistingObjects
             : null;
     }
 
-    private static ExistingObject WithKeys(ExistingObject owner, ImmutableArray<string> files, StoredObject? stored)
+    private static ExistingObject WithKeys(ExistingObject owner, ImmutableArray<string> files, StoredObject? manifest)
     {
         string[] keys = [.. files.Where(name => name.Contains('.')).Select(name => name[(name.IndexOf('.') + 1)..])];
-        if (keys.Length < files.Length && stored is not null) // some names have no key: consult the stored manifest
-            keys = [.. keys.Union(KeysOf(stored))];
+        if (keys.Length < files.Length && manifest is not null) // a hashed name hides its key, but the manifest has it
+            keys = [.. keys.Union(KeysOf(manifest))];
         return owner with { Files = files, Keys = [.. keys] };
     }
 
-    private static IEnumerable<string> KeysOf(StoredObject stored)
+    private static IEnumerable<string> KeysOf(StoredObject manifest)
     {
         try
         {
-            var keys = stored.Read().Body.Find(Manifest.StoredKeys) as YamlList;
+            var keys = manifest.Read().Body.Find(Manifest.StoredKeys) as YamlList;
             return (keys?.Items ?? []).OfType<YamlText>().Select(key => key.Text);
         }
         catch (ComposeException)

@@ -6,14 +6,16 @@ using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using PathOnNode = Orchestrator.Contracts.BoundPathDto;
+using PinRequest = Orchestrator.Contracts.PathBindRequestDto;
+using PinResponse = Orchestrator.Contracts.BoundPathsDto;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Keeps a stack's services on the nodes that have the data of their project paths (relative bind mounts).
-/// A path's name is its form in the Compose file, such as <c>./data</c>. Its source is the absolute path, which depends
-/// on the checkout. The managers pin each path to a node, like the node affinity of a local PersistentVolume.</summary>
-/// <remarks>The API calls a pinned path "bound". Its <c>Local</c> flags mean "on the host of the manager that the CLI
-/// talks to": a request's flag refers to the project folder, and a path's flag to the node of its pin.</remarks>
+/// <summary>Keeps a stack's services on the nodes that have the data of their relative bind mounts (project paths).
+/// The managers pin each path to a node, like the node affinity of a local PersistentVolume.</summary>
+/// <remarks>A path's name is relative, as in the Compose file: <c>./data</c>. Its source is the absolute path on the
+/// host, which depends on the checkout: <c>/srv/shop/data</c>.</remarks>
 internal static class StackPaths
 {
     /// <summary>Rewrites the plan so that deployed project paths keep their source. On a remote client, new paths
@@ -33,7 +35,7 @@ internal static class StackPaths
     }
 
     private static async Task<StackPlan> ConvertToUploadsAsync(
-        Invocation cli, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> oldPaths, CancellationToken ct)
+        Invocation cli, StackPlan plan, DeployedPaths deployed, List<PathOnNode> oldPaths, CancellationToken ct)
     {
         plan = MovedPaths.KeepOldPaths(cli, plan, deployed);
         var mounts = await PathSelection.ChooseAsync(cli, plan, deployed, oldPaths, ct); // the mounts to convert
@@ -72,56 +74,58 @@ internal static class StackPaths
             container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload);
     }
 
-    /// <summary>Keeps the deployed sources: in another checkout, <c>./data</c> is a folder without the data.</summary>
-    private static StackPlan KeepOldSources(Invocation cli, StackPlan plan, List<BoundPathDto> oldPaths)
+    /// <summary>Keeps the deployed sources when a stack is deployed from another checkout. If <c>./data</c> was
+    /// deployed as <c>/srv/shop/data</c>, a deployment from <c>/tmp/shop</c> must still mount that folder.</summary>
+    private static StackPlan KeepOldSources(Invocation cli, StackPlan plan, List<PathOnNode> oldPaths)
     {
         var specs = plan.Services.Select(service => service.Spec)
             .Where(spec => !ServiceOptions.VolumeFailover.Read(spec.Labels)).ToList();
-        foreach (var (source, name) in plan.ProjectPaths)
+        foreach (var (newSource, name) in plan.ProjectPaths)
         {
-            var services = specs.FindAll(spec => spec.Mounts().Any(mount => mount.Source == source));
-            if (services.Count == 0 || FindOldPath(name, services, oldPaths) is not { } old)
+            var services = specs.FindAll(spec => spec.Mounts().Any(mount => mount.Source == newSource));
+            if (services.Count == 0 || FindInOldCheckout(name, services, oldPaths) is not { } old)
                 continue;
-            var oldSource = SourceOf(name, old.Name, old.Source);
-            if (oldSource == Normalize(source))
+            var oldSource = new Checkout(old.Name, old.Source).SourceOf(name);
+            if (oldSource == Normalize(newSource))
                 continue;
-            if (HasMovedOnThisHost(cli, plan.Folder, old, name, source))
+            if (HasMovedOnThisHost(cli, plan.Folder, old, new Checkout(name, newSource)))
             {
                 if (old.Writable && old.Name == name)
-                    cli.Error.WriteLine($"Warning: {name} is now {source}. The data in {oldSource} is not copied.");
+                    cli.Error.WriteLine($"Warning: {name} is now {newSource}. The data in {oldSource} is not copied.");
                 continue;
             }
             var node = old.Node.Length == 0 ? "its node" : $"node {old.Node}";
-            cli.Error.WriteLine($"Warning: {name} stays at {oldSource} on {node}. To use {source} instead, "
+            cli.Error.WriteLine($"Warning: {name} stays at {oldSource} on {node}. To use {newSource} instead, "
                 + "copy the data there and deploy on that node.");
-            foreach (var mount in services.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == source))
+            foreach (var mount in services.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == newSource))
                 mount.Source = oldSource;
             plan = plan with
             {
-                ProjectPaths = plan.ProjectPaths.Remove(source).SetItem(oldSource, name),
-                LocalFolders = plan.LocalFolders.Remove(source), // so that no folder is created at the new source
+                ProjectPaths = plan.ProjectPaths.Remove(newSource).SetItem(oldSource, name),
+                LocalFolders = plan.LocalFolders.Remove(newSource), // so that no folder is created there
             };
         }
         return plan;
     }
 
-    /// <summary>Whether to use the new source because the project has moved on the CLI's host, which is also the old
-    /// path's node. It has moved if the old source is gone, or if the new checkout has data at either path.</summary>
-    private static bool HasMovedOnThisHost(Invocation cli, string folder, BoundPathDto old, string name, string source)
+    /// <summary>Whether the user has moved the project on this host, so that the new source is the right one. That is
+    /// assumed if the old source is gone, or if the new checkout has data at either path.</summary>
+    private static bool HasMovedOnThisHost(Invocation cli, string folder, PathOnNode old, Checkout newCheckout)
     {
-        var isOldSourceGone = old.Local && !cli.Context.PathExists(old.Source);
-        var isOnThisHost = (old.Local || old.Node.Length == 0) && IsOnDaemonHost(cli, folder);
-        var oldPathInNewCheckout = SourceOf(old.Name, name, source);
-        return isOnThisHost && (isOldSourceGone || HasData(cli, source) || HasData(cli, oldPathInNewCheckout));
+        var isOldSourceGone = IsPinnedToManager(old) && !cli.Context.PathExists(old.Source);
+        var isUnpinned = old.Node.Length == 0;
+        var isOnThisHost = (IsPinnedToManager(old) || isUnpinned) && IsOnDaemonHost(cli, folder);
+        var movedSource = newCheckout.SourceOf(old.Name);
+        return isOnThisHost && (isOldSourceGone || HasData(cli, newCheckout.KnownSource) || HasData(cli, movedSource));
     }
 
     /// <returns>the request that pins the paths; null if there is nothing to pin</returns>
-    public static PathBindRequestDto? BindRequest(Invocation cli, StackChanges changes)
+    public static PinRequest? BindRequest(Invocation cli, StackChanges changes)
     {
         var paths = changes.ProjectPaths.RemoveRange(changes.ProjectPaths.Keys.Where(cli.Context.IsOnSharedFileSystem));
         if (paths.IsEmpty && changes.AbsolutePaths.Count == 0)
             return null;
-        return new PathBindRequestDto
+        return new PinRequest
         {
             Services = [.. changes.Services.Select(change => change.Desired)],
             Paths = paths,
@@ -134,7 +138,7 @@ internal static class StackPaths
     /// <summary>Pins each path to a node, and warns about paths that use another host's files.</summary>
     /// <returns>the new mount source folders to create on this host, omitting those pinned to other nodes</returns>
     public static async Task<ImmutableArray<string>> BindAsync(
-        Invocation cli, StackChanges changes, Func<PathBindRequestDto, Task<BoundPathsDto>> bind)
+        Invocation cli, StackChanges changes, Func<PinRequest, Task<PinResponse>> send)
     {
         if (BindRequest(cli, changes) is not { Paths: { } paths } request)
             return changes.NewFolders;
@@ -145,24 +149,34 @@ internal static class StackPaths
                     + $"from their nodes: {string.Join(", ", paths.Values)}");
             return changes.NewFolders;
         }
-        if (await TryPinAsync(cli, changes, request, bind) is not { } pins)
+        if (await TryPinAsync(cli, changes, request, send) is not { } response)
             return changes.NewFolders;
-        var sourcesOnCliHost = pins.Paths.Where(path => request.Local && path.Local).Select(path => path.Source);
-        var remoteSources = paths.Keys.Select(Normalize).Except(sourcesOnCliHost).ToHashSet();
-        var remotePins = pins.Paths.Where(path => remoteSources.Contains(path.Source)).ToList();
-        Report(cli, changes, pins, remotePins);
-        var sourcesOnOtherNodes = remotePins.Where(path => !path.Local).Select(path => path.Source).ToHashSet();
-        return changes.NewFolders.RemoveAll(folder => sourcesOnOtherNodes.Contains(Normalize(folder)));
+        var remotePins = RemotePins(request, response);
+        Report(cli, changes, response, remotePins);
+        var onOtherNodes = remotePins.Where(pin => !IsPinnedToManager(pin)).Select(pin => pin.Source).ToHashSet();
+        return changes.NewFolders.RemoveAll(folder => onOtherNodes.Contains(Normalize(folder)));
     }
 
+    /// <summary>The pins of the project paths whose tasks do not see the CLI's files. Tasks see them only if the CLI
+    /// runs on the manager's host, and the path is pinned to that manager.</summary>
+    private static List<PathOnNode> RemotePins(PinRequest request, PinResponse response)
+    {
+        var isCliOnManager = request.Local;
+        var onCliHost = response.Paths.Where(pin => isCliOnManager && IsPinnedToManager(pin)).Select(pin => pin.Source);
+        var otherSources = request.Paths!.Keys.Select(Normalize).Except(onCliHost).ToHashSet();
+        return response.Paths.Where(pin => otherSources.Contains(pin.Source)).ToList();
+    }
+
+    /// <summary>Whether the path's node is the manager that the CLI is connected to.</summary>
+    private static bool IsPinnedToManager(PathOnNode path) => path.Local;
+
     /// <returns>null if pinning is forbidden, or a manager is older than version 0.4</returns>
-    private static async Task<BoundPathsDto?> TryPinAsync(
-        Invocation cli, StackChanges changes, PathBindRequestDto request,
-        Func<PathBindRequestDto, Task<BoundPathsDto>> bind)
+    private static async Task<PinResponse?> TryPinAsync(
+        Invocation cli, StackChanges changes, PinRequest request, Func<PinRequest, Task<PinResponse>> send)
     {
         try
         {
-            return await bind(request);
+            return await send(request);
         }
         catch (CliException e) when (PathClient.IsUnsupported(e) || e.Status == 403)
         {
@@ -174,7 +188,7 @@ internal static class StackPaths
         }
     }
 
-    private static void Report(Invocation cli, StackChanges changes, BoundPathsDto pins, List<BoundPathDto> remotePins)
+    private static void Report(Invocation cli, StackChanges changes, PinResponse pins, List<PathOnNode> remotePins)
     {
         ServiceUpdateCalls.Warn(cli, pins.Warnings);
         foreach (var path in pins.Paths.Where(path => path.Writable && changes.AbsolutePaths.ContainsKey(path.Source)))
@@ -187,7 +201,7 @@ internal static class StackPaths
 
     /// <summary>Finds a deployed path that reveals where the old checkout is. It prefers a path with the same name,
     /// then a parent or child path, then any path of a service that mounts this one.</summary>
-    private static BoundPathDto? FindOldPath(string name, List<ServiceSpecDto> services, List<BoundPathDto> oldPaths)
+    private static PathOnNode? FindInOldCheckout(string name, List<ServiceSpecDto> services, List<PathOnNode> oldPaths)
     {
         var inProject = oldPaths.FindAll(path => IsInProject(path.Name) && IsInProject(name));
         return oldPaths.Find(path => path.Name == name)
@@ -197,10 +211,6 @@ internal static class StackPaths
         static bool IsInProject(string name) =>
             name.StartsWith("./", StringComparison.Ordinal) && !name.StartsWith("./..", StringComparison.Ordinal);
     }
-
-    /// <summary>Derives a path's source from another path's: if ./a is /srv/shop/a, then ./b is /srv/shop/b.</summary>
-    private static string SourceOf(string name, string knownName, string knownSource) =>
-        Normalize(Path.Join(knownSource, Path.GetRelativePath(Normalize(knownName), Normalize(name))));
 
     /// <summary>Placeholder files, which only keep an empty folder in version control, do not count as data.</summary>
     private static bool HasData(Invocation cli, string path)
@@ -222,4 +232,11 @@ internal static class StackPaths
         cli.Address.SocketPath is not null && cli.Context.PathExists(folder);
 
     private static string Normalize(string source) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(source, "/"));
+
+    /// <summary>A project folder, located by one of its paths: if ./a is /srv/shop/a, ./b is /srv/shop/b.</summary>
+    private readonly record struct Checkout(string KnownName, string KnownSource)
+    {
+        public string SourceOf(string name) =>
+            Normalize(Path.Join(KnownSource, Path.GetRelativePath(Normalize(KnownName), Normalize(name))));
+    }
 }

@@ -12,7 +12,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Turns the changes of one namespace into API requests, which are either submitted to a manager as one batch
 /// or sent one by one. The plan lists the objects that the files declare. The changes are their diff with the cluster,
-/// in the same order. A service name is an object like a Kubernetes Service.</summary>
+/// in the same order. The API calls a Kubernetes Service a "service name".</summary>
 internal sealed class StackRequests
 {
     private readonly NamespaceDeploy _ns;
@@ -21,7 +21,7 @@ internal sealed class StackRequests
     private readonly List<StackRequest> _all = [];
     private readonly List<StackRequest> _services = [];
     private readonly Dictionary<string, StackRequest> _byActionAndName = new(StringComparer.OrdinalIgnoreCase);
-    private bool _areFoldersCreated;
+    private bool _areMountsPrepared;
 
     public StackRequests(NamespaceDeploy ns)
     {
@@ -31,23 +31,23 @@ internal sealed class StackRequests
         Namespace = ns.IsNew || ns.Quota is not null ? WriteNamespace() : null;
 
         Add(Changes.Networks.Select(CreateNetwork));
-        // Create service names early: version 0.3 has no dry run for them, and a rejection must leave tasks unchanged.
-        AddServiceNames(isNew: true);
+        // Create Kubernetes Services before any task changes, because version 0.3 cannot validate them in a dry run.
+        AddKubeServices(isNew: true);
         Add(_secrets.Writes(ns.Plan.Secrets));
         Add(_configs.Writes(ns.Plan.Configs));
-        // Remove a pruned service early if another service takes over its writable mounts.
+        // A pruned service must stop early if another service will write to its volumes.
         var removedEarly = Changes.ReplacedWriters();
         Add(removedEarly.Select(service => RemoveService(service, DeploymentPhases.Change)));
         AddPinRequest();
-        // Update service names before the services, whose tasks resolve them as soon as they start.
-        AddServiceNames(isNew: false);
+        // Update Kubernetes Services before the workloads, whose tasks resolve their DNS names as soon as they start.
+        AddKubeServices(isNew: false);
         AddServices();
         var backups = new BackupPolicyRequests(ns);
         Add(backups.Writes(after: [.. _all.Where(x => x.Action is "create secret" or "rotate secret"), .. _services]));
 
         Add(backups.Removals());
         Add(Changes.Removed.Except(removedEarly).Select(service => RemoveService(service, DeploymentPhases.Prune)));
-        Add(Changes.RemovedNames.Select(RemoveServiceName));
+        Add(Changes.RemovedNames.Select(RemoveKubeService));
         Add(Changes.RemovedSecrets.Select(_secrets.Removal));
         Add(Changes.RemovedConfigs.Select(_configs.Removal));
     }
@@ -63,28 +63,24 @@ internal sealed class StackRequests
     private StackChanges Changes => _ns.Changes;
 
     /// <summary>Copies the results of the manager's dry run into the service changes.</summary>
-    public void ApplyResults() => _ns.Changes = Changes with
+    public void ApplyResults()
     {
-        Services =
-        [
-            .. Changes.Services.Zip(_services.Select(request => request.Result!), (change, result) => change with
-            {
-                Diff = result.Change, Placement = result.Placement, Warnings = result.Warnings ?? [],
-            }),
-        ],
-    };
+        var services = Changes.Services.Zip(_services.Select(request => request.Result!), (change, result) =>
+            change with { Diff = result.Change, Placement = result.Placement, Warnings = result.Warnings ?? [] });
+        _ns.Changes = Changes with { Services = [.. services] };
+    }
 
     /// <summary>Creates the folders of bind mounts for a batch, using the pins that its dry run has chosen.</summary>
     /// <returns>the requests to submit; nothing is pinned unless a service changes</returns>
     public async Task<IEnumerable<StackRequest>> PrepareSubmissionAsync(CancellationToken ct)
     {
         var pinRequest = _all.Find(request => request.Body is PathBindRequestDto);
-        await CreateMountFoldersAsync(_ => Task.FromResult(DeploymentBatch.ResultOf(pinRequest!).Paths!), ct);
+        await PrepareMountsOnceAsync(_ => Task.FromResult(DeploymentBatch.ResultOf(pinRequest!).Paths!), ct);
         return Changes.Services.Any(change => change.IsChange) ? _all : _all.Where(request => request != pinRequest);
     }
 
     /// <summary>The requests will be sent one by one instead, so pinning and folder creation must run again.</summary>
-    public void AbandonSubmission() => _areFoldersCreated = false;
+    public void AbandonSubmission() => _areMountsPrepared = false;
 
     private void Add(IEnumerable<StackRequest> requests)
     {
@@ -97,22 +93,22 @@ internal sealed class StackRequests
         }
     }
 
-    private void AddServiceNames(bool isNew)
+    private void AddKubeServices(bool isNew)
     {
-        foreach (var (change, planned) in Changes.Names.Zip(_ns.Plan.ServiceNames))
+        foreach (var (change, planned) in Changes.Names.Zip(_ns.Plan.ServiceNames)) // both list Kubernetes Services
             if (isNew == (change.Current is null) && change.IsChange)
-                Add([WriteServiceName(change, planned.Location)]);
+                Add([WriteKubeService(change, planned.Location)]);
     }
 
-    /// <summary>Two services cannot swap domains directly, so one first parks its routes on an unused path.</summary>
+    /// <summary>Two services cannot swap domains directly, so one first moves its routes to a temporary path.</summary>
     private void AddServices()
     {
-        var parked = DomainSwaps.Park([.. Changes.Services.Select(
+        var temporaryDomains = DomainSwaps.Park([.. Changes.Services.Select(
             change => new DomainSwaps.Update(change.Name, change.Current?.Spec.Labels, change.Desired.Labels))]);
         foreach (var (index, planned) in _ns.Plan.Services.Index())
         {
-            if (parked.TryGetValue(Changes.Services[index].Name, out var domains))
-                Add([ParkDomains(Changes.Services[index].Current!, domains)]);
+            if (temporaryDomains.TryGetValue(Changes.Services[index].Name, out var domains))
+                Add([SetTemporaryDomains(Changes.Services[index].Current!, domains)]);
             _services.Add(WriteService(planned, index));
             Add([_services[index]]);
         }
@@ -163,7 +159,7 @@ internal sealed class StackRequests
         }
     }
 
-    private StackRequest WriteServiceName(ServiceNameChange change, SourceLocation location)
+    private StackRequest WriteKubeService(ServiceNameChange change, SourceLocation location)
     {
         var (desired, current) = change;
         return new(Cli, current is null ? "create service-name" : "update service-name", desired.Name!, SendAsync)
@@ -192,22 +188,23 @@ internal sealed class StackRequests
     }
 
     private Task PinAndCreateFoldersAsync(CancellationToken ct) =>
-        CreateMountFoldersAsync(request => Cli.Api.BindPathsAsync(request, ct), ct);
+        PrepareMountsOnceAsync(request => Cli.Api.BindPathsAsync(request, ct), ct);
 
-    /// <summary>Runs once, before any task starts. Creates the bind mount folders not pinned to another host.</summary>
-    private async Task CreateMountFoldersAsync(Func<PathBindRequestDto, Task<BoundPathsDto>> pin, CancellationToken ct)
+    /// <summary>Pins the bind mounts to nodes, and creates their folders on this host. This must happen once, before
+    /// any task starts, so only the first call has an effect.</summary>
+    private async Task PrepareMountsOnceAsync(Func<PathBindRequestDto, Task<BoundPathsDto>> pin, CancellationToken ct)
     {
-        if (_areFoldersCreated)
+        if (_areMountsPrepared)
             return;
-        _areFoldersCreated = true;
+        _areMountsPrepared = true;
         await BindFolders.CreateAsync(Cli, await StackPaths.BindAsync(Cli, Changes, pin), ct);
     }
 
-    private StackRequest ParkDomains(ServiceDto service, string domains)
+    private StackRequest SetTemporaryDomains(ServiceDto service, string domains)
     {
-        return new(Cli, "update service", service.Spec.Name!, SendAsync) { Body = Parked(service).Spec };
+        return new(Cli, "update service", service.Spec.Name!, SendAsync) { Body = WithDomains(service).Spec };
 
-        ServiceDto Parked(ServiceDto stored)
+        ServiceDto WithDomains(ServiceDto stored)
         {
             var labels = stored.Spec.Labels!.ToDictionary();
             labels[GatewayOptions.Domains.Label] = domains;
@@ -215,7 +212,7 @@ internal sealed class StackRequests
         }
 
         async Task SendAsync(CancellationToken ct) => await Cli.Api.UpdateServiceAsync(
-            Parked(await Cli.Api.GetServiceAsync(service.Id, ct)), rollback: false, null, ct);
+            WithDomains(await Cli.Api.GetServiceAsync(service.Id, ct)), rollback: false, null, ct);
     }
 
     private StackRequest WriteService(PlannedService planned, int index)
@@ -241,7 +238,7 @@ internal sealed class StackRequests
 
         async Task SendAsync(CancellationToken ct)
         {
-            await PinAndCreateFoldersAsync(ct);
+            await PinAndCreateFoldersAsync(ct); // does nothing if the pin request has already been sent
             var isSent = await new ServiceSender(Cli, Changes.Services[index])
                 .SendAsync(FileIds.Fill(spec, _secrets.Ids, _configs.Ids), isStale: earlierUpdates.Length > 0, ct);
             _services[index].Result = new() { Skipped = !isSent };
@@ -266,7 +263,7 @@ internal sealed class StackRequests
             OutputLines = [$"Removing service {service.Spec.Name}"],
         };
 
-    private StackRequest RemoveServiceName(ServiceNameDto name) =>
+    private StackRequest RemoveKubeService(ServiceNameDto name) =>
         new(Cli, "remove service-name", name.Spec.Name!, ct => Cli.Api.RemoveServiceNameAsync(name.Id, ct))
         {
             Subject = $"removing service name {name.Spec.Name}", Phase = DeploymentPhases.Prune,

@@ -1,8 +1,10 @@
 using Orchestrator.Client.Rendering;
+using WebUiTokenDto = Orchestrator.Contracts.PageTokenDto;
+using WebUiTokenRequest = Orchestrator.Contracts.PageTokenRequestDto;
 
 namespace Orchestrator.Client.Commands.WebUi;
 
-/// <summary>Creates, lists and revokes the web UI's access tokens (<see cref="PageTokenDto"/>).</summary>
+/// <summary>Creates, lists and revokes the web UI's access tokens.</summary>
 internal static class WebUiCommand
 {
     public static CliCommand Build() => new("ui", "Open the cluster's web UI in a browser.", RunAsync)
@@ -43,10 +45,11 @@ internal static class WebUiCommand
         return ExitCode.Ok;
     }
 
-    private static async Task ListAsync(Invocation cli, CancellationToken ct) => new ListView<PageTokenDto>(
+    /// <summary>Lists each token's ID, permission (read-only or read-write), age and remaining lifetime.</summary>
+    private static async Task ListAsync(Invocation cli, CancellationToken ct) => new ListView<WebUiTokenDto>(
         [
             new("ID", "ID", token => token.Id),
-            new("May", "MAY", token => token.LooksOnly ? "look" : "change"), // permission: read-only or read-write
+            new("May", "MAY", token => token.LooksOnly ? "look" : "change"),
             new("CreatedAt", "CREATED", token => Ages.Ago(token.CreatedAt, cli.Now)),
             new("ExpiresAt", "ENDS IN", token => Ages.Describe(token.ExpiresAt - cli.Now).ToLowerInvariant()),
         ], ["ID", "May", "CreatedAt", "ExpiresAt"])
@@ -55,11 +58,8 @@ internal static class WebUiCommand
     private static async Task OpenAsync(Invocation cli, CancellationToken ct)
     {
         var isReadOnly = cli.IsOn("--read-only");
-        var token = await cli.Api.CreateTokenAsync(new PageTokenRequestDto
-        {
-            Seconds = cli.Parse("--for", ParseSeconds) ?? 0,
-            LooksOnly = isReadOnly,
-        }, ct);
+        var request = new WebUiTokenRequest { Seconds = cli.Parse("--for", ParseSeconds) ?? 0, LooksOnly = isReadOnly };
+        var token = await cli.Api.CreateTokenAsync(request, ct);
         var address = token.Address!;
         var isOpen = cli.Context.OutIsTerminal && !cli.IsOn("--no-open") && cli.Context.OpenInBrowser(address);
         cli.Error.WriteLine($"{(isOpen ? "Opening" : "Open")} this URL in a browser. Anyone with the URL "

@@ -27,16 +27,17 @@ internal sealed class NodeLoads(CandidateTable table)
     /// <summary>Whether the loads were refreshed in this cycle. If so, the caller must add each placement.</summary>
     public bool IsActive { get; private set; }
 
-    /// <summary>The indexes of the nodes that <see cref="Activate"/> changed, for usage rankings to rerank.</summary>
+    /// <summary>A log of the indexes of the nodes whose load <see cref="Activate"/> has changed. Each cached node
+    /// ranking reads the new entries, and ranks only those nodes again.</summary>
     public List<int> ChangedNodes { get; } = [];
 
-    /// <summary>Incremented when <see cref="ChangedNodes"/> is cleared: any load may have changed.</summary>
+    /// <summary>Incremented when the log is cleared, so that the rankings know that any load may differ.</summary>
     public int Epoch { get; private set; }
 
     public void BeginCycle(StateSnapshot state, UsageSnapshot? usage) =>
         (_state, _usage, IsActive) = (state.AllNamespaces, usage ?? UsageSnapshot.Empty, false);
 
-    /// <summary>Refreshes the loads once per cycle, and adds the placements that the cycle has already made.</summary>
+    /// <summary>Refreshes the loads on their first use in a cycle, and adds the cycle's earlier placements.</summary>
     public void Activate(CyclePlacements placed)
     {
         if (IsActive)
@@ -76,7 +77,8 @@ internal sealed class NodeLoads(CandidateTable table)
             Epoch++;
         }
         var (hasNewSampleOrTasks, hasCreatedLoads) = UpdatePredictors(weights, isNewSnapshot, hasNewWeights);
-        var (hasNewEstimator, hasNewContainers) = (UpdateEstimator(hasCreatedLoads), UpdateStandalones());
+        var mustPredictAll = UpdateEstimator(hasCreatedLoads);
+        mustPredictAll |= UpdateStandalones();
         (_lastUsage, _weights) = (_usage, weights);
         var isMedianStale = isNewSnapshot || hasCreatedLoads;
         if (isMedianStale)
@@ -85,7 +87,7 @@ internal sealed class NodeLoads(CandidateTable table)
         {
             var load = node.Load!;
             var usesStaleMedian = isMedianStale && load.Predictor.Sample is null;
-            if (hasNewSampleOrTasks[node.Index] || hasNewEstimator || hasNewContainers || usesStaleMedian)
+            if (mustPredictAll || hasNewSampleOrTasks[node.Index] || usesStaleMedian)
                 load.Baseline = Predict(node);
             if (load.Used != load.Baseline)
                 ChangedNodes.Add(node.Index);
@@ -149,10 +151,8 @@ internal sealed class NodeLoads(CandidateTable table)
         var used = predictor.Predict(_estimator, _state);
         if (predictor.Sample is null)
             used += EstimateSystemUsage(node.Load.Capacity);
-        if (_containersByNode is null)
-            return used;
         // Add an estimate for each standalone container (docker run) that started too recently for the sample.
-        foreach (var container in _containersByNode[node.Node.Id])
+        foreach (var container in _containersByNode?[node.Node.Id] ?? [])
             if (predictor.Sample is null || container.Meta.CreatedAt > predictor.Sample.At - LoadPredictor.WarmUp)
                 used += _estimator.Assumed(container.Reservations);
         return used;

@@ -4,18 +4,19 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>Finds the nodes that have a task's data, and assigns its volume copies, in one scheduling cycle.</summary>
-/// <remarks>A <see cref="Volume"/> is one node's copy of a named volume. Its slots name the replicas that use it, such
-/// as <c>db.1</c>. A copy is active until it is replaced (stale) or removed. An active copy is either per node (one of
-/// several independent copies) or bound (all tasks run on its node, as with a local PersistentVolume).
-/// The failover policy says when a task may start without its data: never, if the node is lost, or always.
-/// A dependent service shares another service's network or volumes, so both must run on the same node.</remarks>
+/// <summary>The scheduler's volume binding, for one scheduling cycle. <see cref="Locate"/> finds the nodes that have a
+/// task's data. After a node is chosen, <c>Bind</c> records that the task's data is there.</summary>
+/// <remarks>A <see cref="Volume"/> is one node's copy of a named volume, and is active until it is replaced or removed.
+/// It lists the replicas (slots, such as <c>db.1</c>) that use it. Either each node has an independent copy, or one
+/// copy is bound: all tasks then run on its node, as with a local PersistentVolume.</remarks>
 internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
     private readonly VolumeChangeSet _changeSet = new(state, now); // the stored copies, plus those of this cycle
     private readonly PendingReports _reports = new(state, now); // nodes yet to report after a cluster restore
     private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastTasks = [];
     private bool? _isAnyDumpLoading;
+
+    private bool ClusterStoresVolumes => state.Format >= Formats.Volumes; // false while a manager runs an old version
 
     private VolumeSharing Sharing => field ??= new(state);
 
@@ -25,16 +26,15 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         where volume.IsLocal
         select (volume.Name, Node: node)).ToLookup(pair => pair.Name, pair => pair.Node, StringComparer.Ordinal);
 
-    /// <summary>The services that should keep their node, because a dependent service has a local volume.</summary>
-    private HashSet<ServiceId> WithStatefulDependents => field ??=
-    [
-        .. from service in state.Services.Values
-           where service.Spec.Template.AllMounts().Any(VolumeMounts.IsLocal)
-           from dependency in Dependencies.Of(service.Spec)
-           let source = state.In(service.Namespace).ResolveService(dependency.Service)
-           where source is not null
-           select source.Id,
-    ];
+    /// <summary>The services that should keep their node, because a dependent has a local volume there. A dependent is
+    /// a service that shares their network or volumes, and so must run on the same node.</summary>
+    private HashSet<ServiceId> WithStatefulDependents => field ??= (
+        from service in state.Services.Values
+        where service.Spec.Template.AllMounts().Any(VolumeMounts.IsLocal)
+        from dependency in Dependencies.Of(service.Spec)
+        let source = state.In(service.Namespace).ResolveService(dependency.Service)
+        where source is not null
+        select source.Id).ToHashSet();
 
     private ILookup<ServiceId, NodeId> NodesOfPinnedDependents => field ??= (
         from placement in state.Placements.Values
@@ -43,7 +43,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         where dependentService is not null
         from dependency in Dependencies.Of(dependentService.Spec)
         let source = state.In(dependentService.Namespace).ResolveService(dependency.Service)
-        where source is not null && HostPathPins.Of(state, dependentService.Spec) is not null
+        where source is not null && BindMountPinOf(dependentService.Spec) is not null
         select (source.Id, placement.Pin!.NodeId)).ToLookup(pair => pair.Id, pair => pair.NodeId);
 
     /// <summary>Whether placement may depend on the tasks' data, a dependent's data, or a database restore.</summary>
@@ -59,8 +59,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return !IsGlobal(task) && AppliesTo(task.ServiceId, spec) ? LocateMounts(task, spec) : DataLocation.Anywhere;
     }
 
-    /// <summary>Requires the nodes that have the task's data, or only prefers them if its failover policy is Always. A
-    /// task that has no data yet, or may abandon it, prefers the nodes of the volume's other users.</summary>
+    /// <summary>The failover policy says when a task may start without its data: never, if the node is lost, or always.
+    /// The nodes with the data are therefore required, or only preferred if the policy is Always. A task that has no
+    /// data yet, or may abandon it, prefers the nodes of the volume's other users.</summary>
     private DataLocation LocateMounts(ServiceTask task, ServiceSpec spec)
     {
         var (policy, isRebalanced) = (VolumeFailover.Of(state, task.ServiceId), IsRebalanced(task));
@@ -70,21 +71,21 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         {
             var location = LocationOf(task, mount, policy);
             if (location.Nodes.IsEmpty || location.Nodes.All(node => MayAbandonDataOn(node.Id)))
-                fallbackNodes.AddRange(AlternativesFor(task, mount, policy));
+                fallbackNodes.AddRange(NodesOfOtherUsers(task, mount, policy));
             else if (policy == FailoverPolicy.Always)
                 dataNodes.AddRange(location.Nodes.Select(node => node.Id));
             else
                 required.Add(location);
         }
-        if (policy != FailoverPolicy.Always && HostPathPins.Of(state, spec) is { } pin && IsRequired(pin))
+        if (policy != FailoverPolicy.Always && BindMountPinOf(spec) is { } pin && IsRequired(pin))
         {
             var path = new PathLocation(state, spec, pin);
             required.Add(new(path.Source, [(pin.NodeId, path.Hostname)]) { Path = path });
         }
         return new(required.ToImmutable(), isRebalanced ? [] : PreferredNodes(task, spec, dataNodes, fallbackNodes));
 
-        // Bind mounts pin a service to a node. Until a task has run there or a user has chosen the node, the pin is
-        // unconfirmed, and is ignored if the node fails the placement constraints.
+        // A pin is unconfirmed until a task has run on its node, or a user has chosen the node. An unconfirmed pin is
+        // ignored if the node fails the placement constraints.
         bool IsRequired(HostPathPin pin) => policy == FailoverPolicy.Never
             ? pin.IsConfirmed || state.Node(pin.NodeId) is not { } node || NodeEligibility.Allows(node, spec)
             : !MayAbandonDataOn(pin.NodeId);
@@ -110,7 +111,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>Prefers a pinned node, or else the slot's last node if data may have been left there.</summary>
     private void AddPinnedOrLastNode(List<NodeId> preferred, ServiceTask task, ServiceSpec spec)
     {
-        // A service without host paths has a pin only so that it starts on the same node as a related service.
+        // A service without bind mounts has a pin only if it shares volumes or a network stack with a pinned service.
         preferred.AddRange(HostPathPins.StoredFor(state, spec) is { Paths.IsEmpty: true } pin
             ? [pin.NodeId]
             : NodesOfPinnedDependents[task.ServiceId]);
@@ -183,14 +184,14 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         : state.TasksOn(node).Values.Any(old => old.Slot == task.Slot && old.ServiceId != task.ServiceId
             && old.Status.State.HoldsResources() && ServiceNameOf(old) == ServiceNameOf(task));
 
-    public bool HasNewVolume(ServiceTask task) => state.Format >= Formats.Volumes && LastTaskOf(task) is null
+    public bool HasNewVolume(ServiceTask task) => ClusterStoresVolumes && LastTaskOf(task) is null
         && VolumeMounts.Of(state, task).Any(
             mount => VolumeMounts.IsLocal(mount.Mount) && _changeSet.CopiesOf(mount.Name).Count == 0);
 
     /// <returns>the volume records to store in the same transaction as the task's placement</returns>
-    public ImmutableArray<Volume> Bind(ServiceTask task, Node node) => state.Format < Formats.Volumes
-        ? []
-        : [.. VolumeMounts.Of(state, task).Select(mount => Bind(task, mount, node)).OfType<Volume>()];
+    public ImmutableArray<Volume> Bind(ServiceTask task, Node node) => ClusterStoresVolumes
+        ? [.. VolumeMounts.Of(state, task).Select(mount => Bind(task, mount, node)).OfType<Volume>()]
+        : [];
 
     private Volume? Bind(ServiceTask task, VolumeMount mount, Node node)
     {
@@ -209,7 +210,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return _changeSet.Put(WithSlot(volume ?? NewCopy(task, mount.Name, node), slot, task, mount, policy));
     }
 
-    /// <summary>Assigns the copy to the slot. The first copy in use becomes bound if tasks must share it.</summary>
+    /// <summary>Assigns the copy to the slot. The first copy in use becomes bound, unless each node gets one.</summary>
     private Volume WithSlot(Volume volume, string slot, ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
         if (_changeSet.OfSlot(mount.Name, slot) is not null)
@@ -247,30 +248,48 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             .MaxBy(copy => copy.Meta.CreatedAt);
         if (stale is null)
             return NewCopy(task, name, node);
-        // The reused data is outdated, so it gets a new lineage ID, and backups treat it as different data.
-        var lineage = state.Format < Formats.Pods ? "" : WithUnusedId(task, name, node).Id; // older formats lack it
-        return stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [], StoredDataId = lineage };
+        // The reused data is outdated, so it gets a new data ID, and backups treat it as different data.
+        var clusterStoresDataIds = state.Format >= Formats.Pods; // the state format version that added the field
+        var dataId = clusterStoresDataIds ? WithUnusedId(task, name, node).Id : "";
+        return stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [], StoredDataId = dataId };
     }
 
-    /// <summary>The nodes that have the task's data for a mount. No nodes means that it may create a copy.</summary>
+    /// <summary>Whether several replicas of the task's service mount this volume name, as opposed to one name per slot.
+    /// Uses the current replica count, which may differ from that of the task's revision.</summary>
+    private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
+        VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
+
+    /// <summary>Replicas that share a volume name each use their own node's copy. The exception is a volume that a
+    /// single-replica service mounts too: without failover, all tasks then use one bound copy.</summary>
+    private bool UsesCopyPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
+        IsSharedByReplicas(task, mount)
+        && (policy != FailoverPolicy.Never || !Sharing.HasSingleReplicaUser(mount.Name));
+
+    /// <summary>The nodes that have the task's data for one mount. The first rule that applies decides.</summary>
     private VolumeLocation LocationOf(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
-        if (state.Format < Formats.Volumes)
+        if (!ClusterStoresVolumes)
             return LocationFromHistory(task, mount);
+        // 1. A replica returns to the copy that it has used before.
         if (_changeSet.OfSlot(mount.Name, state.NameOf(task)) is { } ownCopy)
             return LocationOfCopies(mount, [ownCopy]);
+        // 2. It uses the bound copy, unless its service's replicas share the volume name and may fail over.
         var copies = _changeSet.CopiesOf(mount.Name);
-        var mustUseBoundCopy = policy == FailoverPolicy.Never || !IsSharedByReplicas(task, mount);
-        if (mustUseBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
+        var ignoresBoundCopy = policy != FailoverPolicy.Never && IsSharedByReplicas(task, mount);
+        if (!ignoresBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
             return LocationOfCopies(mount, [bound]);
+        // 3. It may run anywhere if each node gets its own copy, or if the volume is not on a node's disk.
         if (UsesCopyPerNode(task, mount, policy) || (copies.Count == 0 && !VolumeMounts.IsLocal(mount.Mount)))
-            return LocationOfCopies(mount, []); // any node will do
-        var isUnusedSoFar = copies.All(copy => copy.IsActive && copy.Slots.IsEmpty);
-        if (isUnusedSoFar)
+            return AnyNode(mount);
+        // 4. If no replica has ever used the volume, the task looks for an existing Docker volume of that name.
+        if (copies.All(copy => copy.IsActive && copy.Slots.IsEmpty))
             return LocationOfUntrackedVolume(task, mount, policy);
-        // A task joins the copies of other slots, unless its own service's replicas share the volume name.
-        return LocationOfCopies(mount, IsSharedByReplicas(task, mount) ? [] : copies.Where(IsUsedBySlots));
+        // 5. One of several replicas that share the name may start a new copy. Any other task joins a copy in use.
+        return IsSharedByReplicas(task, mount) ? AnyNode(mount) : LocationOfCopies(mount, copies.Where(IsUsedBySlots));
     }
+
+    /// <summary>A location without nodes, which lets the task create a copy wherever it is placed.</summary>
+    private VolumeLocation AnyNode(VolumeMount mount) => LocationOfCopies(mount, []);
 
     /// <summary>A cluster with an older manager stores no volumes, so only the task history shows the node.</summary>
     private VolumeLocation LocationFromHistory(ServiceTask task, VolumeMount mount) =>
@@ -297,7 +316,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         && node.Description.Volumes!.Find(name)!.Id == _changeSet.ActiveOn(name, node.Id)?.Id;
 
     /// <summary>For a task without its own copy: the nodes where the volume's other users run, or could run.</summary>
-    private IEnumerable<NodeId> AlternativesFor(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
+    private IEnumerable<NodeId> NodesOfOtherUsers(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
         if (!VolumeMounts.IsLocal(mount.Mount) || UsesCopyPerNode(task, mount, policy))
             return [];
@@ -307,19 +326,12 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return IsSharedByReplicas(task, mount) ? [] : active;
     }
 
-    /// <summary>Replicas that share a volume name each use their own node's copy. The exception is a volume that a
-    /// single-replica service mounts too: without failover, all tasks then use one bound copy.</summary>
-    private bool UsesCopyPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
-        IsSharedByReplicas(task, mount)
-        && (policy != FailoverPolicy.Never || !Sharing.HasSingleReplicaUser(mount.Name));
-
-    /// <summary>Uses the current replica count, which may differ from that of the task's revision.</summary>
-    private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
-        VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
+    /// <summary>The pin that keeps a service on the node with the files of its bind mounts; null if none.</summary>
+    private HostPathPin? BindMountPinOf(ServiceSpec spec) => HostPathPins.Of(state, spec);
 
     private string ServiceNameOf(ServiceTask task) => HostPathPins.KeyOf(state.SpecOf(task));
 
-    private static bool IsGlobal(ServiceTask task) => task.PinnedNode is not null; // unrelated to host path pins
+    private static bool IsGlobal(ServiceTask task) => task.PinnedNode is not null; // created for one specific node
 
     private static bool IsUsedBySlots(Volume copy) => copy is { IsActive: true, Slots.IsEmpty: false };
 

@@ -2,17 +2,16 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The state that a node needs to route task traffic and published ports. It is a full snapshot if
-/// <see cref="Complete"/> is set, and otherwise a delta against version <see cref="AppliesTo"/>. Applying it yields
-/// version <see cref="ResultsIn"/>. Sent to agents that respond with a <see cref="NetworkAck"/>.</summary>
+/// <summary>The state that a node needs to route task traffic and published ports, as a full snapshot or a delta.
+/// Sent to agents that respond with a <see cref="NetworkAck"/>.</summary>
 [MessagePackObject]
 public sealed record NetworkUpdate : ManagerMessage
 {
-    [Key(0)] public bool Complete { get; init; }
+    [Key(0)] public bool Complete { get; init; } // true for a full snapshot
 
-    [Key(1)] public ulong AppliesTo { get; init; }
+    [Key(1)] public ulong AppliesTo { get; init; } // the base version of a delta
 
-    [Key(2)] public ulong ResultsIn { get; init; }
+    [Key(2)] public ulong ResultsIn { get; init; } // the version after this update
 
     /// <summary>The receiving node's <see cref="RoutedNode.Number"/>.</summary>
     [Key(3)] public int Self { get; init; }
@@ -47,10 +46,10 @@ public sealed record NetworkUpdate : ManagerMessage
     /// <summary>The hosts of removed certificates.</summary>
     [Key(15)] public ImmutableArray<string> RemovedCertificates { get; init; } = [];
 
-    /// <summary>Service names (Kubernetes Services) on these networks. Agents before version 0.3 skip them.</summary>
+    /// <summary>The Kubernetes Services on these networks. Agents before version 0.3 skip them.</summary>
     [Key(16)] public ImmutableArray<RoutedName> Names { get; init; } = [];
 
-    [Key(17)] public ImmutableArray<string> RemovedNames { get; init; } = [];
+    [Key(17)] public ImmutableArray<string> RemovedNames { get; init; } = []; // IDs of Kubernetes Services
 
     public bool IsEmpty => Nodes.IsEmpty && Networks.IsEmpty && Services.IsEmpty && Tasks.IsEmpty
         && RemovedNodes.IsEmpty && RemovedNetworks.IsEmpty && RemovedServices.IsEmpty && RemovedTasks.IsEmpty
@@ -58,7 +57,6 @@ public sealed record NetworkUpdate : ManagerMessage
         && RemovedNames.IsEmpty;
 }
 
-/// <summary>A node as a peer on the data path.</summary>
 [MessagePackObject]
 public sealed record RoutedNode
 {
@@ -114,7 +112,6 @@ public sealed record RoutedNetwork
     /// <summary>IPv4 subnets added as the network grew, oldest first.</summary>
     [Key(16)] public ImmutableArray<string> ExtraSubnets { get; init; } = [];
 
-    /// <inheritdoc cref="INamespaced.Namespace"/>
     [Key(17)] public string Namespace { get; init; } = "";
 
     /// <summary>Tasks of other namespaces may be on it, so each namespace has its own DNS names.</summary>
@@ -146,7 +143,7 @@ public sealed record RoutedService
 
     [Key(7)] public string Namespace { get; init; } = "";
 
-    /// <summary>Null if it has neither a domain nor a mesh port.</summary>
+    /// <summary>The HTTP proxy's settings; null if it has neither ingress hosts nor service mesh ports.</summary>
     [Key(8)] public HttpService? Http { get; init; }
 
     [Key(9)] public NetworkPolicy? Policy { get; init; }
@@ -164,7 +161,7 @@ public sealed record RoutedService
     [Key(13)] public TaskId? Starting { get; init; }
 }
 
-/// <summary>A DNS name for the tasks of some services, like a Kubernetes Service.</summary>
+/// <summary>A Kubernetes Service: a DNS name, and usually a virtual IP, for the tasks of some services.</summary>
 [MessagePackObject]
 public sealed record RoutedName
 {
@@ -226,7 +223,6 @@ public sealed record RoutedTask
     /// <summary>More DNS names: short container id, host name, and an attached container's aliases.</summary>
     [Key(7)] public ImmutableArray<string> Aliases { get; init; } = [];
 
-    /// <summary>The task is desired to run, whether or not it is ready.</summary>
     [Key(8)] public bool IsDesired { get; init; }
 
     /// <summary>Its own upstream DNS servers.</summary>
@@ -250,13 +246,13 @@ public sealed record RoutedTask
     /// may resume it while no manager can update the routes.</summary>
     [Key(15)] public bool IsSuspended { get; init; }
 
-    /// <summary>A replacement that is allowed to start, and may become ready while no manager is reachable.</summary>
+    /// <summary>A starting replacement task. Nodes treat it as ready while they cannot reach a manager.</summary>
     [Key(16)] public bool IsTakingOver { get; init; }
 
     /// <summary>Nodes before version 0.5 ignore these overrides, and use the route's port and protocol.</summary>
     [Key(17)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
 
-    /// <summary>An old task whose replacement has not been ready long enough. Proxies use it last.</summary>
+    /// <summary>An old task whose replacement has not been ready long enough. HTTP proxies try it last.</summary>
     [Key(18)] public bool IsFallback { get; init; }
 
     /// <summary>Ready, but for less than <c>minReadySeconds</c>. Proxies from 0.5 on already use it.</summary>
@@ -269,7 +265,7 @@ public sealed record RoutedTask
 [MessagePackObject]
 public sealed record NetworkAck : AgentMessage
 {
-    [Key(0)] public ulong Number { get; init; }
+    [Key(0)] public ulong Number { get; init; } // the update's version
 }
 
 [MessagePackObject]
@@ -324,7 +320,6 @@ public sealed record NodeNetworking
     /// <summary>IPv4 prefixes that the host has routes or addresses in, without default routes.</summary>
     [Key(4)] public ImmutableArray<string> Routes { get; init; } = [];
 
-    /// <summary>The node understands <see cref="RoutedNetwork.ExtraSubnets"/>.</summary>
     [Key(5)] public bool SupportsExtraSubnets { get; init; }
 
     /// <summary>Why the proxy fails, wholly or partly; otherwise empty. It does not keep tasks off the node.</summary>

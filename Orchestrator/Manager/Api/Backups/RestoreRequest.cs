@@ -27,8 +27,8 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             (format, feature) => ClusterFormat.Require(manager, format, feature)));
         planner.RequireNoConflict();
         var source = dto.From is { } from ? BackupRequests.VolumeName(_ns, from) : name;
-        var volumeWithPolicy = planner.PolicyVolume(source);
-        var writes = new BackupWrites(manager, state, volumeWithPolicy);
+        // The default repository comes from the source's backup policy, or from the target's if only that has one.
+        var writes = new BackupWrites(manager, state, planner.PolicyVolume(source));
         var command = BackupRequests.Command(dto.Command);
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
@@ -45,8 +45,8 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         return planner.InTemporaryService(run, taskToClone);
     }
 
-    /// <param name="commandVolume">the command is authorized like an exec in the tasks that mount this volume. The
-    /// result, <c>CommandAccess</c>, lists the privileges that a task may have for the command to run in it.</param>
+    /// <param name="commandVolume">the command runs in a task of this volume, so it is authorized like an exec there.
+    /// <c>CommandAccess</c> stores the privileges authorized now. The command never runs in a task with more.</param>
     private BackupRun NewRun(string source, BackupWrites writes, ImmutableArray<string> command, string commandVolume)
     {
         var now = manager.Time.GetUtcNow();

@@ -1,14 +1,17 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
+using KubeService = Orchestrator.Core.Model.ServiceNameRecord;
+using KubeServiceSpec = Orchestrator.Core.Model.ServiceNameSpec;
+using Workload = Orchestrator.Core.Model.Service;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
 /// <summary>Moves a Kubernetes Service's published ports when the Service switches to another workload. The ports move
 /// in the same transaction as the switch, so they are never closed and keep their numbers. Only the port allocations
 /// change here. The deployment updates the specs of both workloads afterwards, in any order. Pure.</summary>
-/// <remarks>The type <see cref="ServiceNameRecord"/> is a Kubernetes Service, and the type <c>Service</c> a workload.
-/// A published port's name records its owner: the one pod that it targets, or else the Kubernetes Service.</remarks>
+/// <remarks>A published port that routes to one StatefulSet pod is named after that pod's slot. Any other port is
+/// created without a name, and is named after its Service when it moves.</remarks>
 internal static class PortHandover
 {
     /// <summary>Requests a published port whose number the managers assign, like an automatic nodePort.</summary>
@@ -16,75 +19,78 @@ internal static class PortHandover
 
     /// <param name="state">restricted to the Service's namespace</param>
     public static ImmutableArray<Change> Of(
-        StateSnapshot state, ServiceNameRecord stored, ServiceNameSpec next, DateTimeOffset now)
+        StateSnapshot state, KubeService stored, KubeServiceSpec next, DateTimeOffset now)
     {
-        if (WorkloadOf(state, stored.Spec) is not { } source || WorkloadOf(state, next) is not { } target
+        if (WorkloadOf(state, stored.Spec) is not { } oldWorkload || WorkloadOf(state, next) is not { } newWorkload
             || BackendOf(stored.Spec) == BackendOf(next))
             return [];
-        var (keptPorts, movedPorts) = (source.IngressPorts, ImmutableArray<PortConfig>.Empty);
-        var portName = SlotTargets.PortNameOf(BackendOf(next)) ?? next.Name;
+        var (kept, moved) = (oldWorkload.IngressPorts, ImmutableArray<PortConfig>.Empty);
+        var newName = PodPortNameOf(next) ?? next.Name;
         foreach (var port in next.Ports)
         {
-            var toMove = PortsToMove(state, stored, next, source with { IngressPorts = keptPorts }, port);
-            keptPorts = keptPorts.RemoveRange(toMove);
-            movedPorts = movedPorts.AddRange(
-                toMove.Select(config => config with { Name = portName, Target = (uint)port.TargetPort }));
+            var toMove = PortsToMove(state, stored, next, oldWorkload with { IngressPorts = kept }, port);
+            kept = kept.RemoveRange(toMove);
+            moved = moved.AddRange(toMove.Select(old => old with { Name = newName, Target = (uint)port.TargetPort }));
         }
-        if (movedPorts.IsEmpty)
+        if (moved.IsEmpty)
             return [];
-        if (source.Id == target.Id) // the Service selects another pod of the same workload
-            return [WithPorts(target, keptPorts.AddRange(movedPorts), now)];
-        return [WithPorts(source, keptPorts, now), WithPorts(target, target.IngressPorts.AddRange(movedPorts), now)];
+        if (oldWorkload.Id == newWorkload.Id) // the Service selects another pod of the same workload
+            return [SetPorts(newWorkload, kept.AddRange(moved), now)];
+        return [SetPorts(oldWorkload, kept, now), SetPorts(newWorkload, newWorkload.IngressPorts.AddRange(moved), now)];
     }
 
-    /// <summary>The name of a workload, or of one StatefulSet pod. Only the latter has a port name.</summary>
-    private static string BackendOf(ServiceNameSpec spec) => spec.Services[0];
+    /// <summary>What the Service selects: a workload, such as <c>db</c>, or one pod, such as <c>db.2</c>.</summary>
+    private static string BackendOf(KubeServiceSpec service) => service.Services[0];
 
-    private static Change WithPorts(Service workload, ImmutableArray<PortConfig> ports, DateTimeOffset now) =>
+    /// <summary>The name of the ports that route to the selected pod; null if a whole workload is selected.</summary>
+    private static string? PodPortNameOf(KubeServiceSpec service) => SlotTargets.PortNameOf(BackendOf(service));
+
+    private static Change SetPorts(Workload workload, ImmutableArray<PortConfig> ports, DateTimeOffset now) =>
         Change.Update(workload with { Meta = workload.Meta.Touched(now), IngressPorts = ports });
 
-    /// <summary>The source's ports that the Service requests, by explicit number or as an automatic nodePort.</summary>
+    /// <summary>The workload's ports that the Service requests, by number or as an automatic nodePort.</summary>
     private static ImmutableArray<PortConfig> PortsToMove(
-        StateSnapshot state, ServiceNameRecord stored, ServiceNameSpec next, Service source, MappedPort port)
+        StateSnapshot state, KubeService stored, KubeServiceSpec next, Workload workload, MappedPort port)
     {
-        var numbered = source.IngressPorts.RemoveAll(
+        var numbered = workload.IngressPorts.RemoveAll(
             config => config.Protocol != port.Protocol || !Publishes(next, config.Published, port));
-        var automatic = Publishes(next, AutomaticNodePort, port) ? AutomaticPort(state, stored, source, port) : null;
+        var automatic = Publishes(next, AutomaticNodePort, port) ? AutomaticPort(state, stored, workload, port) : null;
         return automatic is null ? numbered : numbered.Add(automatic);
     }
 
     /// <summary>The Service's only backend; null unless that is a Kubernetes workload on its network.</summary>
-    private static Service? WorkloadOf(StateSnapshot state, ServiceNameSpec name) =>
-        name.Services is [var only] && state.ServiceNamed(SlotTargets.ServiceOf(only)) is { } service
-        && WorkloadUpdates.AppliesTo(service.Spec)
-        && service.VirtualAddresses.Any(address => address.Network == name.Network)
-            ? service
+    private static Workload? WorkloadOf(StateSnapshot state, KubeServiceSpec service) =>
+        service.Services is [var backend] && state.ServiceNamed(SlotTargets.ServiceOf(backend)) is { } workload
+        && WorkloadUpdates.AppliesTo(workload.Spec)
+        && workload.VirtualAddresses.Any(address => address.Network == service.Network)
+            ? workload
             : null;
 
     /// <summary>Whether the Service requests <paramref name="nodePort"/> as the published number of its port.</summary>
-    private static bool Publishes(ServiceNameSpec spec, uint nodePort, MappedPort port) =>
-        spec.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
+    private static bool Publishes(KubeServiceSpec service, uint nodePort, MappedPort port) =>
+        service.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
             .Contains(RolloutLabels.PortEntry(nodePort, (uint)port.Port, ApiEnums.Of(port.Protocol)));
 
-    /// <summary>Finds the automatic nodePort of a Service's port. Its number is not in the workload's spec.</summary>
+    /// <summary>Finds the automatic nodePort of a Service's port; null if there is none that may move.</summary>
     private static PortConfig? AutomaticPort(
-        StateSnapshot state, ServiceNameRecord stored, Service workload, MappedPort port)
+        StateSnapshot state, KubeService service, Workload workload, MappedPort port)
     {
-        var target = stored.Spec.Ports.FirstOrDefault(old => old.Protocol == port.Protocol && old.Port == port.Port)
-            ?.TargetPort;
-        var assigned = workload.IngressPorts.Except(workload.Spec.Endpoint?.Ports ?? [])
-            .Where(config => config.Protocol == port.Protocol && config.Target == target).ToList();
-        if (assigned.Find(config => config.Name == stored.Spec.Name) is { } named)
-            return named;
-        // A port that no Kubernetes Service owns may be shared. It moves only if no other Service needs it.
-        var isShared = state.All(StoredKinds.ServiceNames).Values.Any(other =>
-            other.Id != stored.Id && other.Spec.Services.SequenceEqual(stored.Spec.Services) && NeedsPort(other.Spec));
-        var portName = SlotTargets.PortNameOf(BackendOf(stored.Spec)) ?? "";
-        return isShared ? null : assigned.Find(config => config.Name == portName);
+        var oldPort = service.Spec.Ports.FirstOrDefault(old => old.Protocol == port.Protocol && old.Port == port.Port);
+        var targetPort = oldPort?.TargetPort;
+        // The candidates lead to that target port, and have assigned numbers, which are not in the workload's spec.
+        var candidates = workload.IngressPorts.Except(workload.Spec.Endpoint?.Ports ?? [])
+            .Where(config => config.Protocol == port.Protocol && config.Target == targetPort).ToList();
+        if (CandidateNamed(service.Spec.Name) is { } ownPort) // an earlier switch has moved it for this Service
+            return ownPort;
+        // Otherwise all Services with the same backend and target port share one port. It stays while one needs it.
+        var isStillNeeded = state.All(StoredKinds.ServiceNames).Values.Any(other => other.Id != service.Id
+            && other.Spec.Services.SequenceEqual(service.Spec.Services) && NeedsSharedPort(other.Spec));
+        return isStillNeeded ? null : CandidateNamed(PodPortNameOf(service.Spec) ?? "");
 
-        // The other Service requests an automatic nodePort for the same target, and owns no such port.
-        bool NeedsPort(ServiceNameSpec spec) => !assigned.Exists(config => config.Name == spec.Name)
-            && spec.Ports.Any(mapped => mapped.Protocol == port.Protocol && mapped.TargetPort == target
-                && Publishes(spec, AutomaticNodePort, mapped));
+        PortConfig? CandidateNamed(string name) => candidates.Find(config => config.Name == name);
+
+        bool NeedsSharedPort(KubeServiceSpec other) => CandidateNamed(other.Name) is null
+            && other.Ports.Any(mapped => mapped.Protocol == port.Protocol && mapped.TargetPort == targetPort
+                && Publishes(other, AutomaticNodePort, mapped));
     }
 }

@@ -5,11 +5,9 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
-/// <summary>
-/// The host's nftables rules: they send published ports through the interface <c>sn0</c> to the router (the network
-/// namespace for overlay traffic), and keep the client's address. One transaction flushes and refills the chains
-/// without deleting them, so no packet sees a partial rule set.
-/// </summary>
+/// <summary>The host's nftables rules: they send published ports through the interface <c>sn0</c> to the router (the
+/// network namespace for overlay traffic), and keep the client's address. One transaction flushes and refills the
+/// chains without deleting them, so no packet sees a partial rule set.</summary>
 internal static class HostRules
 {
     internal const string Table = "inet swarmnet";
@@ -24,22 +22,24 @@ internal static class HostRules
         """;
 
     // Sets and maps. The suffix 4 or 6 is the IP version.
-    //   ports        Ports that are published on every host address.
-    //   except       Host addresses to skip for those ports, because a host program already uses the port there.
-    //   single, at   Ports that are published on one address, and the map to their DNAT targets.
-    // Chains, in order. None is nested in another, despite the indentation.
-    //   late         Drops external packets to a loopback address, which NAT (Docker's too) would translate before
-    //                the kernel checks it. Drops invalid (late or out-of-window) packets: they skip NAT, so the host
-    //                would send a reset. See RouterRules.
-    //   arrive, own  Send incoming and locally generated packets for a host address to "up", the DNAT to the router.
-    //   alias        Moves the destination into Docker's default subnet just before iptables' FORWARD chain, because
-    //                firewalls such as ufw-docker recognize containers by a private address, which the router lacks.
-    //   unalias      Restores the destination just after that chain, so routing and conntrack never see the alias.
-    //                The two /25 halves map back to the default and the fallback UplinkRange.
-    //   frames       Drops packets with the routers' own VXLAN header, whatever the port: a task could use them to
-    //                enter any cluster network. "inward" (input) and "onward" (forward) send UDP packets here.
-    //   onward       Also drops connections to the router itself, and packets that spoof the trusted SNAT address.
-    //   leave        The SNAT of packets from the router, and of the host's own packets to the router.
+    //   ports    Ports that are published on every host address.
+    //   except   Host addresses to skip for those ports, because a host program already uses the port there.
+    //   single   Ports that are published on one host address.
+    //   at       The DNAT target of each port in "single".
+    // Chains, with their netfilter hooks. None is nested in another, despite the indentation.
+    //   late     prerouting   Drops external packets to a loopback address, which NAT (Docker's too) would translate
+    //                         before the kernel checks it. Drops invalid (late or out-of-window) packets: they skip
+    //                         NAT, so the host would send a reset. See RouterRules.
+    //   arrive   prerouting   DNAT of incoming packets to the router. Its rules are in the chain "up".
+    //   own      output       The same DNAT for locally generated packets.
+    //   alias    forward      Moves the destination into Docker's default subnet just before iptables' FORWARD chain.
+    //                         Firewalls such as ufw-docker expect a container's private address; the router has none.
+    //   unalias  forward      Restores the destination just after that chain, so routing and conntrack never see the
+    //                         alias. Each /25 maps back to one of the two subnets that sn0 can use (UplinkRange).
+    //   inward   input        Drops UDP packets with the routers' own VXLAN header, whatever the port: a task could use
+    //                         them to enter any cluster network. The rule is in the chain "frames".
+    //   onward   forward      Drops those too, connections to the router itself, and spoofed trusted SNAT addresses.
+    //   leave    postrouting  SNAT of packets from the router, and of the host's own packets to the router.
     private static string Chains(UplinkRange range4, UplinkRange range6) => $$"""
         table inet swarmnet {
           set ports { type inet_proto . inet_service; }
@@ -137,11 +137,10 @@ internal static class HostRules
         foreach (var set in Sets)
             text.Append($"flush {set.Replace(" ", " inet swarmnet ")}\n");
         Add("ports", onAllAddresses.Select(port => $"{ProtocolName.Of(port.Protocol)} . {port.Number}"));
-        foreach (var ports in onOneAddress.ToLookup(port => port.RouterIp4 is not null))
+        foreach (var family in onOneAddress.ToLookup(port => port.RouterIp4 is null ? 6 : 4))
         {
-            var family = ports.Key ? 4 : 6;
-            Add($"at{family}", ports.Select(port => $"{KeyOf(port.Key)} : {RouterAddress(port)}"));
-            Add($"single{family}", ports.Select(port => KeyOf(port.Key)));
+            Add($"at{family.Key}", family.Select(port => $"{KeyOf(port.Key)} : {RouterAddress(port)}"));
+            Add($"single{family.Key}", family.Select(port => KeyOf(port.Key)));
         }
         foreach (var ports in usedByHost.ToLookup(port => VethPair.Family(port.Address!)))
             Add($"except{ports.Key}", ports.Select(KeyOf));

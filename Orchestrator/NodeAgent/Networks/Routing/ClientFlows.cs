@@ -22,14 +22,14 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
     /// <summary>If true, call <see cref="EndAsync"/> again after <see cref="ResetSchedule.Interval"/>.</summary>
     internal bool HasPendingResets => _resets.Values.Any(schedule => schedule.IsPending);
 
-    /// <summary>The task addresses of the connections whose clients are being challenged or reset.</summary>
+    /// <summary>The addresses of the tasks that have connections with a pending challenge or TCP reset.</summary>
     internal IEnumerable<IPAddress> ScheduledServers => _resets.Values.SelectMany(schedule => schedule.Servers);
 
     /// <summary>A flow to a removed task or a former primary is dead: it is reset if it is an open connection, and then
     /// deleted. A flow to a draining or redirected task is kept, unless it can safely move to another task.</summary>
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
     /// <param name="draining">addresses of tasks that still run, but get no new connections</param>
-    /// <param name="redirected">addresses of removed tasks whose node may have redirected clients to another task.
+    /// <param name="redirected">addresses of removed tasks whose own node may have forwarded clients to another task.
     /// Those connections still work, but keep using the removed task's address.</param>
     /// <returns>the addresses in <paramref name="redirected"/> that have open connections</returns>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>
@@ -60,7 +60,7 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
     private List<Flow> DueChallenges(
         ResetSchedule resets, Flow[] flows, HashSet<Flow> dead, HashSet<IPAddress> redirected)
     {
-        var openConnections = _conntrack.AwaitingServer(Array.FindAll(
+        var openConnections = _conntrack.AwaitingServer(Array.FindAll( // established, or closed only by the client
             flows, flow => dead.Contains(flow) || redirected.Contains(flow.Server) || resets.Contains(flow)));
         return resets.Advance(openConnections, willReset: dead.Contains, time.GetElapsedTime(_createdAt));
     }
