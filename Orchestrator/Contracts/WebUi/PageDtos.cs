@@ -3,23 +3,22 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>A request for a web UI login token.</summary>
+/// <summary>Requests a login token for the web UI, which the API calls "page".</summary>
 public sealed record PageTokenRequestDto
 {
     /// <summary>The token's lifetime; 0 = 12 hours.</summary>
     public long Seconds { get; set; }
 
-    /// <summary>Requests a read-only token.</summary>
-    public bool LooksOnly { get; set; }
+    public bool LooksOnly { get; set; } // read-only access
 }
 
-/// <summary>A web UI login token, which may be read-only.</summary>
+/// <summary>A web UI login token.</summary>
 public sealed record PageTokenDto
 {
     [JsonPropertyName("ID")]
     public string Id { get; set; } = "";
 
-    public bool LooksOnly { get; set; }
+    public bool LooksOnly { get; set; } // read-only access
 
     public DateTimeOffset CreatedAt { get; set; }
 
@@ -32,10 +31,10 @@ public sealed record PageTokenDto
     public string? Fingerprint { get; set; }
 }
 
-/// <summary>The permissions and expiry of a web UI session, which may be read-only.</summary>
+/// <summary>The permissions and expiry of a web UI session.</summary>
 public sealed record PageSessionDto
 {
-    public bool LooksOnly { get; set; }
+    public bool LooksOnly { get; set; } // read-only access
 
     public DateTimeOffset ExpiresAt { get; set; }
 
@@ -56,21 +55,20 @@ public sealed record PageSessionDto
 /// <summary>A command of <c>swarmnet</c>, to be run by the daemon.</summary>
 public sealed record CommandRequestDto
 {
-    /// <summary><c>["service", "scale", "web=5"]</c>.</summary>
+    /// <summary>For example, <c>["service", "scale", "web=5"]</c>.</summary>
     public IReadOnlyList<string> Arguments { get; set; } = [];
 
     /// <summary>The files in the command's working directory: content by relative path.</summary>
     public IReadOnlyDictionary<string, byte[]>? Files { get; set; }
 }
 
-/// <summary>A chunk of a command's output, or its exit code.</summary>
+/// <summary>A chunk of a command's stdout or stderr. Only the last message has the exit code.</summary>
 public sealed record CommandOutputDto
 {
     public string? Out { get; set; }
 
     public string? Error { get; set; }
 
-    /// <summary>Only in the last message.</summary>
     public int? ExitCode { get; set; }
 }
 
@@ -92,11 +90,10 @@ public sealed record WatchDto
 
     public IReadOnlyList<ReservedDto>? Reserved { get; set; }
 
-    /// <summary>Removed objects: <c>nodes/ID</c>, <c>services/ID</c>, <c>tasks/ID</c>.</summary>
+    /// <summary>Deleted objects: <c>nodes/ID</c>, <c>services/ID</c>, <c>tasks/ID</c>.</summary>
     public IReadOnlyList<string>? Gone { get; set; }
 
-    /// <summary>Object kinds whose lists have changed and must be fetched separately:
-    /// <c>network</c>, <c>secret</c>, <c>config</c>.</summary>
+    /// <summary>Invalidated lists, which the client must fetch again: network, secret or config.</summary>
     public IReadOnlyList<string>? Lists { get; set; }
 }
 
@@ -109,7 +106,7 @@ public sealed record TaskRowDto
     [JsonPropertyName("ServiceID")]
     public string ServiceId { get; set; } = "";
 
-    /// <summary><c>web.1</c>.</summary>
+    /// <summary>The service name and slot, such as <c>web.1</c>.</summary>
     public string Name { get; set; } = "";
 
     /// <summary>Absent until the task is assigned to a node.</summary>
@@ -127,7 +124,7 @@ public sealed record TaskRowDto
     /// <summary>Why the task is pending or has failed.</summary>
     public string? Error { get; set; }
 
-    /// <summary>True if it waits because its slot keeps failing; otherwise absent.</summary>
+    /// <summary>True if the task is in restart backoff because its slot keeps failing; otherwise absent.</summary>
     public bool? CrashLoop { get; set; }
 
     public int? ExitCode { get; set; }

@@ -9,9 +9,9 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Chooses the database replica that runs a backup's dump or restore command. No volume is locked, because
 /// another replica can take over. Messages call a replica a member. Pure; create one instance per decision.</summary>
 /// <remarks>A lineage ID identifies data, and changes when the data is wiped. Snapshots are tagged with it, so that the
-/// backups of a wiped database do not supersede the good ones. Each replica has its own copy of the volume, with its
-/// own lineage ID. Snapshots carry one lineage ID for the whole database instead, so that it does not matter which
-/// replica was dumped. When the database needs a new lineage ID, it takes the ID of the current run.</remarks>
+/// backups of a wiped database do not supersede the good ones. Each replica's volume (copy) has a lineage ID, and so
+/// does the whole database. Snapshots carry the database's, so that it does not matter which replica was dumped.
+/// When the database needs a new lineage ID, it takes the ID of the current run.</remarks>
 public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 {
     private const int MaxTriedReplicas = 3;
@@ -23,13 +23,13 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 
     /// <summary>The chosen replica's volume, but with the database's lineage ID; null if it is gone.</summary>
     public Volume? Copy => Array.Find(Copies, copy => copy.DisplayName == _selection.Volume) is { } copy
-        ? copy with { StoredDataId = _selection.LineageId }
+        ? copy with { StoredDataId = _selection.LineageId } // overrides the copy's LineageId
         : null;
 
     private Volume[] Copies => field ??= [.. BackupCatalog.CopiesMatching(state, run.Namespace, run.Volume)];
 
     /// <summary>The primary is first, because it has the newest data and replication cannot cancel its dump.</summary>
-    private Candidate[] RunningReplicas => field ??=
+    private RunningReplica[] RunningReplicas => field ??=
     [
         .. from copy in Copies
            where state.Node(copy.NodeId) is { IsReady: true }
@@ -38,14 +38,14 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
                && VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly)
            let isPrimary = task.Status.IsPrimary && Primaries.Of(state, task.ServiceId)?.Id == task.Id
            orderby !isPrimary, copy.Meta.CreatedAt
-           select new Candidate(copy, task, isPrimary),
+           select new RunningReplica(copy, task, isPrimary),
     ];
 
-    private IEnumerable<Candidate> EligibleReplicas => RunningReplicas
+    private IEnumerable<RunningReplica> EligibleReplicas => RunningReplicas
         .Where(replica => replica.Task.Status.IsServing && !_selection.Failed.Contains(replica.Copy.DisplayName));
 
-    /// <summary>Keeps restic on one node for all replicas, because a folder repository may exist only there.</summary>
-    /// <returns>the node of the last backup into this folder; null if there is none, or it is not ready</returns>
+    /// <summary>Keeps restic on one node for all replicas, because a local repository may exist only there.</summary>
+    /// <returns>the node of the last backup to this local folder; null if there is none, or it is not ready</returns>
     public static NodeId? LastResticNode(StateSnapshot state, string ns, string volume, BackupRepository repository)
     {
         var last = new BackupCatalog(state).BackupsOf(ns, volume).LastOrDefault(
@@ -90,19 +90,19 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 
     public BackupRun WithLineageId(SnapshotHistory history) => _selection.LineageId.Length > 0
         ? run
-        : run with { Replica = _selection with { LineageId = PreviousLineageId(history) ?? run.Id } };
+        : run with { Replica = _selection with { LineageId = InheritedLineageId(history) ?? run.Id } };
 
     private static StorageException NotReady(string volume) =>
         StorageException.Conflict($"no ready task writes to volume {volume}, so the command cannot run");
 
-    private bool IsChosen(Candidate candidate) => candidate.Copy.DisplayName == _selection.Volume;
+    private bool IsChosen(RunningReplica replica) => replica.Copy.DisplayName == _selection.Volume;
 
     private NodeId ResticNodeFor(Volume chosen)
     {
         var repository = run.Settings.Repository;
         if (LastResticNode(state, run.Namespace, run.IsRestore ? run.Source : run.Volume, repository) is { } previous)
             return previous;
-        // For a folder, prefer the first replica's node. The primary can change, but this choice is repeatable.
+        // A local repository goes on the first replica's node. Unlike the primary's node, that choice is stable.
         return repository.IsFolder && _selection.Failed.IsEmpty
             ? Copies.First(copy => state.Node(copy.NodeId) is { IsReady: true }).NodeId
             : chosen.NodeId;
@@ -116,8 +116,8 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         return !isPrimaryWiped && hasAttemptsLeft && EligibleReplicas.Any(replica => !IsChosen(replica));
     }
 
-    /// <returns>the database's lineage ID after the last run; null if none of that run's volumes is in use</returns>
-    private string? PreviousLineageId(SnapshotHistory history)
+    /// <returns>the database's lineage ID from the last successful run; null if its data was replaced since</returns>
+    private string? InheritedLineageId(SnapshotHistory history)
     {
         var lastRun = new BackupCatalog(state).Runs[run.TargetKey]
             .Where(past => past is { Phase: BackupPhase.Succeeded, LineageId.Length: > 0 })
@@ -125,7 +125,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         if (lastRun is not { Replica: { } lastSelection })
             return LineageIdOfNewestSnapshot(history);
         if (!RunningReplicas.Any(replica => lastSelection.VolumeLineageIds.Contains(replica.Copy.LineageId)))
-            return null;
+            return null; // no running replica has a volume that existed at the last run
         // A restore gives the database the lineage ID of the restored data, which is stored in the run itself.
         return lastRun.IsRestore ? lastRun.LineageId : lastSelection.LineageId;
     }
@@ -141,7 +141,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     }
 
     /// <summary>The primary, if there is a role probe. Otherwise the user's choice, or any ready replica.</summary>
-    private Candidate RestoreTarget()
+    private RunningReplica RestoreTarget()
     {
         var serviceWithProbe = RunningReplicas.Select(replica => state.Service(replica.Task.ServiceId))
             .OfType<Service>().FirstOrDefault(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
@@ -156,5 +156,5 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
             + $"swarmnet service ps {serviceWithProbe.Spec.Name}{Namespaces.Flag(run.Namespace)}");
     }
 
-    private sealed record Candidate(Volume Copy, ServiceTask Task, bool IsPrimary);
+    private sealed record RunningReplica(Volume Copy, ServiceTask Task, bool IsPrimary);
 }

@@ -5,27 +5,30 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>The state machine of a <see cref="BackupRun"/>: the backup or restore of one volume. Each method returns
-/// the changes of one transition. Pure; one instance per decision.</summary>
-/// <remarks>Volumes that the same tasks use form a consistency group, whose runs (members) advance together. A run
-/// locks each node's copy of its volume, in the transaction that changes its phase. After Queued and Preparing come:
+/// <summary>The state machine of a <see cref="BackupRun"/>: the backup or restore of one volume with restic. Each
+/// method returns the changes of one transition, including its volume locks. Pure; one instance per decision.</summary>
+/// <remarks>Every run waits for its locks in Queued, and lists the snapshots in Preparing. It then takes one path:
 /// <code>
-/// Backup                            Precopying and Stopping (only in a cold backup), Saving, Pruning
-/// Restore of files                  Restoring into a new copy, Stopping, which ends with the cutover to that copy
-/// Restore of a database dump        Importing into the running task
-/// Dump with LoadsIntoNewVolume      Stopping, Restoring (only if CopiesFiles keeps the old files), Starting, Importing
+/// Hot backup, or database dump     Saving, Pruning
+/// Cold backup (stops the tasks)    Precopying, Stopping, Saving, Pruning
+/// Restore of files                 Restoring (into a new copy), Stopping (ends with the cutover to that copy)
+/// Restore of a group's files       Queued again (to lock all its volumes at once), Restoring, Stopping
+/// Restore of a dump in place       Importing (into the running task)
+/// Restore of a dump to a new copy  Stopping, Restoring (only to keep the old files), Starting (a task), Importing
 /// </code>
-/// A lineage ID identifies a volume's data, and changes when the volume is wiped. The snapshots of the earlier data are
-/// then kept until the user accepts the new data with <c>--accept</c>.</remarks>
+/// A copy is the Docker volume on one node. Volumes that the same tasks use form a consistency group, whose runs
+/// (members) advance together. A lineage ID identifies a volume's data, and changes when the volume is wiped. The
+/// snapshots of the earlier data are then kept until the user accepts the new data with <c>--accept</c>.</remarks>
 public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeOffset now)
 {
     private const string ReplacedError = "the volume was replaced during the restore";
 
     private readonly VolumeChangeSet _volumes = new(state, now);
 
+    /// <summary>The members of the group whose ID is <c>run.Group</c>; only this run if that ID is empty.</summary>
     public BackupRun[] Runs => field ??= RunGroups.RunsOf(state, run);
 
-    /// <summary>Whether the node resumed the stopped tasks before all snapshots of the backup were taken.</summary>
+    /// <summary>Whether a node broke the lock by resuming the tasks before all snapshots were taken.</summary>
     public bool WasResumedEarly => run is { IsRestore: false, Phase: BackupPhase.Stopping or BackupPhase.Saving }
         && Runs.Any(member => member.Snapshot.Length == 0)
         && Runs.SelectMany(ActiveCopies).Any(copy => copy.Lock is { IsBroken: true });
@@ -33,7 +36,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// <summary>The database has one volume per replica, and one chosen replica runs the dump command.</summary>
     private bool IsReplicatedDatabase => run.Replica is not null;
 
-    private Volume? DumpTarget => Array.Find(ActiveCopies(run), c => DumpLoads.IsLoading(c) && IsLockedBy(c, run));
+    private Volume? CopyLoadingDump =>
+        Array.Find(ActiveCopies(run), copy => DumpLoads.IsLoading(copy) && IsLockedBy(copy, run));
 
     private static bool IsDump(BackupRun member) => !member.Settings.Command.IsEmpty;
 
@@ -69,10 +73,11 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Wait(reason);
         if (Array.Find(members, member => ActiveCopies(member).Length > 1) is { } withSeveralCopies)
             return Fail(MultipleCopiesError(withSeveralCopies.Volume));
-        // A restore into a new copy has its own target node. Any other run of a volume uses the active copy's node.
+        // A backup of the cluster state has no volume, and a restore into a new copy has its own target node.
         var restoresToNewCopy = run.LoadsIntoNewVolume || (run.IsRestore && !IsDump(run));
+        var runsOnVolumeNode = !run.IsCluster && !restoresToNewCopy;
         var node = run.NodeId;
-        if (!run.IsCluster && !restoresToNewCopy) // a backup of the cluster state has no volume
+        if (runsOnVolumeNode)
         {
             if (ActiveCopies(run) is not [{ IsCreated: true } copy])
                 return Fail($"volume {run.Volume} does not exist");
@@ -82,9 +87,9 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         }
         foreach (var member in members)
             VolumeLocks.Lock(_volumes, ActiveCopies(member), LockOf(member));
-        // BeginRestore queues a group again after choosing its snapshots, so that group now skips the phase Preparing.
-        return run is { IsRestore: true, Group.Length: > 0 }
-            ? BeginRestoreToNewCopies(members)
+        var hasChosenSnapshots = run is { IsRestore: true, Group.Length: > 0 }; // its second time in Queued
+        return hasChosenSnapshots
+            ? CreateNewCopies(members)
             : Enter(BackupPhase.Preparing, members.Select(member => member with { NodeId = node }));
     }
 
@@ -100,7 +105,70 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         }
     }
 
-    /// <summary>Stops the tasks and continues once they are down. All members must be in the phase Stopping.</summary>
+    /// <summary>Advances the run after the restic command of its current phase has ended.</summary>
+    /// <param name="listings">the snapshots of each volume, from <see cref="StepPlan"/></param>
+    public ImmutableArray<Change> AfterStep(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
+    {
+        // The backup is retried if a replica's dump has failed, or if the volume's data appears to have been wiped.
+        if (IsReplicatedDatabase && new ReplicaRun(state, run).Retry(result) is { } retry)
+            return Enter(retry.Phase, [retry]);
+        if (result.IsEmptied && ActiveCopies(run) is [var wiped] && IsLockedBy(wiped, run))
+            return RetryWithNewLineageId(wiped, result.Error);
+        var reported = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
+        if (result.Note.Length > 0 && state.Format >= Formats.Version05)
+            reported = reported with { Note = result.Note };
+        reported = reported.WithWarning(result.Warning);
+        return result.Error.Length > 0 ? AfterError(reported, result.Error) : AfterSuccess(reported, result, listings);
+    }
+
+    private ImmutableArray<Change> AfterSuccess(
+        BackupRun reported, ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
+    {
+        var bytes = result.Bytes;
+        var withSize = bytes > 0 ? reported with { BytesDone = bytes, BytesTotal = bytes } : reported;
+        return run.Phase switch
+        {
+            BackupPhase.Preparing when run.IsRestore => ChooseSnapshots(new(state, run.Namespace, listings)),
+            BackupPhase.Preparing => BeginBackup(new(state, run.Namespace, listings)),
+            BackupPhase.Precopying => Enter(
+                BackupPhase.Stopping, [reported with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
+            BackupPhase.Saving when Runs.Length > 1 => [Change.Update(withSize)], // EndSaving advances the group
+            BackupPhase.Saving => ReleaseAndEnter(BackupPhase.Pruning, [withSize]),
+            BackupPhase.Restoring when run.CopiesFiles => // the old files are copied, so the dump is loaded next
+                CopyProblemOf(run) is { } problem ? Fail(problem) : StartTaskForDump(),
+            BackupPhase.Restoring => Enter(BackupPhase.Stopping, [withSize]), // the files are restored
+            BackupPhase.Importing => EndRestore([withSize]),
+            BackupPhase.Pruning => ReleaseAndEnter(BackupPhase.Succeeded, Runs.Select(WithPrunedSnapshots)),
+            _ => throw new UnreachableException(),
+        };
+
+        BackupRun WithPrunedSnapshots(BackupRun member)
+        {
+            var listed = listings.Where(item => item.Volume == member.Volume).SelectMany(item => item.Result.Snapshots);
+            var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
+                .Select(snapshot => new ResticSnapshot { Id = snapshot.Id[..8], Time = snapshot.Time });
+            return member.WithWarning(result.Warning)
+                with { Removed = state.Format < Formats.Version05 ? [] : [.. removed] };
+        }
+    }
+
+    private ImmutableArray<Change> AfterError(BackupRun reported, string error)
+    {
+        if (run.Phase is BackupPhase.Preparing or BackupPhase.Pruning)
+            return Fail(error);
+        var failed = reported with { Error = RunGroups.ErrorOf(run, error) };
+        // The other runs' restic commands may still be running, so the planner ends the group later.
+        return Runs.Length > 1 ? [Change.Update(failed)] : ReleaseAndEnter(BackupPhase.Failed, [failed]);
+    }
+
+    /// <summary>Ends the group. A backup whose snapshots exist has succeeded, even if the pruning fails.</summary>
+    /// <remarks>No restic command of the group may be running.</remarks>
+    public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
+        ? ReleaseAndEnter(BackupPhase.Succeeded,
+            Runs.Select(member => member.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
+        : ReleaseAndEnter(BackupPhase.Failed, Runs.Select(member => member with { Error = error }));
+
+    /// <summary>In the phase Stopping, which all members must have reached: stops the tasks, then continues.</summary>
     public ImmutableArray<Change> StopTasks()
     {
         if (Runs.Select(CopyProblemOf).FirstOrDefault(problem => problem is not null) is { } error)
@@ -112,9 +180,9 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return BeginStop(active);
         if (run.IsRestore)
             return CutOverWhenStopped(active);
-        return active.All(copy => VolumeLocks.AreUsersStopped(state, copy))
-            ? RequeueIfVolumeAdded() ?? Enter(BackupPhase.Saving, Runs)
-            : [];
+        if (!active.All(copy => VolumeLocks.AreUsersStopped(state, copy)))
+            return [];
+        return RequeueIfVolumeAdded() ?? Enter(BackupPhase.Saving, Runs);
     }
 
     private ImmutableArray<Change> BeginStop(Volume[] active)
@@ -135,96 +203,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         ];
     }
 
-    /// <summary>Queues the backups again if their tasks use a volume that is not in the group yet.</summary>
-    /// <returns>null if the group is complete</returns>
-    private ImmutableArray<Change>? RequeueIfVolumeAdded()
-    {
-        if (run.IsRestore || state.Format < Formats.DataSafety)
-            return null;
-        var siblings = new VolumeSiblings(state, run.Namespace).BackedUpWith(ActiveCopies(run)[0]);
-        return siblings.Except(Runs.Select(member => member.Volume)).Any()
-            ? ReleaseAndEnter(
-                BackupPhase.Queued, Runs.Select(member => member with { Group = "", StoppedAt = null, Warning = "" }))
-            : null;
-    }
-
-    /// <summary>In the phase Starting: waits until the task on the new copy can load the dump.</summary>
-    public ImmutableArray<Change> AwaitTask()
-    {
-        if (DumpTarget is not { } copy)
-            return Fail(ReplacedError);
-        var readiness = new LoadReadiness(state, run, copy, now);
-        if (readiness.ReasonToWait() is not { } reason)
-            return Enter(BackupPhase.Importing, [run]);
-        return readiness.FailureReason() is { } error ? Fail(error) : Wait(reason);
-    }
-
-    /// <summary>Lets the tasks start once every volume of the group has its snapshot.</summary>
-    public ImmutableArray<Change> EndSaving() =>
-        Runs.All(member => member.Snapshot.Length > 0) ? ReleaseAndEnter(BackupPhase.Pruning, Runs) : [];
-
-    /// <summary>Advances the run after the restic command of its current phase has ended.</summary>
-    /// <param name="listings">the snapshots of each volume, from <see cref="StepPlan"/></param>
-    public ImmutableArray<Change> AfterStep(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
-    {
-        // The backup is retried if a replica's dump has failed, or if the volume's data appears to have been wiped.
-        if (IsReplicatedDatabase && new ReplicaRun(state, run).Retry(result) is { } retry)
-            return Enter(retry.Phase, [retry]);
-        if (result.IsEmptied && ActiveCopies(run) is [var wiped] && IsLockedBy(wiped, run))
-            return RetryWithNewLineageId(wiped, result.Error);
-        var updated = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
-        if (result.Note.Length > 0 && state.Format >= Formats.Version05)
-            updated = updated with { Note = result.Note };
-        updated = updated.WithWarning(result.Warning);
-        return result.Error.Length > 0 ? AfterError(updated, result.Error) : AfterSuccess(updated, result, listings);
-    }
-
-    private ImmutableArray<Change> AfterSuccess(
-        BackupRun updated, ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
-    {
-        var bytes = result.Bytes;
-        var withSize = bytes > 0 ? updated with { BytesDone = bytes, BytesTotal = bytes } : updated;
-        return run.Phase switch
-        {
-            BackupPhase.Preparing when run.IsRestore => BeginRestore(new(state, run.Namespace, listings)),
-            BackupPhase.Preparing => BeginBackup(new(state, run.Namespace, listings)),
-            BackupPhase.Precopying => Enter(
-                BackupPhase.Stopping, [updated with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
-            BackupPhase.Saving when Runs.Length > 1 => [Change.Update(withSize)], // EndSaving advances the group
-            BackupPhase.Saving => ReleaseAndEnter(BackupPhase.Pruning, [withSize]),
-            BackupPhase.Restoring when run.CopiesFiles => // the new copy has the old files, and now gets the dump
-                CopyProblemOf(run) is { } problem ? Fail(problem) : BeginDumpLoad(),
-            BackupPhase.Restoring => Enter(BackupPhase.Stopping, [withSize]), // the files are restored
-            BackupPhase.Importing => EndRestore([withSize]),
-            BackupPhase.Pruning => ReleaseAndEnter(BackupPhase.Succeeded, Runs.Select(WithPrunedSnapshots)),
-            _ => throw new UnreachableException(),
-        };
-
-        BackupRun WithPrunedSnapshots(BackupRun member)
-        {
-            var listed = listings.Where(item => item.Volume == member.Volume).SelectMany(item => item.Result.Snapshots);
-            var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
-                .Select(snapshot => new ResticSnapshot { Id = snapshot.Id[..8], Time = snapshot.Time });
-            return member.WithWarning(result.Warning)
-                with { Removed = state.Format < Formats.Version05 ? [] : [.. removed] };
-        }
-    }
-
-    private ImmutableArray<Change> AfterError(BackupRun updated, string error)
-    {
-        if (run.Phase is BackupPhase.Preparing or BackupPhase.Pruning)
-            return Fail(error);
-        var failed = updated with { Error = RunGroups.ErrorOf(run, error) };
-        // The other runs' restic commands may still be running, so the planner ends the group later.
-        return Runs.Length > 1 ? [Change.Update(failed)] : ReleaseAndEnter(BackupPhase.Failed, [failed]);
-    }
-
-    /// <summary>Ends the group. A backup whose snapshots exist has succeeded, even if the pruning fails.</summary>
-    /// <remarks>No restic command of the group may be running.</remarks>
-    public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
-        ? ReleaseAndEnter(BackupPhase.Succeeded,
-            Runs.Select(member => member.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
-        : ReleaseAndEnter(BackupPhase.Failed, Runs.Select(member => member with { Error = error }));
+    // Backups
 
     private ImmutableArray<Change> BeginBackup(SnapshotHistory history)
     {
@@ -235,7 +214,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         List<string> warnings = [];
         BackupRun[] members = IsReplicatedDatabase ? [new ReplicaRun(state, run).WithLineageId(history)] : Runs;
         var prepared = Array.ConvertAll(members, member => PrepareBackup(member, history, catalog, warnings));
-        var isColdBackup = SnapshotNames.KindOf(run) == SnapshotNames.Stop;
+        var isColdBackup = SnapshotNames.KindOf(run) == SnapshotNames.Stop; // this kind of snapshot stops the tasks
         return Enter(isColdBackup ? BackupPhase.Precopying : BackupPhase.Saving,
             prepared.Select(member => member.WithWarning(string.Join("; ", warnings.Distinct()))));
     }
@@ -281,9 +260,26 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         return lineageId;
     }
 
+    /// <summary>Queues the backups again if their tasks use a volume that is not in the group yet.</summary>
+    /// <returns>null if the group is complete</returns>
+    private ImmutableArray<Change>? RequeueIfVolumeAdded()
+    {
+        if (run.IsRestore || state.Format < Formats.DataSafety)
+            return null;
+        var siblings = new VolumeSiblings(state, run.Namespace).BackedUpWith(ActiveCopies(run)[0]);
+        return siblings.Except(Runs.Select(member => member.Volume)).Any()
+            ? ReleaseAndEnter(
+                BackupPhase.Queued, Runs.Select(member => member with { Group = "", StoppedAt = null, Warning = "" }))
+            : null;
+    }
+
+    /// <summary>In the phase Saving: lets the tasks start once every volume of the group has its snapshot.</summary>
+    public ImmutableArray<Change> EndSaving() =>
+        Runs.All(member => member.Snapshot.Length > 0) ? ReleaseAndEnter(BackupPhase.Pruning, Runs) : [];
+
     private ImmutableArray<Change> RetryWithNewLineageId(Volume wiped, string error)
     {
-        _volumes.Put(wiped with { StoredDataId = run.Id }); // the run's ID becomes the copy's LineageId
+        _volumes.Put(WithLineageId(wiped, run.Id));
         // The other runs of a group are in progress, so a run in a group only repeats its step.
         return run.Group.Length > 0
             ? Enter(run.Phase, [run.WithWarning(error).WithWarning(ReplacedWarning(run))])
@@ -295,7 +291,9 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         + "or accept the current data with swarmnet volume backup --accept "
         + BackupCatalog.Arguments(member.Namespace, member.Volume));
 
-    private ImmutableArray<Change> BeginRestore(SnapshotHistory history)
+    // Restores, in the order of their steps
+
+    private ImmutableArray<Change> ChooseSnapshots(SnapshotHistory history)
     {
         BackupRun[] members;
         try
@@ -306,13 +304,13 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         {
             return Fail(e.Message);
         }
-        if (IsDump(members[0]) && !members[0].LoadsIntoNewVolume)
+        if (IsDump(members[0]) && !members[0].LoadsIntoNewVolume) // restores the dump in place
             return Enter(BackupPhase.Importing, members);
-        // A group is queued again to acquire all its locks at once, so that two operations cannot deadlock.
-        return members.Length > 1 ? ReleaseAndEnter(BackupPhase.Queued, members) : BeginRestoreToNewCopies(members);
+        // A group acquires all its locks at once, so that two operations cannot deadlock. Admit then continues.
+        return members.Length > 1 ? ReleaseAndEnter(BackupPhase.Queued, members) : CreateNewCopies(members);
     }
 
-    private ImmutableArray<Change> BeginRestoreToNewCopies(BackupRun[] members)
+    private ImmutableArray<Change> CreateNewCopies(BackupRun[] members)
     {
         if (state.Node(run.NodeId!.Value) is not { } node)
             return Fail("the node was removed");
@@ -327,18 +325,20 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         // Tasks on a down node are not awaited: they can only write to the copy that is being replaced.
         var reachable = Array.FindAll(active, IsReachable);
         if (reachable.Any(copy => !copy.Lock!.IsBroken && !VolumeLocks.AreUsersStopped(state, copy)))
-            return [];
+            return []; // still stopping; a broken lock means that the node has resumed the tasks, so waiting is futile
         var evictions = Suspensions.EvictMountingTasks(state, active, now);
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeLocks.UsersOf(state, copy).Any()))
-            return evictions;
+            return evictions; // waits until the evicted tasks have ended
         if (run.LoadsIntoNewVolume)
-            return run.CopiesFiles ? Enter(BackupPhase.Restoring, Runs) : BeginDumpLoad();
+            return run.CopiesFiles ? Enter(BackupPhase.Restoring, Runs) : StartTaskForDump();
         foreach (var member in Runs)
             VolumeCutover.Complete(_volumes, NewCopyOf(member)!, ActiveCopies(member));
         return EndRestore(Runs);
     }
 
-    private ImmutableArray<Change> BeginDumpLoad()
+    /// <summary>Starts a task on the new copy. If no service mounts the volume, a temporary clone of the service that
+    /// writes to the backed-up volume (<c>run.Source</c>) provides that task.</summary>
+    private ImmutableArray<Change> StartTaskForDump()
     {
         var oldCopies = ActiveCopies(run);
         if (oldCopies.Length > 1 || (oldCopies.Length == 0 && !run.UsesTemporaryService))
@@ -350,25 +350,38 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         return Enter(BackupPhase.Starting, [run]).AddRange(temporary);
     }
 
+    /// <summary>In the phase Starting: waits until the task on the new copy can load the dump.</summary>
+    public ImmutableArray<Change> AwaitTask()
+    {
+        if (CopyLoadingDump is not { } copy)
+            return Fail(ReplacedError);
+        var readiness = new LoadReadiness(state, run, copy, now);
+        if (readiness.ReasonToWait() is not { } reason)
+            return Enter(BackupPhase.Importing, [run]);
+        return readiness.FailureReason() is { } error ? Fail(error) : Wait(reason);
+    }
+
     private ImmutableArray<Change> EndRestore(BackupRun[] members)
     {
         foreach (var member in members)
             if (member.LineageId.Length > 0 && ActiveCopies(member) is [var copy] && copy.NodeId == member.NodeId)
-                _volumes.Put(copy with { StoredDataId = member.LineageId }); // sets the copy's LineageId
+                _volumes.Put(WithLineageId(copy, member.LineageId));
         return ReleaseAndEnter(BackupPhase.Succeeded, members.Select(WithUndoAdvice));
     }
 
     private BackupRun WithUndoAdvice(BackupRun member)
     {
-        var storedCopies = state.Volumes.StartingWith($"{EngineNames.Of(member.Namespace, member.Volume)}/");
-        var earlier = storedCopies.Select(pair => pair.Value).FirstOrDefault(copy => IsLockedBy(copy, member)
-            && IsReachable(copy) && CopiesOf(member).Any(updated => updated.Key == copy.Key && updated.IsStale));
+        var copiesBefore = state.Volumes.StartingWith($"{EngineNames.Of(member.Namespace, member.Volume)}/");
+        var earlier = copiesBefore.Select(pair => pair.Value).FirstOrDefault(copy => IsLockedBy(copy, member)
+            && IsReachable(copy) && CopiesOf(member).Any(after => after.Key == copy.Key && after.IsStale));
         return earlier is null || state.Format < Formats.Version05 ? member : member with
         {
             Note = "to return to the earlier data, scale the service to 0, and run swarmnet volume reset "
                 + $"--node {earlier.Hostname} --copy {earlier.EngineName} {EngineNames.Arguments(earlier.Name)}",
         };
     }
+
+    // Copies, locks and phase changes
 
     /// <returns>why the copy that the run reads or writes is unusable; null if it is usable</returns>
     private string? CopyProblemOf(BackupRun member)
@@ -381,6 +394,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             ? NodeProblemOf(state.Node(copy.NodeId), copy.Hostname)
             : "the volume was replaced during the backup";
     }
+
+    private static Volume WithLineageId(Volume copy, string lineageId) => copy with { StoredDataId = lineageId };
 
     private static VolumeLock LockOf(BackupRun member) => new()
     {
@@ -406,7 +421,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     private ImmutableArray<Change> ReleaseAndEnter(BackupPhase phase, IEnumerable<BackupRun> members)
     {
         IEnumerable<Change> taskChanges = [];
-        if (DumpTarget is { } loading)
+        if (CopyLoadingDump is { } loading)
             taskChanges = phase == BackupPhase.Succeeded
                 ? DumpLoads.Complete(state, _volumes, loading, now)
                 : DumpLoads.Undo(state, _volumes, loading, now);
@@ -417,7 +432,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             .AddRange(taskChanges).AddRange(TemporaryServices.Remove(state, run));
     }
 
-    /// <summary>Adds failure details and the downtime, which excludes Pruning. <c>run</c> has the old phase.</summary>
+    /// <summary>Adds the downtime and any failure details. <c>run.Phase</c> is the phase that is being left.</summary>
     private BackupRun WithOutcome(BackupRun member, bool hasFailed)
     {
         if (hasFailed && run is { Phase: BackupPhase.Importing, LoadsIntoNewVolume: false })

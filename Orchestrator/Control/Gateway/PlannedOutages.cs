@@ -19,9 +19,9 @@ public static class PlannedOutages
 
     /// <summary>Whether new TCP connections are queued, like HTTP requests. A queued connection waits until its client
     /// times out. An unschedulable replacement therefore counts only during an update, which has a deadline and may
-    /// free the old task's resources. Services created before version 0.4 get no queueing, because their clients may
-    /// rely on a refused connection. They are the services without <c>HasAutomaticOrder</c>.</summary>
-    public static bool QueuesConnections(StateSnapshot state, Service service) => service.Spec.HasAutomaticOrder
+    /// free the old task's resources. The clients of an older service may rely on a refused connection.</summary>
+    public static bool QueuesConnections(StateSnapshot state, Service service) =>
+        service.Spec.HasAutomaticOrder // this update setting marks the services created by version 0.4 or later
         && state.TasksOf(service.Id).Values.Any(task => IsStartingReplacement(task)
             && task.Status.State != TaskState.Running && MayServeSoon(state, service, task)
             && (!IsUnschedulable(task) || service.UpdateStatus is { IsInProgress: true }));
@@ -35,14 +35,14 @@ public static class PlannedOutages
 
     private static bool IsUnschedulable(ServiceTask task) => task is { NodeId: null, Status.Error.Length: > 0 };
 
-    /// <summary>A backup, restore or move suspends a task: it stops the task's containers. A resumed task may be ready
-    /// before it listens, and does not report when it listens again, so it counts for as long as it serves.</summary>
+    /// <summary>A backup, restore or move suspends a task by stopping its containers. Nothing reports when a resumed
+    /// task listens again, so it counts as interrupted for as long as it keeps serving.</summary>
     private static bool IsSuspendedOrResumed(ServiceTask task) =>
         task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal()
         && (task.Suspension is not null // requested now, whereas the status also keeps a past suspension
             || (task.Status.Suspension is not null && (task.Status.IsRestarting || task.Status.IsServing)));
 
-    private static bool IsLoadingDump(ServiceTask task) =>
+    private static bool IsLoadingDump(ServiceTask task) => // a task is isolated while it restores a database dump
         task is { IsIsolated: true, Desired: <= TaskState.Complete } && !task.Status.State.IsTerminal();
 
     /// <summary>The first task of a slot that does not listen yet.</summary>

@@ -8,15 +8,15 @@ namespace Orchestrator.Control.Queues;
 
 /// <summary>Chooses the tasks to preempt so that a pending task (the preemptor) gets its fair share.</summary>
 /// <remarks>A queue is a namespace under fair-share scheduling, as in Kueue. Its weighted share is its fraction of the
-/// cluster divided by its weight. For each victim, the victim's queue must keep its guaranteed amount and a minimum
-/// weighted share in at least one resource that the victim reserves. This prevents preemption loops: the victim's
-/// replacement would exceed both, so it cannot preempt in return.</remarks>
+/// cluster divided by its weight. A donor is a victim's queue. In at least one resource that the victim reserves, the
+/// donor must keep its guarantee and a minimum weighted share. This prevents preemption loops: the victim's replacement
+/// would take the donor above its guarantee and above that share, so it cannot preempt in return.</remarks>
 internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemptions, QueueShares shares)
 {
     /// <summary>The search ends when it has found this many nodes to choose from.</summary>
     private const int MaxPlans = 16;
 
-    /// <summary>The weighted share that victim queues keep: the fair one, or the preemptor's if higher.</summary>
+    /// <summary>The weighted share that donors keep: an equal share, or the preemptor queue's if higher.</summary>
     /// <returns>0 for a task within its guarantee; null if it may not preempt, or no queue has a surplus</returns>
     public double? MinDonorShareFor(PendingGroup pending)
     {
@@ -30,28 +30,28 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         return shares.All.Any(other => other != queue && other.HasSurplus(share)) ? share : null;
     }
 
-    /// <summary>Prefers a plan without victims, then victim queues with large shares, then fewer victims.</summary>
+    /// <summary>Prefers a plan without victims, then donors with large shares, then fewer victims.</summary>
     public EvictionPlan? Plan(PendingGroup pending, List<Candidate> nodes, double minShare)
     {
         foreach (var node in nodes)
             if (preemptions.PlanWithoutVictims(pending.Group, node) is { } free)
                 return free;
-        var queueShares = shares.All.Where(other => other != pending.Queue && other.HasSurplus(minShare))
+        var donorShares = shares.All.Where(other => other != pending.Queue && other.HasSurplus(minShare))
             .ToDictionary(queue => queue, queue => queue.RetainedShare()); // without tasks that are already stopping
-        var plans = nodes.Select(node => PlanOn(node, pending, queueShares, minShare)).OfType<EvictionPlan>();
-        return plans.Take(MaxPlans).OrderByDescending(plan => plan.Victims.Min(victim => queueShares[QueueOf(victim)]))
+        var plans = nodes.Select(node => PlanOn(node, pending, donorShares, minShare)).OfType<EvictionPlan>();
+        return plans.Take(MaxPlans).OrderByDescending(plan => plan.Victims.Min(victim => donorShares[QueueOf(victim)]))
             .ThenBy(plan => plan).FirstOrDefault();
     }
 
-    /// <summary>Adds victims, largest queue share first, until the task fits. Then drops redundant victims.</summary>
+    /// <summary>Adds victims, largest donor share first, until the task fits. Then drops redundant victims.</summary>
     private EvictionPlan? PlanOn(
-        Candidate node, PendingGroup pending, Dictionary<QueueShare, double> queueShares, double minShare)
+        Candidate node, PendingGroup pending, Dictionary<QueueShare, double> donorShares, double minShare)
     {
         var placedTasks = preemptions.PlacedTasks.Of(node.Node);
         var initial = preemptions.AllocatedBeforeVictims(pending.Preemptor, node);
         var (chosen, remaining) = (new List<PlacedTask[]>(), initial);
-        var candidates = placedTasks.Where(placed => queueShares.ContainsKey(QueueOf(placed)));
-        foreach (var placed in candidates.OrderByDescending(candidate => queueShares[QueueOf(candidate)]))
+        var candidates = placedTasks.Where(placed => donorShares.ContainsKey(QueueOf(placed)));
+        foreach (var placed in candidates.OrderByDescending(candidate => donorShares[QueueOf(candidate)]))
         {
             if (Fits(remaining))
                 break;
@@ -111,7 +111,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         });
     }
 
-    /// <summary>Whether the queue of the last victim set can afford to lose all victims chosen from it.</summary>
+    /// <summary>Whether the donor of the last victim set can afford to lose all victims chosen from it.</summary>
     private bool CanSpare(PlacedTask[][] victimSets, double minShare)
     {
         var queue = QueueOf(victimSets[^1][0]);

@@ -10,8 +10,8 @@ internal static class Replacement
         var replacements = progress.Replacements();
         foreach (var task in plan.Active)
         {
-            // An update or a move may have created the replacement already. If the update is still retrying that new
-            // task, which can take minutes, it does not count and the old task is restarted.
+            // An update or a move may have created the replacement already. A replacement that the update is still
+            // retrying does not count: the retries can take minutes, so the old task must be restarted meanwhile.
             var hasReplacement = progress.MustBeReplaced(task)
                 && replacements.TryGetValue(progress.SlotOf(task), out var next)
                 && !progress.RestartsDuringRetry(task, next);
@@ -22,9 +22,9 @@ internal static class Replacement
                 else
                     ReplaceEnded(plan, progress, task);
             }
-            else if (progress.IsAbandonedTask(task))
+            else if (progress.IsAbandonedTask(task)) // a new task that had not run yet when its update failed
             {
-                // The update failed before this task ran. The slot returns to the previous revision with no delay.
+                // The slot returns to the previous revision with no delay.
                 if (plan.TryStop(task, StopCause.Update)) // a disruption budget may reject the stop
                     CreateFor(plan, progress, task, RecordWithoutFailure(task, plan.Now) with { NotBefore = plan.Now });
             }
@@ -76,9 +76,9 @@ internal static class Replacement
         Replaces = task.Id,
         // A pending restart delay carries over.
         NotBefore = task.Restart is { } waiting && waiting.NotBefore > now ? waiting.NotBefore : now,
-        Failures = task.Restart?.Failures ?? 0, // consecutive failures
+        Failures = task.Restart?.Failures ?? 0, // consecutive restarts, for the backoff
         Attempts = task.Restart?.Attempts ?? [], // restarts within the restart policy's window
-        Failed = task.Restart?.Failed ?? 0, // failed tasks of this slot in a job's run
+        Failed = task.Restart?.Failed ?? 0, // only for jobs: the slot's failed tasks in this run
     };
 
     private static void Replace(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart)
@@ -87,7 +87,7 @@ internal static class Replacement
         CreateFor(plan, progress, task, restart);
     }
 
-    /// <summary>Creates the replacement, which records the time at which an update failed in this slot.</summary>
+    /// <summary>Creates the replacement. It inherits the time at which an update failed in this slot, if any.</summary>
     internal static void CreateFor(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart) =>
         plan.Create(
             task.SlotKey, progress.RevisionFor(task), restart with { UpdateFailedAt = progress.FailureToRecord(task) });

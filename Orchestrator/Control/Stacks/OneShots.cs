@@ -37,14 +37,14 @@ public static class OneShots
     public static List<ServiceTask> RunningIn(StateSnapshot state, string stack) =>
     [
         .. new StackObjects(state, stack).Services.Where(service => IsOneShot(state, service))
-            .SelectMany(service => state.TasksOf(service.Id).Values).Where(task => IsRunning(state, task)),
+            .SelectMany(service => state.TasksOf(service.Id).Values).Where(task => IsInProgress(state, task)),
     ];
 
     /// <returns>the running one-shot that the service waits for, and how to stop it; null if there is none</returns>
     public static string? AwaitedBy(StateSnapshot state, Service service)
     {
         foreach (var id in service.AwaitedTasks)
-            if (state.Task(id) is { } task && IsRunning(state, task))
+            if (state.Task(id) is { } task && IsInProgress(state, task))
                 return Describe(state, task);
         return null;
     }
@@ -71,21 +71,21 @@ public static class OneShots
     {
         var oneShots = new StackObjects(before, stack).Services.Where(service => IsOneShot(before, service)).ToList();
         var tasks = oneShots.SelectMany(service => before.TasksOf(service.Id).Values).ToList();
-        var runnable = tasks.FindAll(task => IsRunnable(before, task));
-        // Fails the transaction if the leader starts one of the idle tasks before the deployment is committed.
-        foreach (var idle in tasks.Where(IsUnfinished).Except(runnable))
-            yield return Change.Precondition(idle);
-        if (runnable.Count == 0)
+        var cleared = tasks.FindAll(task => IsClearedToStart(before, task));
+        // Fails the transaction if the leader clears another task to start before the deployment is committed.
+        foreach (var notCleared in tasks.Where(IsUnfinished).Except(cleared))
+            yield return Change.Precondition(notCleared);
+        if (cleared.Count == 0)
             yield break;
         var migrations = oneShots.Where(item => IsMigration(before, item)).Select(item => item.Id).ToHashSet();
         foreach (var service in new StackObjects(after, stack).Services)
         {
             var old = before.Service(service.Id);
-            var awaited = runnable.FindAll(task => task.ServiceId == service.Id || migrations.Contains(task.ServiceId));
+            var awaited = cleared.FindAll(task => task.ServiceId == service.Id || migrations.Contains(task.ServiceId));
             if (awaited.Count > 0 && (old is null ? IsOneShot(after, service) : ReplacesTasks(old, service)))
                 yield return Change.Update(service with
                 {
-                    AwaitedTasks = [.. awaited.Select(task => task.Id)], Job = WithAwaitedRuns(service, old, awaited),
+                    AwaitedTasks = [.. awaited.Select(task => task.Id)], Job = KeepRunsActive(service, old, awaited),
                 });
         }
     }
@@ -109,7 +109,7 @@ public static class OneShots
     /// <summary>The specs that depend on the service. If the service runs to completion, old revisions count too,
     /// because a rollback can drop the dependency on an unfinished migration.</summary>
     private static IEnumerable<ServiceSpec> DependentsOf(StateSnapshot state, Service service) => state.IndexEntries
-        .StartingWith(IndexKey.OnDependency(service.Namespace, service.Spec.Name))
+        .StartingWith(IndexKey.OnDependency(service.Namespace, service.Spec.Name)) // keys of services and revisions
         .Select(indexed => state.Services.GetValueOrDefault(indexed.Value)?.Spec
             ?? (RunsToCompletion(service.Spec) ? state.Revisions.GetValueOrDefault(indexed.Value)?.Spec : null))
         .OfType<ServiceSpec>();
@@ -120,8 +120,8 @@ public static class OneShots
         ? IsUnscheduledJob(next.Spec) && next.Job?.LastRun != old.Job?.LastRun
         : next.TemplateRevision != old.TemplateRevision || next.UpdateStatus?.StartedAt != old.UpdateStatus?.StartedAt;
 
-    /// <summary>Keeps the awaited job runs active. The job's new run would otherwise stop their tasks.</summary>
-    private static JobStatus? WithAwaitedRuns(Service service, Service? old, List<ServiceTask> awaited)
+    /// <summary>Keeps the job runs of the awaited tasks active. The job's new run would otherwise stop them.</summary>
+    private static JobStatus? KeepRunsActive(Service service, Service? old, List<ServiceTask> awaited)
     {
         if (service.Job is not { } job || old?.Job is not { } earlier)
             return service.Job;
@@ -130,14 +130,14 @@ public static class OneShots
         return job with { Runs = [.. job.Runs.Select(run => active.Find(item => item.Number == run.Number) ?? run)] };
     }
 
-    /// <summary>A task does not count if it has no node, or has an error before starting, as from a pull.</summary>
-    private static bool IsRunning(StateSnapshot state, ServiceTask task) => IsRunnable(state, task)
+    /// <summary>The task is cleared to start, has a node, and is not stuck on an error such as a failed pull.</summary>
+    private static bool IsInProgress(StateSnapshot state, ServiceTask task) => IsClearedToStart(state, task)
         && task.NodeId is not null && (task.Status.State >= TaskState.Starting || task.Status.Error.Length == 0);
 
     /// <summary>Whether the task runs, or may start without further permission from the managers.</summary>
-    private static bool IsRunnable(StateSnapshot state, ServiceTask task) =>
+    private static bool IsClearedToStart(StateSnapshot state, ServiceTask task) =>
         task.MayStart && IsUnfinished(task) && !NodeEviction.IsNodeLost(state, task);
 
     private static bool IsUnfinished(ServiceTask task) =>
-        task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal();
+        task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal(); // higher desired states stop the task
 }

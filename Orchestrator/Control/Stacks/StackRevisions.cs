@@ -6,11 +6,11 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>The revision history of one stack, like that of a Helm release. Pure; one instance per decision.</summary>
-/// <remarks>A revision is a snapshot of the stack's objects. It is unfinished while a client is still sending changes.
-/// After that, its <c>Deployment</c> tracks the rollout, and the revision has succeeded once all services were ready.
-/// A revision without a <c>Deployment</c> is untracked: it counts as succeeded unless it is marked as failed. An
-/// external revision holds changes made outside a deployment, such as by <c>service update</c>.</remarks>
+/// <summary>The revision history of one stack, like that of a Helm release. A revision is a snapshot of the stack's
+/// objects. Each service also has its own, separate revision number. Pure; one instance per decision.</summary>
+/// <remarks>From <see cref="Begin"/> to <see cref="Finish"/>, a client is sending changes and the revision is
+/// unfinished. Its <c>Deployment</c> then tracks the rollout, which has succeeded once all services were ready.
+/// A revision without a <c>Deployment</c>, as from version 0.4, has succeeded unless it is marked as failed.</remarks>
 /// <param name="state">the view of the stack's namespace</param>
 public sealed class StackRevisions(StateSnapshot state, string stack)
 {
@@ -34,7 +34,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
     /// <summary>Unlike a revision's stored flags, also infers a failure from the current state of services.</summary>
     public bool HasFailed(StackRevision revision) =>
-        revision.HasFailed || (IsNewestAndUntracked(revision) && Untracked.HasFailedUpdate(revision));
+        revision.HasFailed || (MustInferOutcome(revision) && LiveServices.HasFailedUpdate(revision));
 
     /// <summary>The number of the revision to which a rollback returns by default; null if there is none.</summary>
     public ulong? DefaultRollbackTarget
@@ -42,48 +42,48 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         get
         {
             // Repeating the command continues an incomplete rollback, instead of undoing it.
-            if (Newest is { RollbackTo: { } target } and ({ IsUnfinished: true } or { Deployment.WasReady: false }))
+            var isIncomplete = Newest is { IsUnfinished: true } or { Deployment.WasReady: false };
+            if (isIncomplete && Newest?.RollbackTo is { } target)
                 return target;
             var earlier = All.SkipLast(1).ToList();
-            return (earlier.FindLast(IsKnownGood) ?? earlier.FindLast(rev => !rev.HasFailed))?.Number;
+            return (earlier.FindLast(IsSafeRollbackTarget) ?? earlier.FindLast(rev => !rev.HasFailed))?.Number;
         }
     }
 
-    /// <summary>Whether other commands have changed the stack since its newest revision.</summary>
+    /// <summary>Whether commands such as <c>service update</c> changed the stack after its newest revision.</summary>
     public bool HasExternalChanges => Unfinished is null && DiffersFromCurrent(LastFinished);
 
     private IEnumerable<StackRevision> Finished => All.Where(revision => !revision.IsUnfinished);
 
     private StackRevision? LastFinished => All.LastOrDefault(revision => !revision.IsUnfinished);
 
-    private StackObjects Objects => new(state, stack);
-
-    private UntrackedRevisions Untracked => new(state, All);
+    private UntrackedRevisions LiveServices => new(state, All); // infers outcomes from the current services
 
     public static ulong NumberAfter(IReadOnlyList<StackRevision> all) => all.Count == 0 ? 1 : all[^1].Number + 1;
 
-    /// <summary>Compares the services, service names, backup policies, secrets and configs of two revisions. A removed
-    /// secret or config is no difference, because a deployment prunes those after it is recorded.</summary>
-    public static bool HaveSameObjects(StackRevision recorded, StackRevision current)
+    /// <summary>Compares the services, Kubernetes Services (<c>ServiceNames</c>), backup policies, secrets and configs.
+    /// A removed secret or config is no difference, because a deployment prunes those after its snapshot.</summary>
+    public static bool HaveSameObjects(StackRevision earlier, StackRevision current)
     {
-        var files = recorded.Files.ToDictionary(file => file.Id);
-        return AreSame(recorded.Services, current.Services, (a, b) => StackObjects.AreSame(a.Spec, b.Spec))
-            && AreSame(recorded.ServiceNames, current.ServiceNames, (a, b) => Canonical.Same(a, b))
-            && AreSame(recorded.BackupPolicies, current.BackupPolicies, (a, b) => Canonical.Same(a, b))
-            && current.Files.All(file => files.TryGetValue(file.Id, out var old) && Canonical.Same(old, file));
+        var secretsAndConfigs = earlier.Files.ToDictionary(item => item.Id);
+        return AreSame(earlier.Services, current.Services, (a, b) => StackObjects.AreSame(a.Spec, b.Spec))
+            && AreSame(earlier.ServiceNames, current.ServiceNames, (a, b) => Canonical.Same(a, b))
+            && AreSame(earlier.BackupPolicies, current.BackupPolicies, (a, b) => Canonical.Same(a, b))
+            && current.Files.All(item =>
+                secretsAndConfigs.TryGetValue(item.Id, out var old) && Canonical.Same(old, item));
 
         static bool AreSame<T>(ImmutableArray<T> left, ImmutableArray<T> right, Func<T, T, bool> equals) =>
             left.Length == right.Length && left.Zip(right).All(pair => equals(pair.First, pair.Second));
     }
 
-    /// <summary>Snapshots the stack's current objects into the revision, except those that it will prune.</summary>
+    /// <summary>Returns the revision with a snapshot of the stack's objects and images. Stores nothing.</summary>
     public StackRevision Record(StackRevision revision)
     {
-        var current = Objects.RecordIn(revision, revision.Deployment?.Removals);
-        return state.Format < Formats.Version05 ? current : DeployedImages.Record(current, LastFinished, All);
+        var snapshot = WithCurrentObjects(revision);
+        return state.Format < Formats.Version05 ? snapshot : DeployedImages.Record(snapshot, LastFinished, All);
     }
 
-    /// <summary>The history with inferred failures marked, and a new revision for any unrecorded changes.</summary>
+    /// <summary>The history with inferred failures marked, plus a snapshot if the stack has changed since.</summary>
     public List<StackRevision> WithCurrentState(DateTimeOffset now)
     {
         var history = Finished.Select(rev => IsFailedOrStuck(rev) ? AsFailed(rev) : rev).ToList();
@@ -92,14 +92,14 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         var current = Record(Unfinished ?? new StackRevision
         {
             Stack = stack, Namespace = state.Scope!, Meta = ObjectMeta.New(now), Number = NumberAfter(history),
-            IsExternal = true,
+            IsExternal = true, // the changes were made outside a deployment
         });
         var wasInterrupted = Unfinished is { RollbackTo: null }; // a deployment that its client never finished
-        history.Add(wasInterrupted || Untracked.HasFailedUpdate(current) ? AsFailed(current) : current);
+        history.Add(wasInterrupted || LiveServices.HasFailedUpdate(current) ? AsFailed(current) : current);
         return history;
 
         bool IsFailedOrStuck(StackRevision rev) =>
-            HasFailed(rev) || (IsNewestAndUntracked(rev) && Untracked.HasStuckUpdate(rev, now));
+            HasFailed(rev) || (MustInferOutcome(rev) && LiveServices.HasStuckUpdate(rev, now));
 
         static StackRevision AsFailed(StackRevision rev) => rev.HasFailed ? rev : rev with { HasFailed = true };
     }
@@ -115,25 +115,24 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     }
 
     /// <summary>Finishes the revision after the client's last change. Without changes, no revision is stored.</summary>
-    /// <param name="request">the new revision, without its number and objects</param>
     public IEnumerable<Change> Finish(StackRevision request)
     {
-        // Another command has begun since this rollback did, and has ended the rollback's revision.
-        if (request.RollbackTo is not null && Unfinished?.RollbackTo != request.RollbackTo)
+        var isSupersededRollback = request.RollbackTo is not null && Unfinished?.RollbackTo != request.RollbackTo;
+        if (isSupersededRollback) // another command has begun, and has already ended this rollback's revision
             return [];
         var history = Finished.ToList();
-        var current = Record(Unfinished ?? request with { Number = NumberAfter(history) });
-        if (!HaveSameObjects(LastFinished ?? new() { Stack = stack }, current))
-            history.Add(WithRolloutTracking(current));
-        else if (history.Count > 0 && IsRetry(history[^1]))
-            history[^1] = WithRolloutTracking(history[^1] with { HasFailed = false, Services = current.Services });
+        var snapshot = Record(Unfinished ?? request with { Number = NumberAfter(history) });
+        if (!HaveSameObjects(LastFinished ?? new() { Stack = stack }, snapshot))
+            history.Add(WithRolloutTracking(snapshot));
+        else if (history is [.., var last] && IsRetryOf(last)) // a retry reuses the stack revision
+            history[^1] = WithRolloutTracking(last with { HasFailed = false, Services = snapshot.Services });
         return Store(history);
 
-        // After an unsuccessful deployment, the same specs were written again: a service's own revision has changed.
-        bool IsRetry(StackRevision last) => last.Deployment is not { WasReady: true }
-            && last.Services.Zip(current.Services).Any(service => service.First.Revision != service.Second.Revision);
+        // A retry follows an unsuccessful rollout, and updates at least one service again with the same spec.
+        bool IsRetryOf(StackRevision attempt) => attempt.Deployment is not { WasReady: true }
+            && attempt.Services.Zip(snapshot.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
 
-        // Version 0.4 cannot store a Deployment, so its revisions stay untracked.
+        // Adds the Deployment, which managers of version 0.4 cannot store.
         StackRevision WithRolloutTracking(StackRevision revision) => state.Format < Formats.Version05
             ? revision
             : DeploymentLifecycle.WithDeployment(
@@ -160,7 +159,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         ulong?[] rollbackTargets =
         [
             revisions.SkipLast(1).LastOrDefault(rev => rev.HasSucceeded)?.Number,
-            revisions.SkipLast(1).LastOrDefault(IsKnownGood)?.Number,
+            revisions.SkipLast(1).LastOrDefault(IsSafeRollbackTarget)?.Number,
             revisions.LastOrDefault() is { HasSucceeded: false } newest ? newest.RollbackTo : null,
         ];
         var expired = revisions.Where(rev => !rev.IsUnfinished).SkipLast(MaxKept)
@@ -169,11 +168,15 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         return revisions.ExceptBy(expired.Select(rev => rev.Number), rev => rev.Number).ToList();
     }
 
-    /// <summary>The current state of the services reveals the outcome of only the newest revision.</summary>
-    private bool IsNewestAndUntracked(StackRevision rev) => rev.Deployment is null && rev.Number == Newest?.Number;
+    /// <summary>The snapshot omits the objects that the revision's deployment is about to prune.</summary>
+    private StackRevision WithCurrentObjects(StackRevision revision) =>
+        new StackObjects(state, stack).RecordIn(revision, revision.Deployment?.Removals);
+
+    /// <summary>Without a Deployment, the live services reveal the outcome, but only of the newest revision.</summary>
+    private bool MustInferOutcome(StackRevision rev) => rev.Deployment is null && rev.Number == Newest?.Number;
 
     /// <summary>The revision succeeded, and has no service version left over from an unsuccessful deployment.</summary>
-    private bool IsKnownGood(StackRevision revision)
+    private bool IsSafeRollbackTarget(StackRevision revision)
     {
         if (revision is not { RollbackTo: null, Deployment: { } deployment })
             return revision.HasSucceeded;
@@ -183,7 +186,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             && !untouched.Any(service => IsFromFailedDeployment(service.Spec, revision.Number));
     }
 
-    /// <summary>Ignores services that run to completion, because a rollback does not revert them.</summary>
+    /// <summary>Ignores services that run to completion, like jobs, because a rollback does not revert them.</summary>
     private bool IsFromFailedDeployment(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
         && LastDeploymentOf(spec.Name, before) is { HasSucceeded: false } failed
         && failed.Services.Any(old => old.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(old.Spec, spec));
@@ -191,21 +194,21 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     private StackRevision? LastDeploymentOf(string service, ulong before) =>
         All.LastOrDefault(rev => rev.Number < before && rev.Deployment?.Services.Contains(service) == true);
 
-    /// <summary>Whether the stack has changed since the revision was recorded. Pending prunes, automatic rollbacks and
+    /// <summary>Whether the stack has changed since the revision's snapshot. Pending prunes, automatic rollbacks and
     /// the removal of expired jobs do not count.</summary>
-    private bool DiffersFromCurrent(StackRevision? recorded)
+    private bool DiffersFromCurrent(StackRevision? earlier)
     {
-        recorded ??= new() { Stack = stack };
-        var current = Objects.RecordIn(recorded, recorded.Deployment?.Removals);
-        var ignored = recorded.Services.Where(IsExpiredOrRolledBack).Select(service => service.Spec.Name)
+        earlier ??= new() { Stack = stack };
+        var current = WithCurrentObjects(earlier);
+        var ignored = earlier.Services.Where(IsExpiredOrRolledBack).Select(service => service.Spec.Name)
             .ToHashSet(StringComparer.Ordinal);
-        return !HaveSameObjects(WithoutIgnored(recorded), WithoutIgnored(current));
+        return !HaveSameObjects(WithoutIgnored(earlier), WithoutIgnored(current));
 
         StackRevision WithoutIgnored(StackRevision revision) =>
             revision with { Services = revision.Services.RemoveAll(service => ignored.Contains(service.Spec.Name)) };
 
         bool IsExpiredOrRolledBack(RecordedService service) => state.ServiceNamed(service.Spec.Name) is null
             ? ServiceOptions.TimeToLive.IsSet(service.Spec)
-            : Untracked.WasRolledBack(service);
+            : LiveServices.WasRolledBack(service);
     }
 }

@@ -17,35 +17,35 @@ public static class Suspensions
 
     /// <summary>Suspends the tasks that mount the copies. Tasks that have not started, or whose node is older than
     /// version 0.4, are evicted instead.</summary>
-    /// <param name="permit">stops tasks like the Kubernetes Eviction API, enforcing their disruption budgets</param>
+    /// <param name="evictor">stops tasks like the Kubernetes Eviction API, enforcing their disruption budgets</param>
     public static ImmutableArray<Change> StopMountingTasks(
-        StateSnapshot state, IEnumerable<Volume> copies, VolumeLock volumeLock, StopPermit permit, DateTimeOffset now)
+        StateSnapshot state, IEnumerable<Volume> copies, VolumeLock volumeLock, StopPermit evictor, DateTimeOffset now)
     {
         var stopped = new SortedDictionary<string, ServiceTask>(StringComparer.Ordinal);
         foreach (var copy in copies.Select(copy => copy with { Lock = volumeLock }))
             foreach (var mountingTask in ActiveTasksMounting(state, copy))
             {
                 if (!CanSuspend(state, mountingTask))
-                    stopped.TryAdd(mountingTask.Key, permit.Evict(mountingTask, VolumeLocks.ReasonOf(copy)!));
+                    stopped.TryAdd(mountingTask.Key, evictor.Evict(mountingTask, VolumeLocks.ReasonOf(copy)!));
                 else
                     foreach (var task in WithDependents(state, mountingTask))
-                        stopped[task.Key] = Suspend(stopped.GetValueOrDefault(task.Key, task), copy, permit, now);
+                        stopped[task.Key] = Suspend(stopped.GetValueOrDefault(task.Key, task), copy, evictor, now);
             }
         return [.. stopped.Values.Select(Change.Update)];
     }
 
-    /// <summary>Evicts the suspended tasks before the cutover to another copy of the volume. A task that resumes may
-    /// change the data, and sets <see cref="VolumeLock.IsBroken"/>. Once all have ended, that flag is final.</summary>
+    /// <summary>Evicts the suspended tasks before the cutover to another copy of the volume. Until they have ended, one
+    /// of them could still resume, write to the old copy, and set <see cref="VolumeLock.IsBroken"/>.</summary>
     /// <returns>empty if all of them are evicted already</returns>
     public static ImmutableArray<Change> EvictMountingTasks(
         StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
     {
-        var permit = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
+        var evictor = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
         var evicted =
             from copy in copies
             where copy.Lock is { StopsTasks: true }
             from task in ActiveTasksMounting(state, copy).Where(KeepsSlot)
-            select permit.Evict(task, VolumeLocks.ReasonOf(copy)!);
+            select evictor.Evict(task, VolumeLocks.ReasonOf(copy)!);
         return [.. evicted.DistinctBy(task => task.Id).Select(Change.Update)];
     }
 
@@ -55,13 +55,13 @@ public static class Suspensions
     /// <summary>The node has resumed the task although the suspension has not ended.</summary>
     public static bool HasResumed(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) == SuspensionPhase.Resumed;
 
-    /// <summary>The task has not ended, and is not about to be replaced.</summary>
+    /// <summary>The task has not ended, and need not stop now. A graceful eviction stops it only later.</summary>
     public static bool KeepsSlot(ServiceTask task) =>
         task is { Desired: <= TaskState.Complete, Eviction: null or { IsGraceful: true } }
         && !task.Status.State.IsTerminal();
 
     public static bool AreSupportedBy(Node? node) =>
-        node is not null && node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety);
+        node is not null && node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety); // version 0.4 or later
 
     /// <summary>The copies that the task was suspended for, except those that are stale or being removed.</summary>
     public static Volume[] CopiesOf(StateSnapshot state, ServiceTask task) =>
@@ -88,7 +88,7 @@ public static class Suspensions
     private static bool HasStarted(ServiceTask task) => task.Status
         is { State: TaskState.Running } or { Container.Pid: > 0 } or { Restarts: > 0 } or { Suspension: not null };
 
-    private static ServiceTask Suspend(ServiceTask task, Volume copy, StopPermit permit, DateTimeOffset now)
+    private static ServiceTask Suspend(ServiceTask task, Volume copy, StopPermit evictor, DateTimeOffset now)
     {
         var suspension = task.Suspension;
         if (suspension is null || HasResumed(task))
@@ -99,6 +99,6 @@ public static class Suspensions
                 At = now,
                 Limit = copy.Lock!.MaxDowntime < Lease ? copy.Lock.MaxDowntime.Value : Lease,
             };
-        return permit.Suspend(task, suspension with { Volumes = [.. suspension.Volumes.Union([copy.EngineName])] });
+        return evictor.Suspend(task, suspension with { Volumes = [.. suspension.Volumes.Union([copy.EngineName])] });
     }
 }

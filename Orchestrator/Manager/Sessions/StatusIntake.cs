@@ -75,8 +75,8 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
             last.Session.TrySend(new StatusAck { Number = last.Report.Number });
     }
 
-    /// <summary>While it waits, marks tasks as running once their min-ready period has ended. This is done here because
-    /// a separate loop could overwrite newer reports.</summary>
+    /// <summary>While it waits, replays the "running" report of each task in <see cref="_awaitingMinReady"/>, which is
+    /// stored once the period has ended. A separate loop could overwrite newer reports.</summary>
     private async Task<bool> WaitForReportsAsync(CancellationToken ct)
     {
         var arrival = _queue.Reader.WaitToReadAsync(ct).AsTask();
@@ -229,7 +229,7 @@ internal static class StatusDecision
                 continue;
             var status = LeaderMinReady.Apply(state, task, Sanitize(report.Update.Status, state.Format), now);
             // A task that ends before its node confirms the min-ready period must fail the update, even if the report
-            // is late. Setting WithFallback keeps AwaitsMinReady true in the terminal status, which records that.
+            // is late. So the terminal status keeps AwaitsMinReady, which is stored as the value WithFallback.
             if (task.Status.AwaitsMinReady && status.State.IsTerminal())
                 status = status with { StoredMinReady = MinReadyKind.WithFallback };
             if (Supersedes(task.Status, status))
@@ -262,8 +262,8 @@ internal static class StatusDecision
     private static bool AgentsMayReport(TaskState state) =>
         state is (>= TaskState.Accepted and <= TaskState.Rejected) or TaskState.Orphaned && Enum.IsDefined(state);
 
-    /// <summary>Truncates long values, and clears each field that is newer than the cluster's format version.</summary>
-    private static TaskStatus Sanitize(TaskStatus status, int format) => status with
+    /// <summary>Truncates long values, and clears each field that is newer than the cluster's schema version.</summary>
+    private static TaskStatus Sanitize(TaskStatus status, int format) => status with // Formats names the versions
     {
         Notice = format < Formats.Images ? "" : Sanitize(status.Notice),
         Suspension = format < Formats.DataSafety || status.Suspension is not { } suspension

@@ -35,10 +35,12 @@ internal sealed record DesiredNetworkState(
 }
 
 /// <summary>Reconciles the kernel's network configuration with the desired state. The router is the network namespace
-/// for overlay traffic, and a VXLAN device connects it to other nodes. <see cref="ApplyAsync"/> handles the router and
-/// its routes, rules and conntrack entries. <see cref="MaintainAsync"/> does the slow work that only new tasks wait
-/// for. All calls except <see cref="MaintainAsync"/> must be serialized.</summary>
-internal sealed partial class NetworkReconciler : IDisposable
+/// for overlay traffic, and a VXLAN device connects it to other nodes.</summary>
+/// <remarks>Two loops call this class, and both periodically set <c>fullCheck</c> to resync. <see cref="ApplyAsync"/>
+/// writes devices, routes, rules and conntrack entries. <see cref="MaintainAsync"/> does the slow setup that only new
+/// tasks wait for. All calls except <see cref="MaintainAsync"/> must be serialized.</remarks>
+internal sealed partial class NetworkReconciler(
+    NetworkTools tools, NodeNetworkSettings settings, RouterNamespace netns, ILogger logger) : IDisposable
 {
     /// <summary>The kernel removes IPv6 from a device with a smaller MTU.</summary>
     private const int MinIpv6Mtu = 1280;
@@ -48,79 +50,58 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
 
-    private readonly NetworkTools _tools;
-    private readonly NodeNetworkSettings _settings;
-    private readonly ILogger _logger;
-    private readonly HostFirewall _firewall;
-    private readonly PortReserver _portReserver;
-    private readonly Router _router;
-    private readonly Tunnel _tunnel;
-    private readonly Uplink _uplink;
-    private readonly HelperLauncher _helper; // the process that serves DNS and the Docker network driver
-    private readonly ClientFlows _flows; // the router's conntrack entries
-    private readonly HostUdpFlows _udpFlows;
-    private readonly ExtraRoutes _extraRoutes;
-    private readonly NetlinkMonitor _routingChanges;
-    private readonly NetlinkMonitor _ruleChanges;
-    private readonly RepairSchedule _repairs = new();
+    private readonly HostFirewall _firewall = new(tools, settings);
+    private readonly PortReserver _portReserver = new(settings.HostNetns);
+    private readonly Router _router = new(tools, settings, netns);
+    private readonly Tunnel _tunnel = new(tools, settings);
+    private readonly Uplink _uplink = new(tools, settings, netns.Path);
+
+    /// <summary>Launches the helper process, which serves DNS and the Docker network driver.</summary>
+    private readonly HelperLauncher _helper = new(
+        new HelperOptions(settings.Directory, settings.DnsTableFile, netns.Path, settings.Plugin, settings.Resolvers)
+        {
+            ProxyDirectory = settings.ProxyDirectory,
+        },
+        settings.Binary, TimeProvider.System);
+
+    private readonly ClientFlows _conntrack = new(tools, netns.Path, settings.ResetDelay, TimeProvider.System);
+    private readonly HostUdpFlows _udpFlows = new(tools, settings);
+    private readonly ExtraRoutes _extraRoutes = new(tools, netns.Path);
+    private readonly NetlinkMonitor _routingChanges = NetlinkMonitor.ForRouting(settings.HostNetns);
+    private readonly NetlinkMonitor _ruleChanges = NetlinkMonitor.ForNftables(settings.HostNetns);
+    private readonly RepairSchedule _driftChecks = new();
 
     /// <summary>Chains of removed networks, which interfaces may still use.</summary>
     private readonly HashSet<string> _obsoleteChains = [];
 
-    /// <summary>The router's current state; null if unknown.</summary>
-    private RouterState? _routerState;
+    /// <summary>The router's routes and rules as last written. If null, all of them are written again.</summary>
+    private RouterState? _appliedRouter;
 
-    /// <summary>The last state that was fully applied; null if unknown.</summary>
+    /// <summary>The last state that was fully applied; null at the start, and after a failure or removal.</summary>
     private volatile DesiredNetworkState? _applied;
 
     /// <summary>The last view for which conntrack entries were updated; null until this process has done so.</summary>
     private NetworkView? _conntrackView;
     private LocalPortPlan _hostPorts = LocalPortPlan.Empty;
 
-    /// <summary>Incremented when maintenance is needed: for a new router, VXLAN device, subnet or policy.</summary>
-    private volatile int _maintenanceRequested = 1;
+    /// <summary>A new router, VXLAN device, subnet or policy increments this, so that the slow setup reruns.</summary>
+    private volatile int _setupGeneration = 1;
 
-    /// <summary>The value of the counter above when the last completed <see cref="MaintainAsync"/> began.</summary>
-    private volatile int _maintenanceCompleted;
+    private volatile int _completedSetupGeneration;
 
-    /// <summary>The inputs of the last repair of the router's nftables sets.</summary>
-    private (DesiredNetworkState? Desired, string Links, string Resolvers) _lastSetRepairInputs;
+    /// <summary>The inputs from which the router's nftables sets were last written.</summary>
+    private (DesiredNetworkState? Desired, string Links, string Resolvers) _nftSetInputs;
     private string _hostRules = ""; // the host's nftables rules, as last written
-    private string _hostListing = ""; // as nft listed them then, to detect external changes; empty if unknown
+    private string _hostListing = ""; // nft's output after that write, to detect drift; empty if unknown
     private string _dnsTable = "";
     private VxlanSpec? _vxlan;
 
-    private NetworkReconciler(
-        NetworkTools tools, NodeNetworkSettings settings, RouterNamespace netns, ILogger logger)
-    {
-        (_tools, _settings, _logger) = (tools, settings, logger);
-        _firewall = new HostFirewall(tools, settings);
-        _portReserver = new PortReserver(settings.HostNetns);
-        _router = new Router(tools, settings, netns);
-        _tunnel = new Tunnel(tools, settings);
-        _uplink = new Uplink(tools, settings, netns.Path);
-        _helper = new HelperLauncher(
-            new HelperOptions(
-                settings.Directory, settings.DnsTableFile, netns.Path, settings.Plugin, settings.Resolvers)
-            {
-                ProxyDirectory = settings.ProxyDirectory,
-            },
-            settings.Binary, TimeProvider.System);
-        _flows = new ClientFlows(tools, netns.Path, settings.ResetDelay, TimeProvider.System);
-        _udpFlows = new HostUdpFlows(tools, settings);
-        _extraRoutes = new ExtraRoutes(tools, netns.Path);
-        _routingChanges = NetlinkMonitor.ForRouting(settings.HostNetns);
-        _ruleChanges = NetlinkMonitor.ForNftables(settings.HostNetns);
-        Connector = new Connector(tools, netns.Path, Environment.ProcessId);
-        Policies = new PolicyEnforcer(tools, netns.Path, logger);
-        Proxy = new ProxyReconciler(tools, settings, netns.Path, TimeProvider.System, logger);
-    }
+    /// <summary>Connects containers to the router with veth pairs.</summary>
+    internal Connector Connector { get; } = new(tools, netns.Path, Environment.ProcessId);
 
-    internal Connector Connector { get; } // connects containers to the router with veth pairs
+    internal PolicyEnforcer Policies { get; } = new(tools, netns.Path, logger);
 
-    internal PolicyEnforcer Policies { get; }
-
-    internal ProxyReconciler Proxy { get; }
+    internal ProxyReconciler Proxy { get; } = new(tools, settings, netns.Path, TimeProvider.System, logger);
 
     /// <summary>The redirection to the service mesh's proxy that the router's rules currently implement.</summary>
     internal MeshRedirect Mesh { get; private set; } = MeshRedirect.None;
@@ -136,10 +117,10 @@ internal sealed partial class NetworkReconciler : IDisposable
     internal ImmutableArray<string> PortConflicts { get; private set; } = [];
 
     /// <summary>Tasks may join: the router's helper is running, and the host's firewall is open.</summary>
-    internal bool IsMaintained => _maintenanceCompleted == _maintenanceRequested;
+    internal bool IsMaintained => _completedSetupGeneration == _setupGeneration;
 
     /// <summary>TCP resets remain: call <see cref="ApplyAsync"/> after <see cref="ResetSchedule.Interval"/>.</summary>
-    internal bool HasPendingResets => _applied is not null && _flows.HasPendingResets;
+    internal bool HasPendingResets => _applied is not null && _conntrack.HasPendingResets;
 
     internal static async Task<NetworkReconciler> CreateAsync(
         NetworkTools tools, NodeNetworkSettings settings, ILogger logger, CancellationToken ct)
@@ -150,37 +131,37 @@ internal sealed partial class NetworkReconciler : IDisposable
         return reconciler;
     }
 
-    /// <param name="fullCheck">also look for routes and rules that other programs have changed</param>
+    /// <param name="fullCheck">also clean up, and revert drift: changes by other programs</param>
     /// <param name="onRouted">called as soon as the router has the routes and rules, even if a later part fails</param>
     /// <exception cref="NetworkException">applying failed; the next call starts from scratch</exception>
     internal async Task ApplyAsync(DesiredNetworkState desired, bool fullCheck, Action onRouted, CancellationToken ct)
     {
         try
         {
-            var repair = fullCheck && IsRepairDue(); // a repair starts many processes, so it runs only when due
-            if (_routerState is null || repair || !SamePeers(_applied?.View, desired.View))
+            var checksDrift = fullCheck && IsDriftCheckDue(); // the check starts many processes, so it is often skipped
+            if (_appliedRouter is null || checksDrift || !SamePeers(_applied?.View, desired.View))
                 await EnsureRouterAsync(desired.View, ct);
             // Network policies come first, so that each allowed caller is in the allow-lists before it has a route.
-            await Policies.FilterAsync(desired, isUnknown: _routerState is null, ct);
+            await Policies.FilterAsync(desired, isUnknown: _appliedRouter is null, ct);
             _hostPorts = _hostPorts.Next(desired.Published);
             await RouteAsync(desired, fullCheck, onRouted, ct);
-            await PublishAsync(desired, fullCheck, repair, ct);
+            await PublishAsync(desired, fullCheck, checksDrift, ct);
             await _tunnel.RemoveLegacyAsync(ct);
             await _uplink.ReleaseAsync(ct); // remove old addresses only after the host's rules use the new ones
-            if (repair)
-                _repairs.Complete(DrainNotifications());
-            await Policies.ShapeAsync(desired.View, Mtu, ct);
+            if (checksDrift)
+                _driftChecks.Complete(DrainNotifications());
+            await Policies.ShapeAsync(desired.View, Mtu, ct); // traffic shaping, for bandwidth limits
             if (fullCheck)
                 await DeleteObsoleteChainsAsync(ct);
-            var needsMaintenance =
+            var needsSetup =
                 HasNewSubnets(desired.View) || PolicyEnforcer.HavePoliciesChanged(_applied?.View, desired.View);
             _applied = desired;
-            if (needsMaintenance)
-                _maintenanceRequested++;
+            if (needsSetup)
+                _setupGeneration++;
         }
         catch
         {
-            (_routerState, _applied, _hostListing) = (null, null, "");
+            ForgetAppliedState();
             throw;
         }
     }
@@ -190,7 +171,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     /// <returns>the applied view; null if it is unknown, in which case nothing was done</returns>
     internal async Task<NetworkView?> MaintainAsync(bool fullCheck, CancellationToken ct)
     {
-        var requested = _maintenanceRequested;
+        var generation = _setupGeneration;
         if (_applied is not { View: var view } desired)
             return null;
         await _extraRoutes.AddAsync(view.Networks.Values, ct);
@@ -200,15 +181,15 @@ internal sealed partial class NetworkReconciler : IDisposable
             return view;
         }
         await Task.WhenAll(_helper.EnsureAsync(ct), _firewall.OpenAsync(TunneledPort(view), ct));
-        var resolvers = DnsServers.NftSetScript(_settings.Resolvers);
+        var resolvers = DnsServers.NftSetScript(settings.Resolvers);
         var inputs = (desired, string.Join(' ', _router.ReadDeviceNames()), resolvers);
-        if (!IsMaintained || inputs != _lastSetRepairInputs)
+        if (!IsMaintained || inputs != _nftSetInputs)
         {
-            await Connector.RepairAsync(ct);
-            await _tools.RunAsync(_router.Netns, Nft, resolvers, ct);
-            _lastSetRepairInputs = inputs;
+            await Connector.RepairAsync(ct); // updates the sets after container interfaces have disappeared
+            await tools.RunAsync(_router.Netns, Nft, resolvers, ct);
+            _nftSetInputs = inputs;
         }
-        _maintenanceCompleted = requested;
+        _completedSetupGeneration = generation;
         return view;
     }
 
@@ -220,20 +201,21 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         if (!await _router.IsFreeAsync(ct))
             return;
-        (_routerState, _applied, _hostListing, _vxlan) = (null, null, "", null);
+        ForgetAppliedState();
+        _vxlan = null;
         _portReserver.Reserve([], refresh: false);
-        if (Directory.Exists(_settings.Directory))
+        if (Directory.Exists(settings.Directory))
             await _helper.StopAsync();
         await Proxy.RemoveAsync(ct);
         await _router.RemoveAsync(ct);
         await _tunnel.RemoveAsync(await DevicesAsync(ct), ct);
         await _firewall.CloseAsync(ct);
-        await new HostForwarding(_tools, _settings).RestoreAsync(ct);
-        await _tools.RunAsync(
-            _settings.HostNetns, Nft, $"add table {HostRules.Table}\ndelete table {HostRules.Table}\n", ct);
-        File.Delete(_settings.DnsTableFile);
-        if (Directory.Exists(_settings.Directory))
-            Directory.Delete(_settings.Directory, recursive: true);
+        await new HostForwarding(tools, settings).RestoreAsync(ct);
+        await tools.RunAsync(
+            settings.HostNetns, Nft, $"add table {HostRules.Table}\ndelete table {HostRules.Table}\n", ct);
+        File.Delete(settings.DnsTableFile);
+        if (Directory.Exists(settings.Directory))
+            Directory.Delete(settings.Directory, recursive: true);
     }
 
     public void Dispose()
@@ -245,12 +227,14 @@ internal sealed partial class NetworkReconciler : IDisposable
         _ruleChanges.Dispose();
     }
 
-    private bool IsRepairDue()
+    private void ForgetAppliedState() => (_appliedRouter, _applied, _hostListing) = (null, null, "");
+
+    private bool IsDriftCheckDue()
     {
         // During boot, enabling IP forwarding waits for the Docker engine. No event signals the end of that wait.
         var isBooting =
-            Environment.TickCount64 < (_settings.EngineBootTime + (3 * _settings.CheckInterval)).TotalMilliseconds;
-        return _repairs.IsDue(DrainNotifications()) || isBooting || !_router.IsIntact() || !_uplink.IsConverged();
+            Environment.TickCount64 < (settings.EngineBootTime + (3 * settings.CheckInterval)).TotalMilliseconds;
+        return _driftChecks.IsDue(DrainNotifications()) || isBooting || !_router.IsIntact() || !_uplink.IsConverged();
     }
 
     private bool HasNewSubnets(NetworkView view) => view.Networks.Any(network => network.Value.ExtraSubnets.Length
@@ -261,12 +245,12 @@ internal sealed partial class NetworkReconciler : IDisposable
     /// <summary>Creates or repairs the router, and its connections to the host and to other nodes.</summary>
     private async Task EnsureRouterAsync(NetworkView view, CancellationToken ct)
     {
-        var text = view.Nodes.TryGetValue(view.Self, out var self) ? self.Address : _settings.DataAddress;
+        var text = view.Nodes.TryGetValue(view.Self, out var self) ? self.Address : settings.DataAddress;
         if (!IPAddress.TryParse(text, out var address))
             throw new NetworkException("the managers have not sent this node's address yet");
         var devices = await DevicesAsync(ct);
         var (mtu, taskMtu) = MtusOf(
-            await UnderlayMtu.ReadAsync(_tools, _settings.HostNetns, view, address, devices, ct), view, address);
+            await UnderlayMtu.ReadAsync(tools, settings.HostNetns, view, address, devices, ct), view, address);
         var local = devices.Any(device => device.Addresses.Contains(address)) ? address : null; // null behind NAT
         var link = new VxlanSpec(view.Self, DataTransport.PortOf(view), local, taskMtu);
 
@@ -275,7 +259,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         var keepsVxlan = link.CanReuse(observed.VxlanAlias);
         if (observed.VxlanAlias is not null && !keepsVxlan)
         {
-            await TryRemoveAsync(Nft, RouterRules.DropWithoutLink, ct);
+            await TryRemoveAsync(Nft, RouterRules.DropWithoutLink, ct); // drops packets meanwhile, so clients retry
             await _router.DeleteVxlanAsync(ct);
         }
         await _tunnel.ApplyAsync(view, address, mtu, devices, ct);
@@ -285,11 +269,11 @@ internal sealed partial class NetworkReconciler : IDisposable
         else if (observed.VxlanAlias != $"{link}")
             await _router.SetVxlanMtuAsync(link, ct);
         if (!observed.Exists || !keepsVxlan)
-            (_routerState, _maintenanceRequested) = (null, _maintenanceRequested + 1); // apply everything again
+            (_appliedRouter, _setupGeneration) = (null, _setupGeneration + 1); // apply everything again
         if (!observed.Exists)
-            LogRouterCreated(_logger, _router.Netns);
+            LogRouterCreated(logger, _router.Netns);
         else if (!observed.IsUp || string.IsNullOrEmpty(observed.VxlanAlias))
-            LogRouterRepaired(_logger);
+            LogRouterRepaired(logger);
         (_vxlan, DeviceMtu) = (link, mtu);
     }
 
@@ -310,25 +294,26 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         var taskMtu = VxlanSpec.MtuOver(
             DataTransport.Encrypts(view) ? mtu - DataTransport.Overhead : mtu, address.AddressFamily);
-        return _settings.HasIpv6 && taskMtu < MinIpv6Mtu ? (mtu + MinIpv6Mtu - taskMtu, MinIpv6Mtu) : (mtu, taskMtu);
+        return settings.HasIpv6 && taskMtu < MinIpv6Mtu ? (mtu + MinIpv6Mtu - taskMtu, MinIpv6Mtu) : (mtu, taskMtu);
     }
 
     private async Task<ImmutableArray<HostDevice>> DevicesAsync(CancellationToken ct) =>
-        HostDevice.Read(await _tools.RunAsync(_settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct));
+        HostDevice.Read(await tools.RunAsync(settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct));
 
     /// <summary>Adds routes first, then the rules that use them, and removes unused routes last.</summary>
     private async Task RouteAsync(DesiredNetworkState desired, bool fullCheck, Action onRouted, CancellationToken ct)
     {
         var mesh = Proxy.Mesh;
-        var desiredRouter = RouterState.Of(desired.View, desired.Networks, _hostPorts.Ports, _settings.HasIpv6, mesh);
-        var before = _routerState is null
+        var desiredRouter = RouterState.Of(desired.View, desired.Networks, _hostPorts.Ports, settings.HasIpv6, mesh);
+        var before = _appliedRouter is null
             ? await _router.ListLeftoversAsync(ct)
-            : new RouterLeftovers([], _routerState.Routes);
-        // A node redirects a stopping task's clients to another task. They keep using the old address and its route.
-        var keptRoutes = desiredRouter.KeepRoutesToRemovedTasks(before.Routes);
-        var change = _routerState is null
+            : new RouterLeftovers([], _appliedRouter.Routes);
+        // A removed task's address lingers: its node redirects the clients to another task, but their connections keep
+        // the old address. The route therefore stays until DrainConnectionsAsync finds it unused.
+        var lingeringAddresses = desiredRouter.KeepRoutesToRemovedTasks(before.Routes);
+        var change = _appliedRouter is null
             ? RouterChange.FromScratch(before.Chains, before.Routes, desiredRouter)
-            : RouterChange.Between(_routerState, desiredRouter);
+            : RouterChange.Between(_appliedRouter, desiredRouter);
         await RunInRouterAsync(["bridge", "-batch", "-"], change.Forwarding, ct);
         await RunInRouterAsync(["ip", "-batch", "-"], change.Routes, ct);
         await RunInRouterAsync(Nft, change.Rules, ct);
@@ -337,25 +322,12 @@ internal sealed partial class NetworkReconciler : IDisposable
         WriteDnsTable(desired);
         if (change.Cleanup.Length > 0)
             await TryRemoveAsync(["ip", "-force", "-batch", "-"], change.Cleanup, ct);
-        _routerState = desiredRouter;
+        _appliedRouter = desiredRouter;
         _obsoleteChains.ExceptWith(desiredRouter.Chains.Keys);
         _obsoleteChains.UnionWith(change.RemovedChains);
-        await UpdateConntrackAsync(desired, desiredRouter, keptRoutes, fullCheck, ct);
-    }
-
-    /// <summary>New rules affect only new connections, so existing conntrack entries must be updated too.</summary>
-    private async Task UpdateConntrackAsync(
-        DesiredNetworkState desired, RouterState state, HashSet<IPAddress> keptRoutes, bool fullCheck,
-        CancellationToken ct)
-    {
+        // New rules affect only new connections, so existing conntrack entries must be updated too.
         await ResetStaleUdpFlowsAsync(desired.View, ct);
-        var primaries = PrimaryRoutes.Moved(_conntrackView, desired.View);
-        var mayHaveUnusedRoutes = fullCheck && keptRoutes.Count > 0;
-        if (HaveTasksStoppedServing(desired.View) || primaries.Count > 0 || _flows.HasPendingResets
-            || mayHaveUnusedRoutes)
-            await DrainConnectionsAsync(desired, state, keptRoutes, primaries, ct);
-        else
-            _conntrackView = desired.View;
+        await DrainConnectionsAsync(desired, desiredRouter, lingeringAddresses, fullCheck, ct);
     }
 
     private async Task DeleteObsoleteChainsAsync(CancellationToken ct)
@@ -365,30 +337,31 @@ internal sealed partial class NetworkReconciler : IDisposable
                 _obsoleteChains.Remove(chain);
     }
 
-    /// <summary>Deletes the UDP conntrack entries of removed published ports and of changed service names (the
-    /// equivalent of Kubernetes Services). Otherwise a continuous sender would keep reaching the old target.</summary>
+    /// <summary>Deletes the UDP conntrack entries of removed published ports and of changed Kubernetes Services
+    /// (<c>view.Names</c>). Otherwise a continuous sender would keep reaching the old target.</summary>
     private async Task ResetStaleUdpFlowsAsync(NetworkView view, CancellationToken ct)
     {
         if (ReferenceEquals(_conntrackView?.Names, view.Names)
             && ReferenceEquals(_conntrackView.Services, view.Services))
             return;
-        var changedVips = AddressesOf((_conntrackView ?? view).Names.Values
-            .Where(old => _conntrackView is null || HasTargetChanged(old, view.Names.GetValueOrDefault(old.Id)))
-            .Select(name => name.Address).OfType<NetworkAddress>());
+        var previous = _conntrackView ?? view;
+        var changedKubeServices = previous.Names.Values
+            .Where(old => _conntrackView is null || HasTargetChanged(old, view.Names.GetValueOrDefault(old.Id)));
+        var changedVips = AddressesOf(changedKubeServices.Select(service => service.Address).OfType<NetworkAddress>());
         // The pods of a Kubernetes workload keep running when it loses a published port.
-        var removedPorts = (_conntrackView ?? view).Services.Values
+        var removedPorts = previous.Services.Values
             .SelectMany(old => UdpPorts(old).Except(UdpPorts(view.Services.GetValueOrDefault(old.Id.Value))))
             .ToHashSet();
         if (changedVips.Count == 0 && removedPorts.Count == 0)
             return;
         try
         {
-            foreach (var family in Conntrack.Families(_settings.HasIpv6))
-                await _flows.ResetUdpAsync(family, changedVips, removedPorts, ct);
+            foreach (var family in Conntrack.Families(settings.HasIpv6))
+                await _conntrack.ResetUdpAsync(family, changedVips, removedPorts, ct);
         }
         catch (NetworkException e)
         {
-            LogClientsNotMoved(_logger, e.Message);
+            LogClientsNotMoved(logger, e.Message);
         }
     }
 
@@ -405,49 +378,55 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     /// <summary>Resets the connections to removed tasks and former primaries. For draining tasks, deletes the conntrack
     /// entries of UDP flows and unanswered handshakes, which moves those clients to other tasks.</summary>
-    /// <param name="keptRoutes">addresses of removed tasks; each keeps its route while a connection uses it</param>
-    /// <param name="primaries">the new primary replica of each virtual IP whose primary has changed</param>
     private async Task DrainConnectionsAsync(
-        DesiredNetworkState desired, RouterState state, HashSet<IPAddress> keptRoutes,
-        IReadOnlyDictionary<IPAddress, IPAddress> primaries, CancellationToken ct)
+        DesiredNetworkState desired, RouterState router, HashSet<IPAddress> lingeringAddresses, bool fullCheck,
+        CancellationToken ct)
     {
         var view = desired.View;
+        var newPrimaryByVip = PrimaryRoutes.Moved(_conntrackView, view);
+        var hasFlowsToEnd = HaveTasksStoppedServing(view) || newPrimaryByVip.Count > 0 || _conntrack.HasPendingResets;
+        var mayHaveUnusedRoutes = fullCheck && lingeringAddresses.Count > 0;
+        if (!hasFlowsToEnd && !mayHaveUnusedRoutes)
+        {
+            _conntrackView = view;
+            return;
+        }
         var draining = AddressesOf(
             view.Tasks.Values.Where(task => !task.IsReady && !task.AwaitsMinReady).SelectMany(task => task.Addresses));
-        var current = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
-        current.UnionWith(AddressesOf(desired.PreparedTasks.Values.SelectMany(task => task.Addresses)));
-        var isToRemovedTask = RemovedTaskFilter(desired, current, keptRoutes);
-        var redirected = keptRoutes.Except(current).ToHashSet(); // a new task may have the address by now
-        var unusedRoutes = keptRoutes.ToHashSet();
+        var assigned = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
+        assigned.UnionWith(AddressesOf(desired.PreparedTasks.Values.SelectMany(task => task.Addresses)));
+        var isToRemovedTask = RemovedTaskFilter(desired, assigned, lingeringAddresses);
+        var stillLingering = lingeringAddresses.Except(assigned).ToHashSet(); // a new task may have reused an address
+        var unusedAddresses = lingeringAddresses.ToHashSet();
         try
         {
-            foreach (var family in Conntrack.Families(_settings.HasIpv6))
+            foreach (var family in Conntrack.Families(settings.HasIpv6))
             {
-                await _flows.MarkFormerPrimaryFlowsAsync(family, primaries, ct);
-                var stillInUse = await _flows.EndAsync(family, draining, isToRemovedTask, redirected, ct);
-                unusedRoutes.ExceptWith(stillInUse);
+                await _conntrack.MarkFormerPrimaryFlowsAsync(family, newPrimaryByVip, ct);
+                var stillConnected = await _conntrack.EndAsync(family, draining, isToRemovedTask, stillLingering, ct);
+                unusedAddresses.ExceptWith(stillConnected);
             }
             _conntrackView = view;
         }
         catch (NetworkException e)
         {
-            LogClientsNotMoved(_logger, e.Message);
+            LogClientsNotMoved(logger, e.Message);
         }
-        if (unusedRoutes.Count > 0)
-            await TryRemoveAsync(["ip", "-force", "-batch", "-"], state.RemoveRoutes(unusedRoutes), ct);
+        if (unusedAddresses.Count > 0)
+            await TryRemoveAsync(["ip", "-force", "-batch", "-"], router.RemoveRoutes(unusedAddresses), ct);
     }
 
     /// <summary>Matches connections to an address that belonged to a task, and that no current task has.</summary>
     private Func<Flow, bool> RemovedTaskFilter(
-        DesiredNetworkState desired, HashSet<IPAddress> current, HashSet<IPAddress> keptRoutes)
+        DesiredNetworkState desired, HashSet<IPAddress> assigned, HashSet<IPAddress> lingeringAddresses)
     {
-        var former = AddressesOf((_conntrackView ?? desired.View).Tasks.Values.SelectMany(task => task.Addresses));
-        former.UnionWith(keptRoutes.Concat(_flows.ScheduledServers)); // ScheduledServers have pending TCP resets
+        var onceAssigned = AddressesOf((_conntrackView ?? desired.View).Tasks.Values.SelectMany(t => t.Addresses));
+        onceAssigned.UnionWith(lingeringAddresses.Concat(_conntrack.ScheduledServers)); // servers with pending resets
         // A previous daemon may have known other tasks in these subnets.
         var subnets = desired.Networks
             .SelectMany(network => network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6))
             .Where(text => text.Length > 0).Select(IPNetwork.Parse).ToArray();
-        return flow => !current.Contains(flow.Server) && (former.Contains(flow.Server)
+        return flow => !assigned.Contains(flow.Server) && (onceAssigned.Contains(flow.Server)
             || subnets.Any(subnet => subnet.Contains(flow.Server)) || IsViaPublishedPort(flow));
 
         // A published port may lead to a task on a network that this node is not on.
@@ -459,7 +438,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         [.. addresses.SelectMany(RouterState.IpsOf)];
 
     /// <summary>Forwards published ports from the host to the router, unless a host program has taken them.</summary>
-    private async Task PublishAsync(DesiredNetworkState desired, bool fullCheck, bool repair, CancellationToken ct)
+    private async Task PublishAsync(DesiredNetworkState desired, bool fullCheck, bool checksDrift, CancellationToken ct)
     {
         var published = PublishedPorts(desired.View);
         var conflicts = _portReserver.Reserve(published, fullCheck);
@@ -479,9 +458,9 @@ internal sealed partial class NetworkReconciler : IDisposable
             onAllAddresses, onOneAddress, exemptions, _uplink.Range4, _uplink.Range6, hasNamespaces);
         rules += HostRules.RenderTrustedProxyRules(
             desired.View.Proxy, ProxyRules.GatewayPorts(desired.View), _uplink.Range4, _uplink.Range6);
-        var areCurrent =
-            rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListRulesAsync(ct) == _hostListing);
-        if (!areCurrent)
+        var areWritten = rules == _hostRules && _hostListing.Length > 0;
+        var hasDrifted = areWritten && checksDrift && await ListRulesAsync(ct) != _hostListing;
+        if (!areWritten || hasDrifted)
             await WriteHostRulesAsync(rules, published.Except(conflicts.Keys), exemptions, fullCheck, ct);
     }
 
@@ -489,16 +468,16 @@ internal sealed partial class NetworkReconciler : IDisposable
     private async Task WriteHostRulesAsync(
         string rules, IEnumerable<LocalPortKey> ports, LocalPortKey[] exemptions, bool fullCheck, CancellationToken ct)
     {
-        await _tools.RunAsync(_settings.HostNetns, Nft, rules, ct);
+        await tools.RunAsync(settings.HostNetns, Nft, rules, ct);
         if (_hostListing.Length > 0 && rules == _hostRules)
-            LogRulesRestored(_logger);
+            LogRulesRestored(logger);
         try
         {
             await _udpFlows.ResetAsync(ports, exemptions, rulesWereLost: fullCheck || _hostListing.Length == 0, ct);
         }
         catch (NetworkException e)
         {
-            LogUdpResetFailed(_logger, e.Message);
+            LogUdpResetFailed(logger, e.Message);
         }
         _hostRules = rules;
         _hostListing = await ListRulesAsync(ct);
@@ -519,8 +498,8 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         try
         {
-            return await _tools.RunAsync(
-                _settings.HostNetns, ["nft", "list", "table", .. HostRules.Table.Split(' ')], "", ct);
+            return await tools.RunAsync(
+                settings.HostNetns, ["nft", "list", "table", .. HostRules.Table.Split(' ')], "", ct);
         }
         catch (NetworkException)
         {
@@ -536,10 +515,10 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         var table = DnsTables.Of(desired.View, desired.Networks, desired.PreparedTasks.Values);
         var text = JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable);
-        var path = _settings.DnsTableFile;
+        var path = settings.DnsTableFile;
         if (text == _dnsTable && File.Exists(path))
             return;
-        Directory.CreateDirectory(_settings.MemoryDirectory);
+        Directory.CreateDirectory(settings.MemoryDirectory);
         File.WriteAllText(path + ".new", text);
         File.SetUnixFileMode(path + ".new", UnixFileMode.UserRead | UnixFileMode.UserWrite);
         File.Move(path + ".new", path, overwrite: true);
@@ -549,7 +528,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     private async Task RunInRouterAsync(ImmutableArray<string> command, string input, CancellationToken ct)
     {
         if (input.Length > 0)
-            await _tools.RunAsync(_router.Netns, command, input, ct);
+            await tools.RunAsync(_router.Netns, command, input, ct);
     }
 
     /// <summary>For removals of things that may already be gone, or still be in use.</summary>
@@ -557,12 +536,12 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         try
         {
-            await _tools.RunAsync(_router.Netns, command, input, ct);
+            await tools.RunAsync(_router.Netns, command, input, ct);
             return true;
         }
         catch (NetworkException e)
         {
-            LogRemovalFailed(_logger, e.Message);
+            LogRemovalFailed(logger, e.Message);
             return false;
         }
     }

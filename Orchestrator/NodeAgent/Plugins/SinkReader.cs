@@ -38,7 +38,7 @@ internal sealed class SinkReader(
         StoppedToReopen,
     }
 
-    public SinkCursor Container => _cursor;
+    public SinkCursor Container => _cursor; // a cursor has the identity of its container, and the read position
 
     /// <summary>The container no longer exists, and all its entries are queued.</summary>
     public bool IsRemoved { get; private set; }
@@ -113,13 +113,14 @@ internal sealed class SinkReader(
         }
     }
 
-    /// <summary>Queues each line after the saved position, and tracks how long the full queue has blocked it.</summary>
+    /// <summary>Queues each line after the saved position. A lagging reader stops to reopen the log when it reaches a
+    /// line that was written after the open, or when the idle timer fires.</summary>
     private async Task<ReadOutcome> CopyAsync(
         ContainerObservation container, CancellationTokenSource idle, CancellationToken ct)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, idle.Token);
-        var (resumption, joiner) = (new LogResumption(_cursor.Position), new CharacterJoiner());
-        var isRemoved = false;
+        var (resumption, utf8Joiner) = (new LogResumption(_cursor.Position), new CharacterJoiner());
+        var canReopen = true; // false once the container is removed
         var options = new LogOptions { Follow = true, Since = resumption.Since };
         var openedAt = clock.GetUtcNow();
         var (blockedTime, openingTime) = (TimeSpan.Zero, (TimeSpan?)null);
@@ -128,7 +129,7 @@ internal sealed class SinkReader(
         await foreach (var piece in runtime.LogsAsync(container, options, linked.Token))
         {
             idle.CancelAfter(Timeout.InfiniteTimeSpan); // stops the idle timer
-            var line = joiner.Join(piece);
+            var line = utf8Joiner.Join(piece); // mends a character that was split between two pieces
             if (line.Stream == LogStream.System)
             {
                 if (!resumption.IsSeeking && IsNewSystemMessage)
@@ -137,11 +138,11 @@ internal sealed class SinkReader(
             }
             openingTime ??= clock.GetUtcNow() - openedAt;
             // Docker silently skips files that were created and rotated away during the lag. Reopening detects that.
-            if (IsLagging() && line.Timestamp > openedAt && !isRemoved)
+            if (IsLagging() && line.Timestamp > openedAt && canReopen)
             {
                 if (await InspectAsync(ct) is not null)
                     return ReadOutcome.StoppedToReopen;
-                isRemoved = true; // the log cannot be reopened, so continue with the files that are still open
+                canReopen = false; // continues with the files that are still open
             }
             if (_wasRunningAtOpen)
                 await SetCompleteAsync(false, ct);
@@ -150,10 +151,10 @@ internal sealed class SinkReader(
             var waited = await QueueLineAsync(line, position, followsGap, ct);
             var isCaughtUp = clock.GetUtcNow() - line.Timestamp < MaxLag;
             blockedTime = isCaughtUp ? TimeSpan.Zero : blockedTime + waited;
-            if (IsLagging() && _wasRunningAtOpen && !isRemoved)
-                idle.CancelAfter(IdleTimeout);
+            if (IsLagging() && _wasRunningAtOpen && canReopen)
+                idle.CancelAfter(IdleTimeout); // starts the idle timer
         }
-        return isRemoved || IsLagging() ? ReadOutcome.EndedWhileLagging : ReadOutcome.Complete;
+        return canReopen && !IsLagging() ? ReadOutcome.Complete : ReadOutcome.EndedWhileLagging;
     }
 
     private bool IsNewSystemMessage => _lastSystemCursor is null || _lastSystemCursor.Position != _cursor.Position;

@@ -95,22 +95,22 @@ public static class TaskStepper
     };
 
     /// <summary>Waits for open connections to finish, because many programs drop them on the stop signal. The managers
-    /// have already stopped new connections. Idle connections get <see cref="IdleDrainTimeout"/>, those with unread
-    /// data get <see cref="UnreadDrainTimeout"/>, and proxied requests get the stop grace period.</summary>
+    /// have already stopped new connections. The longer the drain lasts, the fewer connections it waits for.</summary>
     /// <returns>null when the container may be stopped</returns>
     internal static Step? Drain(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
     {
         if (observed.Container.Pid == 0 || !MayDrain(task, now))
             return null;
-        // During a slow request, the task rejoins load balancing for a while, so that other requests are not queued.
-        if (LongRequests.Next(task, observed, now) is { } slowRequestStep)
-            return slowRequestStep;
+        // One long request must not stall all others, so the task may rejoin load balancing until that request ends.
+        if (LongRequests.Next(task, observed, now) is { } longRequestStep)
+            return longRequestStep;
         var waited = now - (task.DrainingSince ?? now);
-        var connectionCheck = new Step.Drain(observed.Container, now, OnlyUnread: waited >= IdleDrainTimeout)
+        var ignoresIdleConnections = waited >= IdleDrainTimeout;
+        var connectionCheck = new Step.Drain(observed.Container, now, OnlyUnread: ignoresIdleConnections)
         {
-            OnlyProxied = waited >= UnreadDrainTimeout, // from then on, only requests through a proxy count
-            WaitsForProxies = waited < task.StopGracePeriod, // after that, those requests no longer count either
-            ExceptPeers = task.LongRequests?.Peers ?? [], // the remote addresses of slow requests already waited for
+            OnlyProxied = waited >= UnreadDrainTimeout, // then ignores connections with unread data too
+            WaitsForProxies = waited < task.StopGracePeriod, // waits for proxied requests during the grace period
+            ExceptPeers = task.LongRequests?.Peers ?? [], // ignores the long requests that were already waited for
         };
         if (task.DrainingSince is null || observed.ProbedAt is not { } lastCheck)
             return connectionCheck;
@@ -155,8 +155,7 @@ public static class TaskStepper
         InspectResult.None => new Step.Report(TerminalStatus.Vanished(task, now)),
         InspectResult.NotInspected => Inspect(task),
         InspectResult.Present { Container.State: ContainerState.Created }
-            when task.Assignment.Desired <= TaskState.Ready =>
-            new Step.Wait(null),
+            when task.Assignment.Desired <= TaskState.Ready => new Step.Wait(null),
         _ => Report(task, TaskState.Starting, "starting", now),
     };
 
@@ -196,12 +195,13 @@ public static class TaskStepper
         var awaitsReadiness = !task.IsReady && HasReadinessProbe(task) && task.IsStarting;
         var awaitsHealth = observed.Container.Health == ContainerHealth.Starting;
         var state = awaitsHealth || portCheck is not null || awaitsReadiness ? TaskState.Starting : TaskState.Running;
-        var known = task.Status;
-        if (state < known.CurrentState) // only an in-place restart takes CurrentState from Running back to Starting
+        var reported = task.Status;
+        if (state < reported.CurrentState) // unlike State, CurrentState returns to Starting during an in-place restart
             return new Step.Wait(null);
         var status = StatusOf(task, observed, state, MessageOf(state, awaitsReadiness, portCheck), portCheck, now);
-        if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.AddsNothingTo(status))
-            return new Step.Report(status); // the state has changed, or a detail such as the message
+        var isSameState = status.State == reported.State && status.OutOfMemoryAt == reported.OutOfMemoryAt;
+        if (!isSameState || !task.AddsNothingTo(status)) // the latter compares details, such as the message
+            return new Step.Report(status);
         if (portCheck is null) // wake for the next scan for the HTTP port, or at the end of minReadySeconds
             return TaskMinReady.LimitWait(task, PortDetector.NextScan(task, observed, now) ?? new Step.Wait(null), now);
         var next = observed.ProbedAt!.Value + PortCheckInterval(task, now - StartOf(task, observed.Container));
@@ -391,7 +391,7 @@ public abstract record Step
 
     public sealed record Inspect(string ContainerId) : Call;
 
-    /// <summary>A port check: whether a running container is listening. Not a readiness or liveness probe.</summary>
+    /// <summary>The agent's own port check, which tests whether a running container is listening.</summary>
     /// <param name="Ports">TCP ports in its own network</param>
     public sealed record Probe(ContainerObservation Container, ImmutableArray<uint> Ports, DateTimeOffset At) : Call
     {
@@ -423,7 +423,7 @@ public abstract record Step
     {
         public DateTimeOffset? RestartAt { get; init; }
 
-        public int? ShortRuns { get; init; }
+        public int? ShortRuns { get; init; } // consecutive early exits, for the restart backoff
 
         public LongRequests? LongRequests { get; init; }
 

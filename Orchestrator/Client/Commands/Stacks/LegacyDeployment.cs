@@ -96,14 +96,14 @@ internal static class LegacyDeployment
 
         bool MayBeResolvedByOtherChanges(CliException error) => error.ExitCode == ExitCode.Conflict
             ? ConflictsOnlyWithinStack(error, change, changes)
-            : error.Status is 400 or 404 && NeedsNewObjects(spec, changes);
+            : error.Status is 400 or 404 && GatewayLacksObjects(spec, changes);
     }
 
-    /// <summary>Whether gateway labels need a network or secret that the deployment has yet to create or update.
-    /// <see cref="WithExistingObjects"/> has removed new networks from the spec, but cannot omit such labels.</summary>
-    private static bool NeedsNewObjects(ServiceSpecDto spec, StackChanges changes) =>
+    /// <summary>Gateway labels need a network, and may need a secret. The preview fails if either is missing because
+    /// the deployment has yet to create or update it.</summary>
+    private static bool GatewayLacksObjects(ServiceSpecDto spec, StackChanges changes) =>
         spec.Labels?.Keys.Any(GatewayRules.DependsOnProxy) == true
-        && (spec.TaskTemplate!.Networks is []
+        && (spec.TaskTemplate!.Networks is [] // WithExistingObjects has removed the new networks
             || changes.Secrets.Any(secret => secret.Kind != FileChangeKind.None && spec.UsesSecret(secret.Name)));
 
     private static bool ConflictsOnlyWithinStack(CliException conflict, ServiceChange change, StackChanges changes) =>
@@ -115,7 +115,8 @@ internal static class LegacyDeployment
     private static ServiceSpecDto WithExistingObjects(ServiceSpecDto desired, StackChanges changes)
     {
         var newNetworks = changes.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
-        var spec = FileIds.Fill(desired, FileIds.Existing(changes.Secrets), FileIds.Existing(changes.Configs));
+        var (secretIds, configIds) = (FileIds.Existing(changes.Secrets), FileIds.Existing(changes.Configs));
+        var spec = FileIds.Fill(desired, secretIds, configIds);
         spec.TaskTemplate!.Networks =
             [.. (spec.TaskTemplate.Networks ?? []).Where(network => !newNetworks.Contains(network.Target))];
         return spec;
@@ -126,11 +127,11 @@ internal static class LegacyDeployment
         var newNetworks = changes.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
         return (desired.TaskTemplate!.Networks ?? []).Where(network => newNetworks.Contains(network.Target))
             .Select(network => new SpecChangeDto { Field = "TaskTemplate.Networks", After = network.Target })
-            .Concat(FileChanges("TaskTemplate.ContainerSpec.Secrets", desired.SecretNames(), changes.Secrets))
-            .Concat(FileChanges("TaskTemplate.ContainerSpec.Configs", desired.ConfigNames(), changes.Configs));
+            .Concat(SecretOrConfigDiffs("TaskTemplate.ContainerSpec.Secrets", desired.SecretNames(), changes.Secrets))
+            .Concat(SecretOrConfigDiffs("TaskTemplate.ContainerSpec.Configs", desired.ConfigNames(), changes.Configs));
     }
 
-    private static IEnumerable<SpecChangeDto> FileChanges(
+    private static IEnumerable<SpecChangeDto> SecretOrConfigDiffs(
         string field, IEnumerable<string> names, ImmutableArray<FileChange> changes) =>
         from name in names
         join change in changes on name equals change.Name
@@ -144,14 +145,14 @@ internal static class LegacyDeployment
 
     /// <summary>A new network, secret or config replaces all tasks, but new content does not rerun a job.</summary>
     private static ServiceChangeDto WithChanges(
-        ServiceChangeDto diff, ImmutableArray<SpecChangeDto> extra, ServiceSpecDto desired)
+        ServiceChangeDto diff, ImmutableArray<SpecChangeDto> omitted, ServiceSpecDto desired)
     {
         var isJob = desired.Mode is { ReplicatedJob: not null } or { GlobalJob: not null };
         return diff with
         {
-            Changes = [.. diff.Changes, .. extra],
+            Changes = [.. diff.Changes, .. omitted],
             Replaced = isJob ? 0 : diff.Tasks,
-            RunsAgain = isJob && (diff.RunsAgain || extra.Any(item => item.Before is null)),
+            RunsAgain = isJob && (diff.RunsAgain || omitted.Any(item => item.Before is null)), // null: a new object
         };
     }
 }

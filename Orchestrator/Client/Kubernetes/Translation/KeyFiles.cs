@@ -9,7 +9,8 @@ namespace Orchestrator.Client.Kubernetes.Translation;
 /// <summary>The Docker secret or config that holds one data entry (key) of a Kubernetes Secret or ConfigMap.</summary>
 internal sealed record KeyFile(string Kind, string Name);
 
-/// <summary>Maps each key of a namespace's Secrets and ConfigMaps to a Docker secret or config to deploy.</summary>
+/// <summary>Maps each data key of a namespace's Secrets and ConfigMaps to a Docker secret or config to deploy. The
+/// type names call those "files", because a container mounts each as one file.</summary>
 internal sealed class KeyFiles
 {
     public const string Secret = "Secret";
@@ -18,8 +19,8 @@ internal sealed class KeyFiles
     private const int MaxKeyLength = 253;
 
     private readonly ObjectSet _input;
-    private readonly Dictionary<(string Kind, string Name), SortedDictionary<string, KeyFile>> _objects = [];
-    private readonly Dictionary<KeyFile, PlannedFile> _planned = [];
+    private readonly Dictionary<(string Kind, string Name), SortedDictionary<string, KeyFile>> _manifestKeys = [];
+    private readonly Dictionary<KeyFile, PlannedFile> _toDeploy = [];
 
     public KeyFiles(ObjectSet set)
     {
@@ -30,33 +31,33 @@ internal sealed class KeyFiles
 
     public ImmutableArray<PlannedFile> Planned(string kind) =>
     [
-        .. _planned.Where(pair => pair.Key.Kind == kind).Select(pair => pair.Value)
+        .. _toDeploy.Where(pair => pair.Key.Kind == kind).Select(pair => pair.Value)
             .OrderBy(file => file.Name, StringComparer.Ordinal),
     ];
 
     public bool Has(string kind, Field name) =>
-        _objects.ContainsKey((kind, name.Text!)) || _input.FindExisting(kind, name) is not null;
+        _manifestKeys.ContainsKey((kind, name.Text!)) || _input.FindExisting(kind, name) is not null;
 
     /// <summary>Searches the manifests, then the cluster, and reports no error.</summary>
     /// <returns>null if the object or its key does not exist</returns>
     public KeyFile? Lookup(string kind, Field name, string key)
     {
-        if (_objects.TryGetValue((kind, name.Text!), out var keys))
+        if (_manifestKeys.TryGetValue((kind, name.Text!), out var keys))
             return keys.GetValueOrDefault(key);
         if (_input.FindExisting(kind, name) is not { } existing)
             return null;
         var owner = existing.Stack is null ? existing.Name : $"{existing.Stack}_{existing.Name}";
-        string[] candidates = [ObjectNames.OfFile(owner, key), ObjectNames.OfFile(owner, key, isAmbiguous: true)];
-        if (Array.Find(candidates, existing.Files.Contains) is not { } found)
+        string[] dockerNames = [ObjectNames.OfFile(owner, key), ObjectNames.OfFile(owner, key, isAmbiguous: true)];
+        if (Array.Find(dockerNames, existing.Files.Contains) is not { } found)
             return null;
         var file = new KeyFile(kind, found);
-        _planned.TryAdd(file, new PlannedFile(found, Request: null, name.Location)); // exists, so is not created
+        _toDeploy.TryAdd(file, new PlannedFile(found, Request: null, name.Location)); // null: do not create it
         return file;
     }
 
     public IEnumerable<KeyValuePair<string, KeyFile>> AllKeys(string kind, Field name, bool isOptional)
     {
-        if (_objects.TryGetValue((kind, name.Text!), out var keys))
+        if (_manifestKeys.TryGetValue((kind, name.Text!), out var keys))
             return keys;
         if (_input.FindExisting(kind, name) is { } existing)
             return KeysInCluster(existing, name);
@@ -73,7 +74,7 @@ internal sealed class KeyFiles
     {
         if (Lookup(kind, name, key.Text!) is { } found)
             return found;
-        if (_objects.TryGetValue((kind, name.Text!), out var keys))
+        if (_manifestKeys.TryGetValue((kind, name.Text!), out var keys))
         {
             if (!isOptional)
                 key.Error($"{kind} {name.Text} has no key {Excerpt.Of(key.Text!)}. "
@@ -89,7 +90,7 @@ internal sealed class KeyFiles
         }
         var file = new KeyFile(kind, ObjectNames.OfFile(name.Text!, key.Text!));
         var command = kind == Secret ? "secret" : "config";
-        if (_planned.TryAdd(file, new PlannedFile(file.Name, Request: null, name.Location)) && !objectExists)
+        if (_toDeploy.TryAdd(file, new PlannedFile(file.Name, Request: null, name.Location)) && !objectExists)
             name.Warn($"{kind} {Excerpt.Of(name.Text!)} is not defined, so its key must exist in the cluster: "
                 + $"swarmnet {command} create --namespace {_input.Namespace} {file.Name} FILE");
         return file;
@@ -101,7 +102,7 @@ internal sealed class KeyFiles
         var file = new KeyFile(ConfigMap, ObjectNames.OfFile($"{workload.ServiceName}.pod", key));
         var request = SpecOf(file, workload.Source, Encoding.UTF8.GetBytes(template));
         request.Templating = new DriverDto { Name = "golang" };
-        _planned[file] = new PlannedFile(file.Name, request, source.Location);
+        _toDeploy[file] = new PlannedFile(file.Name, request, source.Location);
         return file;
     }
 
@@ -129,7 +130,7 @@ internal sealed class KeyFiles
                 keys[key] = file;
         if (existing.Files.Except(keys.Values.Select(file => file.Name)).FirstOrDefault() is { } hashed)
             name.Error($"the keys of {existing.Kind} {existing.Name} cannot be listed, because the name {hashed} is "
-                + "shortened: refer to single keys, or add the object to the files");
+                + "shortened: refer to single keys, or add the object to the files"); // the manifest files
         return keys;
     }
 
@@ -146,7 +147,7 @@ internal sealed class KeyFiles
 
         var caseVariants = values.Keys.CountBy(key => key, StringComparer.OrdinalIgnoreCase)
             .ToDictionary(StringComparer.OrdinalIgnoreCase);
-        var keys = _objects[(obj.Kind, obj.Name)] = new(StringComparer.Ordinal);
+        var keys = _manifestKeys[(obj.Kind, obj.Name)] = new(StringComparer.Ordinal);
         var limit = isSecret ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
         foreach (var (key, (field, data)) in values)
         {
@@ -157,7 +158,7 @@ internal sealed class KeyFiles
                 field.Error($"the value has {data.Length} bytes: it must be smaller than {limit} bytes");
             var name = ObjectNames.OfFile(_input.Prefixed(obj.Name), key, caseVariants[key] > 1);
             var file = keys[key] = new KeyFile(obj.Kind, name);
-            _planned[file] = new PlannedFile(name, data is null ? null : SpecOf(file, obj, data), field.Location);
+            _toDeploy[file] = new PlannedFile(name, data is null ? null : SpecOf(file, obj, data), field.Location);
         }
     }
 

@@ -8,9 +8,8 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>Finds tasks to move to better nodes, like Kubernetes' descheduler. Each move is planned in the simulated
 /// state after the earlier moves. A task moves with its dependents, which use its network or volumes.</summary>
-/// <remarks>A <see cref="Candidate"/> is a node. <c>Allocated</c> is the sum of its reservations, and <c>Load</c> is
-/// based on measurements. A trial move changes <c>Allocated</c> and <c>Load.Used</c>, and <see cref="ResetNode"/>
-/// undoes it. <c>Load.Baseline</c> is the load without trial moves, to which <c>Load.Used</c> returns.</remarks>
+/// <remarks>A <see cref="Candidate"/> is a node with its reservations (<c>Allocated</c>) and its measured load.
+/// A trial move changes <c>Allocated</c> and <c>Load.Used</c>. Real moves change <c>Load.Baseline</c>.</remarks>
 internal sealed class RebalancingCycle
 {
     private const int MaxSourceNodesPerMove = 8;
@@ -22,8 +21,8 @@ internal sealed class RebalancingCycle
     private readonly HashSet<NodeId> _nominatedNodes;
     private readonly HashSet<string> _movedTasks = new(StringComparer.Ordinal);
     private StateSnapshot _state;
-    private Colocation _colocation;
-    private CycleNetworks _networks;
+    private Colocation _colocation; // evaluates affinities to other tasks
+    private CycleNetworks _networks; // allocates addresses and cluster-wide ports
 
     public RebalancingCycle(StateSnapshot state, DateTimeOffset now, RebalanceScope scope, UsageSnapshot? usage)
     {
@@ -50,12 +49,12 @@ internal sealed class RebalancingCycle
                 continue;
             var load = LoadOf([task]);
             source.Load!.Baseline -= load.Freed;
-            ResetNode(source);
+            ResetToBaseline(source);
             if (task is { Desired: <= TaskState.Complete, Eviction.IsGraceful: true }
                 && LikelyTarget(task, source) is { } target)
             {
                 target.Load!.Baseline += load.Added;
-                ResetNode(target);
+                ResetToBaseline(target);
             }
         }
     }
@@ -85,7 +84,7 @@ internal sealed class RebalancingCycle
         return null;
     }
 
-    /// <summary>A database's primary never moves. <c>StaysUntil</c> is a cool-down after an abandoned move.</summary>
+    /// <summary>A database's primary never moves. <c>StaysUntil</c> is a cool-down after a move was given up.</summary>
     public bool MayMove(ServiceTask task) => task is { Desired: TaskState.Running, Eviction: null, NodeId: { } node }
         && task.Status is { State: TaskState.Running, IsPrimary: false } && !_movedTasks.Contains(task.Key)
         && (_scope.IncludesAbandoned || task.StaysUntil is not { } until || until <= _now)
@@ -97,11 +96,11 @@ internal sealed class RebalancingCycle
         if (_state.Service(moving.ServiceId) is not { } service || _state.TasksOf(service.Id).Values.Any(task =>
             task.Restart?.Replaces == moving.Id && task.NodeId is not null && task.Status.State.HoldsResources()))
             return null;
-        return PlaceReplacement(SchedulerViewOf(SchedulingRequest.Of(service, _state), source), source);
+        return TrialPlace(SchedulerViewOf(SchedulingRequest.Of(service, _state), source), source);
     }
 
-    /// <summary>The old task still runs, so its replacement cannot reuse its cluster-wide resources.</summary>
-    private Candidate? PlaceReplacement(TaskGroupContext context, Candidate source) =>
+    /// <summary>Places the replacement. It cannot reuse the cluster-wide resources of the running old task.</summary>
+    private Candidate? TrialPlace(TaskGroupContext context, Candidate source) =>
         NodeFilters.Cluster.PassAll(context, source)
             ? new RankedPlacement(context, _rankings.For(context), Nodes).PlaceNext()
             : null;
@@ -135,13 +134,13 @@ internal sealed class RebalancingCycle
     /// <summary>Removes a task from its node and finds where the scheduler would place it now.</summary>
     private FoundMove? FindMove(SchedulingRequest request, ServiceTask task, Candidate source, bool isOverloaded)
     {
-        var load = TakeOffNode(request, task, source);
+        var load = TrialRemove(request, task, source);
         var context = SchedulerViewOf(request, source);
-        var target = PlaceReplacement(context, source);
+        var target = TrialPlace(context, source);
         var move = target is null || target == source
             ? null
             : MoveIfBetter(request, task, source, target, context.LastAllocation, load, isOverloaded);
-        ResetNode(source);
+        ResetToBaseline(source);
         // A nominated node is reserved for a pending task, so the replacement might be placed on the source again.
         return move is null || _nominatedNodes.Contains(move.Target.Node.Id) ? null : move;
     }
@@ -150,9 +149,9 @@ internal sealed class RebalancingCycle
         SchedulingRequest request, ServiceTask task, Candidate source, Candidate target, TaskAllocation? allocation,
         LoadMove load, bool isOverloaded)
     {
-        ResetNode(target); // undoes the trial placement, so that both nodes are compared without the task
+        ResetToBaseline(target); // undoes the trial placement, so that both nodes are compared without the task
         var (context, dependsOnLoad) = (SchedulerViewOf(request, source), false);
-        var usesLoadStrategy = request.Estimate is not null;
+        var usesLoadStrategy = request.Estimate is not null; // only that strategy estimates a task's load
         var reason = MoveReason.Of(context, new TopologyCounts(context, _rankings.For(context)), source, target,
             isShared: _state.DependentTasksOf(task.Id).Count > 0, byLoad: usesLoadStrategy ? LoadReason : null);
         return reason is null ? null : new FoundMove(target, allocation, reason, load, dependsOnLoad);
@@ -162,13 +161,12 @@ internal sealed class RebalancingCycle
         {
             dependsOnLoad = true;
             if (_scope.LoadSources?.Contains(source.Node.Id) == false)
-                return null;
+                return null; // the scope does not let tasks leave this node because of load
             return isOverloaded ? load.ReasonToOffload(source, target) : load.ReasonToSpread(context, source, target);
         }
     }
 
-    /// <summary>Begins a trial move: subtracts the task from the source's reservations and load.</summary>
-    private LoadMove TakeOffNode(SchedulingRequest request, ServiceTask task, Candidate source)
+    private LoadMove TrialRemove(SchedulingRequest request, ServiceTask task, Candidate source)
     {
         var load = default(LoadMove);
         if (Nodes.Loads.IsActive)
@@ -231,8 +229,8 @@ internal sealed class RebalancingCycle
             source.Load!.Baseline -= found.Load.Freed;
             found.Target.Load!.Baseline += found.Load.Added;
         }
-        foreach (var candidate in dependentNodes.Prepend(source).Append(found.Target).ToArray())
-            ResetNode(candidate);
+        foreach (var changed in dependentNodes.Prepend(source).Append(found.Target).ToArray())
+            ResetToBaseline(changed);
         return new TaskMove(service, task, source.Node, found.Target.Node, found.Reason)
         {
             DependsOnLoad = found.DependsOnLoad,
@@ -248,7 +246,7 @@ internal sealed class RebalancingCycle
         return context;
     }
 
-    private void ResetNode(Candidate candidate)
+    private void ResetToBaseline(Candidate candidate)
     {
         candidate.Allocated = _state.AllocatedOn(candidate.Node.Id);
         if (candidate.Load is { } load)

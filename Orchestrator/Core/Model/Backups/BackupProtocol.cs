@@ -2,10 +2,9 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// Requests one restic operation on a node. The manager then sends <see cref="ResticInput"/> frames. The agent sends
-/// <see cref="ResticReport"/> frames, and the last one has the result. Closing the stream cancels the operation.
-/// </summary>
+/// <summary>Requests one restic operation on a node. The manager then sends <see cref="ResticInput"/> frames.
+/// The agent sends <see cref="ResticReport"/> frames, and the last one has the result. Closing the stream cancels the
+/// operation.</summary>
 [MessagePackObject]
 public sealed record ResticStreamRequest : StreamRequest
 {
@@ -51,13 +50,14 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>The IDs for <c>restic forget</c>. The agent needs <see cref="AgentCapabilities.DataSafety"/>.</summary>
     [Key(11)] public ImmutableArray<string> Forget { get; init; } = [];
 
-    /// <summary>When the volume last had data; null skips the wipe check. The backup fails if all files are newer
-    /// and total less than <see cref="MinFileBytes"/>. It also fails if all files are newer, number at least ten, total
-    /// less than <see cref="MinDumpBytes"/> (if set), and a directory is newer too.</summary>
+    /// <summary>When the volume last had data; null skips the wipe check. The backup fails as wiped if all files were
+    /// created after this time, and one of these holds:
+    /// 1. The files total less than <see cref="MinFileBytes"/>.
+    /// 2. A directory is new too, and the files number ten or more and stay below <see cref="MinDumpBytes"/>.</summary>
     [Key(12)] public DateTimeOffset? HadDataAt { get; init; }
 
-    /// <summary>A database dump below this size counts as wiped. In a file backup, it is instead the size limit of the
-    /// wipe check (<see cref="HadDataAt"/>). 0 for no limit.</summary>
+    /// <summary>A smaller database dump counts as wiped. In a file backup, the wipe check (<see cref="HadDataAt"/>)
+    /// compares the files' total size with it instead. 0 for no limit.</summary>
     [Key(13)] public long MinDumpBytes { get; init; }
 
     /// <summary>The volume whose files <see cref="ResticOperation.CopyVolume"/> reads.</summary>

@@ -6,8 +6,9 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
-/// <summary>Converts a Kubernetes Service (<see cref="ServiceNameRecord"/>) to and from its DTO. Pure.</summary>
-/// <remarks>Its <c>Services</c> list the backends: <c>db</c> for all tasks, or <c>db.2</c> for one replica.</remarks>
+/// <summary>Converts a Kubernetes Service to and from its DTO. Pure.</summary>
+/// <remarks>The API calls it a "service name", or "name", because "service" means a Swarm service. Its selectors
+/// (<c>Services</c>) choose the backends: <c>db</c> for all tasks of that service, <c>db.2</c> for one.</remarks>
 internal static class ServiceNameMapper
 {
     public static ServiceNameSpec FromDto(StateSnapshot state, ServiceNameSpecDto request)
@@ -37,7 +38,7 @@ internal static class ServiceNameMapper
             }),
             Headless = spec.Headless,
             PublishNotReady = spec.PublishNotReady,
-            BySource = spec.BySource, // session affinity by client IP
+            BySource = spec.BySource, // sessionAffinity: ClientIP
             ExternalName = spec.ExternalName ?? "",
         };
     }
@@ -59,11 +60,12 @@ internal static class ServiceNameMapper
             Addresses = kubeService.Address is not { } address ? []
                 : network is { Ipv6: true } ? [address.Address, address.Address6]
                 : [address.Address],
-            ReadyTasks = backends.Sum(service => state.TasksOf(service.Id).Values.Count(
-                task => task.Status.IsServing && task.Desired <= TaskState.Complete
-                    && spec.Services.Any(backend => SlotTargets.Includes(backend, state.NameOf(task))))),
+            ReadyTasks = backends.Sum(service => state.TasksOf(service.Id).Values.Count(IsReadyEndpoint)),
             Warnings = [.. Warnings(state, spec, backends)],
         };
+
+        bool IsReadyEndpoint(ServiceTask task) => task.Status.IsServing && task.Desired <= TaskState.Complete
+            && spec.Services.Any(selector => SlotTargets.Includes(selector, state.NameOf(task)));
     }
 
     public static ServiceNameSpecDto ToDto(ServiceNameSpec spec, string network) => new()
@@ -89,14 +91,14 @@ internal static class ServiceNameMapper
     private static IEnumerable<string> Warnings(StateSnapshot state, ServiceNameSpec spec, Service[] backends)
     {
         foreach (var listed in spec.Services.Select(SlotTargets.ServiceOf).Distinct())
-            if (state.ServiceNamed(listed) is not { } service)
+            if (state.ServiceNamed(listed) is not { } service) // looks up the selected Swarm service
                 yield return $"there is no service {listed}; it gets traffic once it exists";
             else if (backends.All(backend => backend.Id != service.Id))
                 yield return $"service {listed} gets no traffic, because it is not on the name's network";
         if (ServiceNameWrites.FindOlderNode(state, spec) is { } older)
             yield return $"node {older.Description.Hostname} runs an older version of swarmnet: its containers do not "
                 + "resolve the name, and it gets no new tasks on the name's network; upgrade it";
-        if (spec is { Services.IsEmpty: true, ExternalName.Length: 0 })
+        if (spec is { Services.IsEmpty: true, ExternalName.Length: 0 }) // no selector, and so no endpoints
             yield return "it lists no service, so it leads to no task";
         if (spec.Headless && spec.Ports.Any(port => port.Port != port.TargetPort))
             yield return "a headless name does not translate ports: clients must connect to the target port";

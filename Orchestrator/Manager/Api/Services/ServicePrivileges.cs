@@ -59,7 +59,7 @@ internal static class ServicePrivileges
         // The task may have ended, or may outlive its service.
         var owner = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
         RequireControl(manager, state, owner);
-        var nodeAccess = TransitiveAccess.HostAccessOnNode(state, task);
+        var nodeAccess = TransitiveAccess.HostAccessOnNode(state, task); // known only once the task has a node
         Require(manager.Caller, owner.Spec, nodeAccess, $"service {owner.Spec.Name}");
         if (state.Service(task.ServiceId) is { } service)
             RequireControl(manager, state, service);
@@ -76,23 +76,23 @@ internal static class ServicePrivileges
             skipsChecks ? 0 : AuthorRestrictions.Of(manager.Caller, Namespaces.FromStored(next.Namespace));
         // The spec keeps its earlier restrictions, except the one on volumes if the mounts are replaced. It also gets
         // the caller's, unless the write only scales the service.
-        var restrictions = AuthorRestrictions.After(callerRestrictions, old?.Spec, next.Spec);
+        var specRestrictions = AuthorRestrictions.After(callerRestrictions, old?.Spec, next.Spec);
         // With access control set up, CheckDependents applies even to a caller that skips the permission checks.
-        var hasAccessControl = state.Access is not null;
-        if ((!skipsChecks || hasAccessControl) && (old is not null || !IsUnprivileged(state, next, manager.TlsPort)))
+        var isCallerChecked = !skipsChecks || state.Access is not null;
+        if (isCallerChecked && (old is not null || !IsUnprivileged(state, next, manager.TlsPort)))
         {
             if (old is not null)
                 RequireControl(manager, state, old);
             RequireControl(manager, state, next);
-            // A new restriction could block an idle job's next run, so require what the job's finished tasks needed.
-            var imposedByCaller = restrictions & callerRestrictions;
-            if (old is not null && !old.Spec.Restrictions.HasFlag(imposedByCaller))
-                RequireControl(manager, state, old, withFinishedTasks: true);
+            // A new restriction could block an idle job's next run. Only the job's finished tasks show what it needs.
+            var addsRestriction = old?.Spec.Restrictions.HasFlag(specRestrictions & callerRestrictions) == false;
+            if (addsRestriction)
+                RequireControl(manager, state, old!, withFinishedTasks: true);
             changes = WithPrecondition(changes, CheckDependents(manager, state, old, next, callerRestrictions));
         }
-        return restrictions == next.Spec.Restrictions
+        return specRestrictions == next.Spec.Restrictions
             ? changes
-            : WithSpec(changes, next.Id, next.Spec with { Restrictions = restrictions });
+            : WithSpec(changes, next.Id, next.Spec with { Restrictions = specRestrictions });
     }
 
     private static ImmutableArray<Change> WithPrecondition(ImmutableArray<Change> changes, Change? precondition) =>
@@ -158,7 +158,8 @@ internal static class ServicePrivileges
         if (caller.Has(SkipChecks))
             return;
         var group = TransitiveAccess.TransitiveClosure(service, linked => TransitiveAccess
-            .SharedServicesOf(state, linked).Concat(TransitiveAccess.DependentServicesOf(state, linked)));
+            .SharedServicesOf(state, linked) // its dependencies
+            .Concat(TransitiveAccess.DependentServicesOf(state, linked)));
         foreach (var linked in group)
         {
             var subject = $"service {linked.Spec.Name}"

@@ -2,8 +2,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Derives the DNS records of Kubernetes Services (<see cref="RoutedName"/>). Each selects the tasks of some
-/// Swarm services as its backends. A backend is published if it may receive new connections. Pure.</summary>
+/// <summary>Derives the DNS records of Kubernetes Services, which the types call "names" (<see cref="RoutedName"/>).
+/// Each selects tasks of Swarm services as its backends. <c>IsPublished</c> means "ready for traffic". Pure.</summary>
 internal static class ServiceNameRecords
 {
     /// <summary>Groups the network's Services by <c>DNSNAME.NAMESPACE</c>, in order of precedence: first a Service
@@ -32,12 +32,13 @@ internal static class ServiceNameRecords
     private static DnsHost HostRecord(IEnumerable<NameBackend> backends, RoutedName svc, RoutedNetwork network)
     {
         var best = backends.GroupBy(backend => DnsTables.Rank(backend.Task)).MinBy(ranked => ranked.Key)!;
+        var podSubdomain = best.First().Task.Subdomain; // reverse lookups prefer the Service with this name
         return new DnsHost(DnsTables.ToDnsAddresses(best.Select(backend => backend.Address), network),
-            IsListed: best.First().IsPublished, // only published backends are listed in SRV records
-            HasSubdomain: best.First().Task.Subdomain.Equals(svc.Spec.DnsName, StringComparison.OrdinalIgnoreCase));
+            IsListed: best.First().IsPublished, // only ready endpoints are listed in SRV records
+            HasSubdomain: podSubdomain.Equals(svc.Spec.DnsName, StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>A Service resolves to its virtual IP or, if it is headless, to its published backends.</summary>
+    /// <summary>A Service resolves to its virtual IP or, if it is headless, to its ready endpoints.</summary>
     private static DnsServiceName Of(RoutedName svc, RoutedNetwork network, NameBackends backends)
     {
         var tasks = backends.TasksOf(svc).ToArray();

@@ -60,8 +60,9 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
 }
 
 /// <summary>Plans the rollback of an import: services return from swarmnet (<c>New</c>) to Docker Swarm (<c>Old</c>).
-/// The plan lists the swarmnet services to remove, and the node that now has the data of each replica (slot). It can
-/// start from any phase of the import's cutover, or of an interrupted rollback.</summary>
+/// The plan lists the swarmnet services to remove, and the node that now has the data of each replica (slot).</summary>
+/// <remarks>A unit is a stack, or a service outside any stack. A cutover passes through Stopping (in Swarm), Switching
+/// and Moved. A rollback enters Returning when Swarm restarts the service. It can start from any phase.</remarks>
 internal sealed class SwarmRollbackPlan
 {
     private readonly ImportState _state;
@@ -83,7 +84,7 @@ internal sealed class SwarmRollbackPlan
         Findings = [.. Findings.Distinct()];
     }
 
-    /// <summary>The requested stacks, and services outside a stack, that are at least partly cut over.</summary>
+    /// <summary>The requested units that are at least partly cut over.</summary>
     public IReadOnlyList<string> Units { get; }
 
     public List<RollbackStep> Services { get; } = [];
@@ -155,9 +156,9 @@ internal sealed class SwarmRollbackPlan
 
     private void AddStep(OldService service)
     {
-        var record = service.Record!;
         var imported = _state.New.Service(service.Name);
-        record = record with { Removed = [.. record.Removed.Union(ServicesToRemove.Select(item => item.Id))] };
+        var removedServiceIds = service.Record!.Removed.Union(ServicesToRemove.Select(item => item.Id));
+        var record = service.Record with { Removed = [.. removedServiceIds] };
         if (record.HasLeftSwarm || imported is not null) // otherwise swarmnet has not touched the data
             record = WithCurrentDataNodes(record, service, imported);
         if (imported is not null && ImageAndMounts(imported.Spec) != ImageAndMounts(service.Spec))
@@ -174,10 +175,10 @@ internal sealed class SwarmRollbackPlan
 
     private CutoverRecord WithCurrentDataNodes(CutoverRecord record, OldService service, ServiceDto? imported)
     {
-        var slotNodes = service.Slots.Select(slot => DataNodeOf(service, slot, imported)).ToImmutableArray();
+        var slotNodes = service.Slots.Select(slot => CheckAndLocateData(service, slot, imported)).ToImmutableArray();
         return record with
         {
-            // Until Swarm restarts the service (Returning), it counts as half moved to swarmnet (Switching).
+            // Until Swarm restarts it, the service counts as half moved to swarmnet.
             Phase = record.Phase == CutoverPhase.Returning ? record.Phase : CutoverPhase.Switching,
             SlotNodes = service.IsGlobal || slotNodes.All(node => node.Length == 0) ? [] : slotNodes,
         };
@@ -185,8 +186,8 @@ internal sealed class SwarmRollbackPlan
 
     /// <summary>Locates a replica's data by its volumes, which may have moved since the cutover. Without a volume, uses
     /// the node of the slot's last task, or else the node in the cutover record.</summary>
-    /// <returns>the id of the Swarm node that has the slot's data; empty if it has none</returns>
-    private string DataNodeOf(OldService service, int slot, ServiceDto? imported)
+    /// <returns>the id of the Swarm node to pin the slot to; empty if it needs none, or a blocker was added</returns>
+    private string CheckAndLocateData(OldService service, int slot, ServiceDto? imported)
     {
         var subject = $"service {service.Name}";
         var storages = TaskStorage.Of(service, slot, _state.New).Where(storage => storage.IsOnHost).ToList();
@@ -210,7 +211,7 @@ internal sealed class SwarmRollbackPlan
         .Where(task => task.Status.ContainerStatus?.ContainerId.Length > 0)
         .MaxBy(task => task.CreatedAt)?.NodeId);
 
-    /// <returns>the node's id; empty if Swarm cannot run the service there</returns>
+    /// <returns>the node's id; empty, after adding a blocker, if Swarm cannot run the service there</returns>
     private string CheckDataNode(OldService service, string id, List<string> volumes)
     {
         var subject = $"service {service.Name}";
@@ -257,7 +258,7 @@ internal sealed class SwarmRollbackPlan
     private bool StaysInSwarmnet(string serviceOrTask) =>
         ServicesToRemove.All(item => item.Spec.Name != serviceOrTask.Split('.')[0]);
 
-    /// <summary>Records a finding that prevents the rollback, and returns an empty node id.</summary>
+    /// <summary>Adds a finding that prevents the rollback. Returns an empty node id.</summary>
     private string Block(string subject, string text)
     {
         Findings.Add(ImportFinding.Blocker(subject, text));
