@@ -22,11 +22,10 @@ internal static class ProgressEvaluator
 
     public static ServiceProgress Evaluate(ServiceSnapshot service)
     {
-        // Includes the tasks on down nodes, which TasksBySlot omits: their slots still expect a task to run.
         var slotsExpectingTask = service.Tasks.Where(task => !service.IsGlobal && ShouldRun(task))
             .Select(task => task.Slot).ToHashSet();
-        var slotsByIsOccupied = TasksBySlot(service).ToLookup(tasks => OccupiesSlot(tasks[0]));
-        var (slots, vacant) = (slotsByIsOccupied[true].ToList(), slotsByIsOccupied[false]);
+        var slotsByHasBar = TasksBySlot(service).ToLookup(tasks => GetsOwnBar(tasks[0]));
+        var (slots, vacant) = (slotsByHasBar[true].ToList(), slotsByHasBar[false]);
         var total = service.IsGlobal ? slots.Count : service.Desired;
         var bars = slots.Select((tasks, i) => Describe(SlotLabel(service, tasks[0], i, total), service, tasks))
             .ToList();
@@ -34,27 +33,28 @@ internal static class ProgressEvaluator
             AddEmptySlots(bars, vacant, total);
         return new ServiceProgress(bars, slots.Count(tasks => HasSucceeded(service, tasks)), total)
         {
-            Failed = slots.Count(tasks => IsFinalExit(service, tasks[0]) && !HasSucceeded(service, tasks)),
+            Failed = slots.Count(tasks => HasEndedForGood(service, tasks[0]) && !HasSucceeded(service, tasks)),
             Stopping = service.Tasks.Count(task => !ShouldRun(task) && IsUnfinishedOnLiveNode(service, task))
                 + service.Outdated.Count(task => IsUnfinishedOnLiveNode(service, task)),
         };
 
-        bool OccupiesSlot(ObservedTask task) =>
-            service.IsJob || ShouldRun(task) || (IsFinalExit(service, task) && !slotsExpectingTask.Contains(task.Slot));
+        // An exited task gets no bar if its slot still expects a task: one on a down node, which TasksBySlot omits.
+        bool GetsOwnBar(ObservedTask task) => service.IsJob || ShouldRun(task)
+            || (HasEndedForGood(service, task) && !slotsExpectingTask.Contains(task.Slot));
     }
 
     private static IEnumerable<List<ObservedTask>> TasksBySlot(ServiceSnapshot service) => service.Tasks
-        .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && HasReliableState(service, task))
+        .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && IsStateKnown(service, task))
         .GroupBy(task => service.IsGlobal ? task.NodeId : task.Slot.ToString("D10", CultureInfo.InvariantCulture))
         .OrderBy(group => group.Key, StringComparer.Ordinal).Select(CurrentTaskFirst);
 
     /// <summary>For a canary update: whether every replica has started, and every replaced task has stopped.</summary>
     public static bool HasAllReplicas(ServiceSnapshot service)
     {
-        var tasks = service.Tasks.Concat(service.Outdated).Where(task => HasReliableState(service, task)).ToList();
-        var filledSlots = tasks.Where(task => ShouldRun(task) || IsFinalExit(service, task))
+        var tasks = service.Tasks.Concat(service.Outdated).Where(task => IsStateKnown(service, task)).ToList();
+        var filledSlots = tasks.Where(task => ShouldRun(task) || HasEndedForGood(service, task))
             .DistinctBy(task => task.Slot).Count();
-        // If the canaries alone reach the replica count, one old task may keep running beside them.
+        // If every replica is a canary, one extra slot may keep an old task as the baseline to compare them with.
         var maxSurge = service.Desired > 0 && service.Tasks.Count(ShouldRun) >= service.Desired ? 1 : 0;
         return filledSlots >= service.Desired
             && tasks.Where(ShouldRun).DistinctBy(task => task.Slot).Count() <= service.Desired + maxSurge
@@ -65,7 +65,7 @@ internal static class ProgressEvaluator
     }
 
     /// <summary>False for a task on a down node, which gets replaced, unless it is a finished replica.</summary>
-    private static bool HasReliableState(ServiceSnapshot service, ObservedTask task) =>
+    private static bool IsStateKnown(ServiceSnapshot service, ObservedTask task) =>
         task.NodeId.Length == 0 || service.Nodes.ContainsKey(task.NodeId)
         || (!service.IsGlobal && Rank(task.State) > Running);
 
@@ -82,15 +82,15 @@ internal static class ProgressEvaluator
 
     private static bool IsAtMost(string state, int maxRank) => Array.IndexOf(Lifecycle, state, 0, maxRank + 1) >= 0;
 
-    /// <summary>Whether the slot's last task has exited and will not be replaced. This is false while an outdated
-    /// task should run in the slot, as during a rollback: the exited task is then from before the update.</summary>
-    private static bool IsFinalExit(ServiceSnapshot service, ObservedTask last) =>
+    /// <summary>False while an outdated task should run in the slot, as during a rollback. The exited task is then
+    /// from before the update, and the slot will get a new one.</summary>
+    private static bool HasEndedForGood(ServiceSnapshot service, ObservedTask last) =>
         last is { DesiredState: "shutdown", State: "complete" or "failed" or "rejected" }
         && !service.Outdated.Any(task => task.Slot == last.Slot && ShouldRun(task));
 
     private static bool HasSucceeded(ServiceSnapshot service, List<ObservedTask> tasks) => service.IsJob
         ? tasks.Any(task => task.State == "complete")
-        : tasks[0].State == "running" || (tasks[0].State == "complete" && IsFinalExit(service, tasks[0]));
+        : tasks[0].State == "running" || (tasks[0].State == "complete" && HasEndedForGood(service, tasks[0]));
 
     /// <summary>Adds the slots that have no desired task, with the reasons why their last tasks ended.</summary>
     private static void AddEmptySlots(List<SlotProgress> bars, IEnumerable<List<ObservedTask>> vacant, int total)
@@ -111,7 +111,7 @@ internal static class ProgressEvaluator
         var current = tasks[0];
         if (HasSucceeded(service, tasks))
             return new SlotProgress(label, service.IsJob ? "complete" : current.State, "");
-        if (IsFinalExit(service, current))
+        if (HasEndedForGood(service, current))
             return new SlotProgress(label, "ended", FailureSummary(null, tasks));
         return new SlotProgress(
             label, current.State, current.Reason.Length > 0 ? current.Reason : FailureSummary(current, tasks));

@@ -4,8 +4,7 @@ namespace Orchestrator.Control.Backups;
 /// the last successful backup or restore of the same data. Pure.</summary>
 internal static class DataLossCheck
 {
-    /// <summary>Adds the thresholds to a request that reads the volume while its tasks run.</summary>
-    /// <param name="copy">the node's copy of the volume that is backed up</param>
+    /// <summary>Adds the thresholds to a request that reads a node's copy of the volume while its tasks run.</summary>
     public static ResticStreamRequest AddTo(
         ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
     {
@@ -19,24 +18,26 @@ internal static class DataLossCheck
             .MaxBy(past => past.PhaseStartedAt);
         if (last is not { BytesDone: > 0 } || last.LineageId != copy.LineageId)
             return request; // there is no earlier data to compare with
-        return WithSizeCheck(WithAgeCheck(request, run, copy, last), last, isInGroup);
+        return WithHalfSizeLimit(WithRecreationCheck(request, run, copy, last), last, isInGroup);
     }
 
-    /// <summary>The data counts as wiped if all files were created after <c>HadDataAt</c>. This is skipped where new
-    /// files are normal: after a volume move, and in a database replica, which may resync from its peers.</summary>
-    private static ResticStreamRequest WithAgeCheck(
+    /// <summary>The agent reports a wipe if all files were created after <c>HadDataAt</c>, and either a directory is
+    /// new too or the files total less than <c>MinFileBytes</c>. The check is skipped where new files are normal: after
+    /// a volume move, and in a database replica, which may resync from its peers.</summary>
+    private static ResticStreamRequest WithRecreationCheck(
         ResticStreamRequest request, BackupRun run, Volume copy, BackupRun last)
     {
-        var isSameVolume = copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt);
-        return run.Replica is null && isSameVolume
+        // The copy that the last run used existed when a backup began, or when a restore (which creates it) ended.
+        var existedAt = last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt;
+        return run.Replica is null && copy.Meta.CreatedAt <= existedAt
             ? request with { HadDataAt = last.PhaseStartedAt, MinFileBytes = MinFileBytesAfter(last) }
             : request;
     }
 
-    private static ResticStreamRequest WithSizeCheck(ResticStreamRequest request, BackupRun last, bool isInGroup)
+    /// <summary>Sets <c>MinDumpBytes</c>, the size below which a dump or a set of new files is suspect.</summary>
+    private static ResticStreamRequest WithHalfSizeLimit(ResticStreamRequest request, BackupRun last, bool isInGroup)
     {
-        // In a file backup, the agent runs the age check only if the files total less than MinDumpBytes. A group needs
-        // that limit, because a cache that is rebuilt at every start would otherwise fail the whole group's backup.
+        // Without this limit, a cache that is rebuilt at every start would count as wiped, and fail its whole group.
         if (isInGroup)
             return request with { MinDumpBytes = Math.Max(1, last.BytesDone / 2) };
         // A dump of under half the last size is rejected, even after a change of the command, which may fail silently.

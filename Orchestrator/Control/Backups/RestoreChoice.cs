@@ -4,11 +4,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Chooses the restic snapshot to restore: the requested one, or else the newest valid one. Sibling volumes,
-/// which were backed up in one stop of their tasks, are restored too if those tasks still write to them.</summary>
-/// <remarks>Pure. Clusters may share a repository. A cluster that is restored from a backup gets a new ID, and the
-/// original is its ancestor. A snapshot's rank is 0 if an unrelated cluster took it, and rises from the oldest ancestor
-/// to this cluster. A lineage ID identifies a volume's data: a move keeps the ID, and a wipe changes it.</remarks>
+/// <summary>Chooses the restic snapshot to restore: the requested one, or else the newest valid one. The other volumes
+/// of its consistency group (siblings) are restored too if the same tasks still write to them. Pure.</summary>
+/// <remarks>Several clusters may write to one repository. By default, this cluster's snapshots are preferred, then
+/// those of the clusters that it was restored from (its ancestors), and then those of unrelated clusters.</remarks>
 public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
 {
     private readonly VolumeSiblings _siblings = new(state, run.Namespace);
@@ -35,7 +34,8 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         var mainRun = run with
         {
             Snapshot = snapshot.Id,
-            // The restored volume gets the lineage ID that later backups will accept as its real data.
+            // A lineage ID identifies a volume's data: a move keeps it, and a wipe changes it. The restored volume gets
+            // the ID that later backups accept, so that they do not mistake the restore for a wipe.
             LineageId = IsFromSameVolume ? history.AcceptanceOf(run.Source).LineageIdAfterRestoreOf(snapshot) : "",
             Group = siblings.Count > 0 ? run.Id : "",
         };
@@ -95,7 +95,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     private ResticSnapshot DefaultSnapshot() => history.DefaultOf(run.Source) ?? throw StorageException.Conflict(
         history.SnapshotsOf(run.Source) is [.., var newest]
             ? $"the repository has no good snapshot of volume {run.Source}: the newest "
-                + $"{history.DefectOf(run.Source, newest)}. To restore it anyway, add --snapshot {newest.Id[..8]}"
+                + $"{WhyInvalid(newest)}. To restore it anyway, add --snapshot {newest.Id[..8]}"
             : $"the repository has no snapshot of volume {run.Source}");
 
     /// <summary>Rejects the default snapshot if newer data may exist, because only the user can choose.</summary>
@@ -104,12 +104,12 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         var chosenOption = $"--snapshot {chosen.Id[..8]} for the data of {TimeOf(chosen)}";
         if (LaterSnapshotAfterDataLoss(chosen) is { } suspect)
             throw StorageException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
-                + $"{history.DefectOf(run.Source, suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, "
+                + $"{WhyInvalid(suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, "
                 + $"or {chosenOption}");
         if (SnapshotOfDivergedAncestor(chosen) is { } diverged)
             throw StorageException.Conflict("the original of a restored cluster has continued its backups. Add "
                 + $"--snapshot {diverged.Id[..8]} for the original's data of {TimeOf(diverged)}, or {chosenOption}");
-        if (AlternativeDueToRehearsal(chosen) is { } other && !Owners.IsOwn(chosen))
+        if (AlternativeDueToRestoreDrill(chosen) is { } other && !Owners.IsOwn(chosen))
             throw StorageException.Conflict("the newer snapshot is from a restored cluster, which may have been a "
                 + $"rehearsal. Add --snapshot {other.Id[..8]} for the data of {TimeOf(other)}, or {chosenOption}");
         if (NewerCopyThan(chosen) is { } copy)
@@ -118,44 +118,49 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
                 + $"--copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}; or add {chosenOption}");
     }
 
-    /// <summary>A later snapshot of a replaced or emptied volume. The user may have intended that change.</summary>
+    /// <summary>A later snapshot that is invalid because a volume was replaced or emptied, maybe on purpose.</summary>
     private ResticSnapshot? LaterSnapshotAfterDataLoss(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .SkipWhile(s => s.Id != chosen.Id).Skip(1)
-        .LastOrDefault(s => Owners.RankOf(s) >= Owners.RankOf(chosen) && history.IsAfterDataLoss(run.Source, s));
+        .LastOrDefault(s => !IsOfLessPreferredCluster(s, chosen) && history.IsAfterDataLoss(run.Source, s));
 
-    /// <summary>A valid snapshot of an ancestor that kept running after a cluster was restored from it. If this cluster
-    /// took the chosen snapshot, only a newer one counts.</summary>
+    /// <summary>A valid snapshot that an ancestor took after a cluster was restored from it, so both kept running. If
+    /// this cluster took the chosen snapshot, only a newer one counts.</summary>
     private ResticSnapshot? SnapshotOfDivergedAncestor(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
-        .Where(s => Owners.HasDiverged(s) && Owners.RankOf(s) < Owners.RankOf(chosen))
+        .Where(s => Owners.HasDiverged(s) && IsOfLessPreferredCluster(s, chosen))
         .LastOrDefault(s => IsValid(s) && (s.Time > chosen.Time || !Owners.IsOwn(chosen)));
 
-    /// <summary>An unrelated cluster that was itself restored from a backup may be only a rehearsal. If such a cluster
-    /// took the newer of two valid snapshots, the user must choose. Returns the one that was not chosen.</summary>
-    private ResticSnapshot? AlternativeDueToRehearsal(ResticSnapshot chosen)
+    private bool IsOfLessPreferredCluster(ResticSnapshot snapshot, ResticSnapshot other) =>
+        Owners.RankOf(snapshot) < Owners.RankOf(other);
+
+    /// <summary>Suppose that A was restored elsewhere as B, and that B took the newer snapshot. After a real recovery,
+    /// B has the right data. After a restore drill, A has. Returns the candidate that was not chosen.</summary>
+    private ResticSnapshot? AlternativeDueToRestoreDrill(ResticSnapshot chosen)
     {
         var ofOtherClusters = history.SnapshotsOf(run.Source)
             .Where(s => IsValid(s) && SnapshotNames.OwnerOf(s) != SnapshotNames.OwnerOf(chosen));
         return Owners.IsOfUnrelatedRestore(chosen)
-            ? ofOtherClusters.LastOrDefault() // older, because a default of rank 0 is the newest valid snapshot
-            : ofOtherClusters.LastOrDefault(s => Owners.IsOfUnrelatedRestore(s) && s.Time > chosen.Time);
+            ? ofOtherClusters.LastOrDefault() // B's snapshot was chosen, so offer A's
+            : ofOtherClusters.LastOrDefault(s => Owners.IsOfUnrelatedRestore(s) && s.Time > chosen.Time); // offer B's
     }
 
-    private bool IsValid(ResticSnapshot snapshot) => history.DefectOf(run.Source, snapshot) is null;
+    private bool IsValid(ResticSnapshot snapshot) => WhyInvalid(snapshot) is null;
 
-    /// <summary>Finds a node's stale copy of the volume, left by a move or failover after the snapshot. A failover
-    /// starts on a copy with other data, and records a warning on that copy.</summary>
+    private string? WhyInvalid(ResticSnapshot snapshot) => history.DefectOf(run.Source, snapshot);
+
+    /// <summary>Finds a stale copy that was still in use after the snapshot, if the active copy is on a down node or
+    /// has other data after a failover. A stale copy's <c>Generation</c> is about when it was replaced.</summary>
     private Volume? NewerCopyThan(ResticSnapshot snapshot)
     {
         if (!IsFromSameVolume || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var active])
             return null;
         var lineageId = SnapshotNames.LineageIdOf(snapshot);
-        var hasFailedOver = active.Warning.Length > 0 && active.LineageId != lineageId;
-        if (!hasFailedOver && state.Node(active.NodeId) is { IsDown: false }) // the active copy still has the data
+        var hasFailedOver = active.Warning.Length > 0 && active.LineageId != lineageId; // a failover sets Warning
+        if (!hasFailedOver && state.Node(active.NodeId) is { IsDown: false })
             return null;
         return state.Volumes.StartingWith($"{active.Name}/").Select(pair => pair.Value)
             .Where(copy => copy is { IsStale: true, IsIncomplete: false, IsCreated: true, RemovalId.Length: 0 })
             .Where(copy => copy.LineageId == lineageId && state.Node(copy.NodeId) is { IsDown: false })
-            .Where(copy => copy.Generation > snapshot.Time.ToUnixTimeMilliseconds()) // about the time it became stale
+            .Where(copy => copy.Generation > snapshot.Time.ToUnixTimeMilliseconds())
             .MaxBy(copy => copy.Generation);
     }
 
@@ -200,10 +205,10 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             yield return "a newer copy may be on a node that has not connected since the cluster was restored: "
                 + string.Join(", ", unreported.Take(5).Select(node => node.Description.Hostname));
         // A safety snapshot exists to undo a restore, so choosing one needs no warning.
-        if (!SnapshotNames.IsSafetySnapshot(snapshot) && history.DefectOf(run.Source, snapshot) is { } defect)
+        if (!SnapshotNames.IsSafetySnapshot(snapshot) && WhyInvalid(snapshot) is { } defect)
             yield return $"snapshot {snapshot.Id[..8]} {defect}";
         var newest = history.SnapshotsOf(run.Source).LastOrDefault(s => !SnapshotNames.IsSafetySnapshot(s), snapshot);
-        if (run.Snapshot.Length == 0 && history.DefectOf(run.Source, newest) is { } reason)
+        if (run.Snapshot.Length == 0 && WhyInvalid(newest) is { } reason)
             yield return $"the restored data is from {TimeOf(snapshot)}, "
                 + $"because the newest snapshot {reason}. To restore that one, add --snapshot {newest.Id[..8]}";
     }

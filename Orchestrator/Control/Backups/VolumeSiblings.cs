@@ -5,13 +5,10 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// Finds siblings: volumes that the same task writes to, and that are therefore backed up together. It examines service
-/// specs as well as tasks, so it also works at zero replicas and for volumes that do not exist yet. Pure.
-/// </summary>
-/// <remarks>A volume has a copy on each node that stores it, which is active while tasks may mount it. A copy records
-/// the slots (replicas, such as <c>db.1</c>) that use it. Volume names here are display names, without the namespace
-/// prefix of Docker Engine names.</remarks>
+/// <summary>Finds a volume's consistency group: its siblings, which the same task writes to, are backed up with it.
+/// Service specs are examined too, so this works at zero replicas and for volumes that do not exist yet.</summary>
+/// <remarks>Pure. A volume has a copy on each node that stores it, which is active while tasks may mount it. A copy
+/// records the slots (replicas, such as <c>db.1</c>) that use it. Volume names here have no namespace prefix.</remarks>
 public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
 {
     private readonly BackupCatalog _catalog = new(state);
@@ -26,7 +23,6 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
     public IEnumerable<string> MountedWith(string volume) => SlotsMounting(volume).SelectMany(slot => slot.Mounts)
         .Select(mount => EngineNames.DisplayName(mount.Name)).Except([volume]);
 
-    /// <summary>The siblings of the volume: the other writable local volumes of the tasks that write to it.</summary>
     public IEnumerable<string> Of(string volume)
     {
         var taskMounts = BackupCatalog.ActiveCopies(state, ns, volume)
@@ -72,24 +68,24 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
         .Where(mount => !mount.Mount.ReadOnly && VolumeMounts.IsLocal(mount.Mount))
         .Select(mount => EngineNames.DisplayName(mount.Name)).ToArray();
 
-    /// <summary>The slots (replicas) whose spec mounts the volume, each with all its mounts.</summary>
     private IEnumerable<(Service Service, ImmutableArray<VolumeMount> Mounts)> SlotsMounting(string volume)
     {
-        var (name, slots) = (EngineNames.Of(ns, volume), SlotsToTry(volume));
+        var (name, slots) = (EngineNames.Of(ns, volume), CandidateSlots(volume));
         return from service in Services
                from slot in slots
                let mounts = VolumeMounts.Of(service.Spec, service.Id, slot)
                where mounts.Any(mount => mount.Name == name && AppliesToSlot(mount, service, slot))
                select (service, mounts);
 
-        // A name without {{.Task.Slot}} is the same in every slot, so it counts only for slot 1 and the recorded slots.
+        // A name without {{.Task.Slot}} would match every guessed slot, even one that does not exist. For such a name,
+        // accept only slot 1 and the slots that are known to use the volume.
         bool AppliesToSlot(VolumeMount mount, Service service, int slot) => VolumeMounts.IsPerSlot(mount.Mount)
             || slot == 1 || RecordedSlots(volume).Contains($"{service.Spec.Name}.{slot}");
     }
 
-    /// <summary>Guesses which slots may mount the volume: slot 1, and N and N + 1 for each number N in the volume's
-    /// name or recorded slots. N may come from <c>.Task.Slot</c> or from the zero-based <c>.Task.Ordinal</c>.</summary>
-    private int[] SlotsToTry(string volume) => RecordedSlots(volume).Append(volume)
+    /// <summary>A name template cannot be inverted, so this guesses slots from the numbers in the name and the recorded
+    /// slots. "data-2" may be slot 2 (<c>.Task.Slot</c>) or slot 3 (the zero-based <c>.Task.Ordinal</c>).</summary>
+    private int[] CandidateSlots(string volume) => RecordedSlots(volume).Append(volume)
         .SelectMany(text => Numbers().Matches(text))
         .Select(number => int.Parse(number.ValueSpan, CultureInfo.InvariantCulture))
         .SelectMany(number => new[] { number, number + 1 }).Append(1).Where(slot => slot > 0).Distinct().ToArray();

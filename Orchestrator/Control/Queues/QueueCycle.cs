@@ -5,9 +5,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>Schedules one cycle's pending tasks if fair-share queues are enabled; <see cref="Place"/> gives the order.
-/// As in Kueue, each namespace is a queue, and a queue that exceeds its guaranteed resources is borrowing.</summary>
-/// <remarks>A group is a range of identical tasks in the task array, and a batch is a slice of a group. Each queue may
-/// reserve one node for a large task, the reservation's holder, so that small tasks cannot starve it.</remarks>
+/// As in Kueue, each namespace is a queue (<see cref="QueueShare"/>), which borrows once it exceeds its guaranteed
+/// resources. A queue may reserve one node for a large task, so that small tasks cannot starve that task.</summary>
+/// <remarks>A <see cref="TaskGroup"/> is a range of identical tasks in <c>_tasks</c>. A batch is part of one.</remarks>
 internal sealed class QueueCycle
 {
     /// <summary>Every batch reads the service's placements again. To keep the cost linear, a batch has at least 1/32 as
@@ -24,9 +24,10 @@ internal sealed class QueueCycle
     private readonly NodeReservations _reservations;
     private readonly QueuePreemption _preemption;
     private readonly Dictionary<QueueShare, Queue<TaskGroup>> _backlogs = [];
-    private readonly Dictionary<QueueShare, TaskGroup> _holders = [];
+    private readonly Dictionary<QueueShare, TaskGroup> _reservedTasks = [];
 
-    /// <summary>The holders of these queues are scheduled before another queue may borrow.</summary>
+    /// <summary>The queues with a reservation that use no more of the cluster than their weight entitles them to. Their
+    /// reserved tasks are scheduled before another queue may borrow.</summary>
     private readonly List<QueueShare> _queuesWithinFairShare = [];
 
     private readonly Dictionary<(ServiceId Service, ulong Revision), DateTimeOffset> _pendingSince = [];
@@ -41,7 +42,7 @@ internal sealed class QueueCycle
         _shares = new QueueShares(state, groups.Select(group => group.Request.Spec));
         _reservations = new NodeReservations(state, cycle, tasks);
         _preemption = new QueuePreemption(state, cycle, _shares, _reservations);
-        cycle.Blocked = []; // makes cycle.Place collect the tasks that do not fit, instead of preempting for them
+        cycle.Blocked = []; // cycle.Place now lists the tasks that do not fit here; Schedule preempts for them
     }
 
     private enum Category
@@ -59,20 +60,20 @@ internal sealed class QueueCycle
         foreach (var group in groups)
             Split(group, nominated, replacing);
         // 1. Tasks that an earlier preemption nominated for a node. Each may go to any node, but must not take the
-        // capacity that was freed for another one, so that capacity counts as allocated until its nominee's turn.
-        nominated.ForEach(nominee => AdjustAllocation(nominee, +1));
-        foreach (var nominee in nominated)
+        // capacity that was freed for another one, so that capacity counts as allocated until that task's turn.
+        nominated.ForEach(task => AdjustAllocation(task, +1));
+        foreach (var task in nominated)
         {
-            AdjustAllocation(nominee, -1);
-            Schedule(nominee);
+            AdjustAllocation(task, -1);
+            Schedule(task);
         }
         // 2. The replacement tasks of rolling updates.
-        replacing.ForEach(part => Schedule(part, isReplacement: true));
+        replacing.ForEach(batch => Schedule(batch, isReplacement: true));
         // 3. All other tasks, by weighted dominant resource fairness.
         PlaceByFairShare();
-        // 4. The reservation holders that step 3 did not schedule.
-        foreach (var queue in _holders.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
-            ScheduleHolder(queue);
+        // 4. The tasks with a node reservation that step 3 did not schedule.
+        foreach (var queue in _reservedTasks.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
+            ScheduleReservedTask(queue);
         if (_cycle.Preemptions.Deadline is { } deadline)
             _cycle.RequeueAt(deadline);
     }
@@ -89,7 +90,7 @@ internal sealed class QueueCycle
             else if (category == Category.Replacing)
                 replacing.Add(part);
             else if (category == Category.HoldsReservation)
-                _holders.Add(queue, part);
+                _reservedTasks.Add(queue, part);
             else if (_backlogs.TryGetValue(queue, out var backlog))
                 backlog.Enqueue(part);
             else
@@ -136,27 +137,27 @@ internal sealed class QueueCycle
     }
 
     /// <param name="sign">+1 counts the task as allocated on its nominated node; -1 undoes that</param>
-    private void AdjustAllocation(TaskGroup nominee, int sign)
+    private void AdjustAllocation(TaskGroup task, int sign)
     {
-        if (_cycle.Table.Find(_tasks[nominee.From].Nomination!.Node.Value) is not { } node)
+        if (_cycle.Table.Find(_tasks[task.From].Nomination!.Node.Value) is not { } node)
             return;
-        node.Allocated = node.Allocated.With(nominee.Request.Spec, allocation: null, sign);
+        node.Allocated = node.Allocated.With(task.Request.Spec, allocation: null, sign);
         _cycle.Table.ChangeLog.Add(node.Index); // tells the cached node rankings that this node has changed
     }
 
-    /// <summary>Repeatedly takes the queue with the lowest share, and schedules its next batch or a holder.</summary>
+    /// <summary>Repeatedly takes the queue with the lowest share, and schedules a batch or a reserved task.</summary>
     private void PlaceByFairShare()
     {
-        _queuesWithinFairShare.AddRange(_holders.Keys.Where(queue => queue.WeightedShare <= _shares.FairWeightedShare)
-            .OrderBy(queue => queue.Name, StringComparer.Ordinal));
+        var withinFairShare = _reservedTasks.Keys.Where(queue => queue.WeightedShare <= _shares.FairWeightedShare);
+        _queuesWithinFairShare.AddRange(withinFairShare.OrderBy(queue => queue.Name, StringComparer.Ordinal));
         var heap = new PriorityQueue<Backlog, SortKey>();
         foreach (var backlog in _backlogs.Select(pair => new Backlog(pair.Key, pair.Value)))
             heap.Enqueue(backlog, backlog.Key());
         while (heap.TryDequeue(out var backlog, out var key))
         {
-            var isKeyCurrent = key == backlog.Key(); // scheduling a holder may have raised the queue's share
-            if (isKeyCurrent && QueueWithDueHolder(backlog, key.Rank) is { } due)
-                ScheduleHolder(due);
+            var isKeyCurrent = key == backlog.Key(); // a reserved task may have raised the queue's share
+            if (isKeyCurrent && QueueWithDueReservation(backlog, key.Rank) is { } due)
+                ScheduleReservedTask(due);
             else if (isKeyCurrent)
                 PlaceBatch(backlog, key.Rank, heap.TryPeek(out _, out var next) ? next : null);
             if (backlog.HasTasks)
@@ -164,21 +165,21 @@ internal sealed class QueueCycle
         }
     }
 
-    /// <summary>The queue whose holder goes before the backlog's next batch, or null. The backlog's own holder does
-    /// unless it has a lower priority. Another queue's holder does if the batch would borrow.</summary>
-    private QueueShare? QueueWithDueHolder(Backlog backlog, QueueRank rank)
+    /// <summary>The queue whose reserved task goes before the backlog's next batch, or null. The backlog's own reserved
+    /// task does unless it has a lower priority. Another queue's does if the batch would borrow.</summary>
+    private QueueShare? QueueWithDueReservation(Backlog backlog, QueueRank rank)
     {
-        if (_holders.TryGetValue(backlog.Queue, out var holder) && holder.Priority.Level >= backlog.Head.Priority.Level)
+        if (_reservedTasks.TryGetValue(backlog.Queue, out var own) && own.Priority.Level >= backlog.Head.Priority.Level)
             return backlog.Queue;
         var mayYield = rank.IsBorrowing && _queuesWithinFairShare.Count > 0;
         return mayYield ? _queuesWithinFairShare.Find(queue => queue != backlog.Queue) : null;
     }
 
-    private void ScheduleHolder(QueueShare queue)
+    private void ScheduleReservedTask(QueueShare queue)
     {
         _queuesWithinFairShare.Remove(queue);
-        _holders.Remove(queue, out var holder);
-        Schedule(holder);
+        _reservedTasks.Remove(queue, out var task);
+        Schedule(task);
     }
 
     /// <summary>Places the backlog's next tasks until another queue ranks first.</summary>
@@ -193,8 +194,8 @@ internal sealed class QueueCycle
         var hasReserved = Schedule(head.Slice(head.From, end));
         if (_cycle.IsPlaced(end - 1) || hasReserved)
             backlog.Advance(count);
-        else if (_cycle.ReasonOf(end - 1) is not { } reason)
-            backlog.Advance(remaining); // not rejected, but delayed: more services of its stack may share its volumes
+        else if (_cycle.ReasonOf(end - 1) is not { } reason) // neither placed nor rejected
+            backlog.Advance(remaining); // the group waits for the rest of its stack, which may share its new volumes
         else if (_tasks[head.From].PinnedNode is not null
             || _cycle.Volumes.AppliesTo(head.Request.Service, head.Request.Spec))
             backlog.Advance(count); // these tasks differ in their eligible nodes, so the next one may still fit
@@ -237,12 +238,11 @@ internal sealed class QueueCycle
         return isReserved;
     }
 
-    /// <param name="Rank">the queue's share, and whether it borrows; the lowest goes first</param>
-    /// <param name="Since">when the backlog's next group began to wait, in ticks</param>
-    /// <param name="From">the index of that group's next task, as a tie-breaker</param>
-    private readonly record struct SortKey(QueueRank Rank, long Since, int From) : IComparable<SortKey>
+    /// <summary>The lowest goes first. Ties go to the group that has waited longest, then to the first task.</summary>
+    private readonly record struct SortKey(QueueRank Rank, long SinceTicks, int TaskIndex) : IComparable<SortKey>
     {
-        public int CompareTo(SortKey other) => (Rank, Since, From).CompareTo((other.Rank, other.Since, other.From));
+        public int CompareTo(SortKey other) =>
+            (Rank, SinceTicks, TaskIndex).CompareTo((other.Rank, other.SinceTicks, other.TaskIndex));
     }
 
     /// <summary>The pending groups of one queue. <see cref="Head"/> is the rest of the first group.</summary>

@@ -1,16 +1,16 @@
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Places a group of identical tasks, each on the best node left, by spread, binpack or usage.</summary>
-/// <remarks>
-/// Ranking all nodes for each group would be too slow. Instead, the best node is the better of the tops of two heaps:
-/// 1. The cached heap (<c>leaf.Nodes</c>), which groups share through <see cref="NodeRanking"/>, serves most nodes.
-/// 2. The group heap (<c>leaf.GroupRanked</c>) has the nodes that rank differently for this group, because its service
+/// <summary>Places a batch of identical tasks, each on the best node left, by spread, binpack or usage.</summary>
+/// <remarks>Ranking all nodes for each batch would be too slow, so the best node is the better top of two heaps:
+/// 1. The cached heap (<c>leaf.Nodes</c>), which batches share through <see cref="NodeRanking"/>, serves most nodes.
+/// 2. The batch heap (<c>leaf.GroupRanked</c>) has the nodes that rank differently for this batch, because its service
 ///    has tasks or failures there, or an affinity matches. A node moves to this heap when it gets a task.
 /// Docker's <c>--placement-pref</c> arranges the nodes in a tree of topology domains, such as zones and their racks.
-/// Each leaf has both heaps. <c>BeginGroup</c> resets a domain's group heap and task count, once per group.</remarks>
+/// Each leaf has both heaps. Other classes call the batch a group.</remarks>
 internal sealed class RankedPlacement
 {
-    private readonly TaskGroupContext _group;
+    private readonly TaskGroupContext _batch;
+    private readonly long _batchId;
     private readonly NodeRanking _ranking;
     private readonly CandidateTable _table;
 
@@ -19,17 +19,17 @@ internal sealed class RankedPlacement
 
     public RankedPlacement(TaskGroupContext group, NodeRanking ranking, CandidateTable table)
     {
-        (_group, _ranking, _table) = (group, ranking, table);
+        (_batch, _batchId, _ranking, _table) = (group, group.Group, ranking, table);
         ranking.Refresh(group); // re-ranks the nodes in the table's change log
-        ranking.UnparkAll(group); // returns the nodes that the previous group took out of the cached heaps
+        ranking.UnparkAll(group); // returns the nodes that the previous batch took out of the cached heaps
         if (group.GroupRanked.Count > 0)
-            FillGroupHeaps();
+            FillBatchHeaps(group.GroupRanked);
     }
 
     /// <returns>null when no node is left</returns>
     public Candidate? PlaceNext()
     {
-        _ranking.Refresh(_group);
+        _ranking.Refresh(_batch);
         if (FindBest(_ranking.Root) is null)
             return null;
         var leaf = _ranking.Root;
@@ -37,11 +37,11 @@ internal sealed class RankedPlacement
             leaf = below;
         var best = PopBest(leaf);
         _table.ChangeLog.Add(best.Index); // every cached ranking re-ranks this node at its next refresh
-        var changed = _group.Place(best); // the nodes whose rank this placement may affect
-        PushToGroupHeap(best);
+        var changed = _batch.Place(best); // the nodes whose rank this placement may affect
+        PushToBatchHeap(best);
         for (var at = 0; at < changed.Count; at++)
-            PushToGroupHeap(changed[at]);
-        if (!_group.Request.SpreadKeys.IsEmpty)
+            PushToBatchHeap(changed[at]);
+        if (!_batch.Request.SpreadKeys.IsEmpty)
             AddTasksToDomains(best, 1);
         return best;
     }
@@ -50,7 +50,7 @@ internal sealed class RankedPlacement
     /// <returns>that node's rank, where lower is better; null if no node is left</returns>
     private GroupRank? FindBest(TopologyDomain domain)
     {
-        domain.BeginGroup(_group.Group);
+        domain.BeginGroup(_batchId); // clears the batch heap and task count if they are from an earlier batch
         if (domain.IsLeaf)
             return FindBestInLeaf(domain);
         GroupRank? best = null;
@@ -67,76 +67,77 @@ internal sealed class RankedPlacement
     private GroupRank? FindBestInLeaf(TopologyDomain leaf)
     {
         while (CanUseCachedHeap(leaf) && !IsUsableFromCache(_table[leaf.Nodes.Top]))
-            _ranking.ParkTop(leaf); // takes the node out of the cached heap until the next group
+            _ranking.ParkTop(leaf); // takes the node out of the cached heap until the next batch
         // A node is pushed again when its rank changes, so outdated entries are dropped here.
         while (leaf.GroupRanked.TryPeek(out var candidate, out var queuedRank)
-            && !(Fits(candidate) && _group.RankOf(candidate) == queuedRank))
+            && !(Fits(candidate) && _batch.RankOf(candidate) == queuedRank))
             leaf.GroupRanked.Dequeue();
         GroupRank? cachedTop = CanUseCachedHeap(leaf) ? RankOfCachedTop(leaf) : null;
-        if (!leaf.GroupRanked.TryPeek(out _, out var groupTop))
+        if (!leaf.GroupRanked.TryPeek(out _, out var batchTop))
             return cachedTop;
-        return cachedTop is { } rank && rank.CompareTo(groupTop) < 0 ? rank : groupTop;
+        return cachedTop is { } rank && rank.CompareTo(batchTop) < 0 ? rank : batchTop;
     }
 
     /// <summary>Removes and returns the leaf's best node. Call <see cref="FindBestInLeaf"/> first.</summary>
     private Candidate PopBest(TopologyDomain leaf)
     {
-        var hasGroupTop = leaf.GroupRanked.TryPeek(out _, out var groupTop);
-        if (CanUseCachedHeap(leaf) && (!hasGroupTop || RankOfCachedTop(leaf).CompareTo(groupTop) < 0))
+        var hasBatchTop = leaf.GroupRanked.TryPeek(out _, out var batchTop);
+        if (CanUseCachedHeap(leaf) && (!hasBatchTop || RankOfCachedTop(leaf).CompareTo(batchTop) < 0))
         {
             var best = _table[leaf.Nodes.Top];
             _ranking.ParkTop(leaf);
             _maxCachedNodes--;
             return best;
         }
-        Invariant.Require(hasGroupTop, "a branch that has a best rank has a node");
+        Invariant.Require(hasBatchTop, "a branch that has a best rank has a node");
         return leaf.GroupRanked.Dequeue();
     }
 
-    private void FillGroupHeaps()
+    private void FillBatchHeaps(IReadOnlyList<Candidate> nodes)
     {
-        _maxCachedNodes = _ranking.Count - _group.GroupRanked.Count(_ranking.Contains);
-        if (_group.Request.SpreadKeys.IsEmpty) // the root is the only leaf, so its heap is built in one pass
+        _maxCachedNodes = _ranking.Count - nodes.Count(_ranking.Contains);
+        if (_batch.Request.SpreadKeys.IsEmpty) // the root is the only leaf, so its heap is built in one pass
         {
-            _ranking.Root.BeginGroup(_group.Group);
-            _ranking.Root.GroupRanked.EnqueueRange(_group.GroupRanked
+            _ranking.Root.BeginGroup(_batchId);
+            _ranking.Root.GroupRanked.EnqueueRange(nodes
                 .Where(candidate => _ranking.LeafOf(candidate) is not null && Fits(candidate))
-                .Select(candidate => (candidate, _group.RankOf(candidate))));
+                .Select(candidate => (candidate, _batch.RankOf(candidate))));
             return;
         }
-        foreach (var candidate in _group.GroupRanked)
+        foreach (var candidate in nodes)
         {
-            PushToGroupHeap(candidate);
-            AddTasksToDomains(candidate, _group.ActiveTasksOn(candidate));
+            PushToBatchHeap(candidate);
+            AddTasksToDomains(candidate, _batch.ActiveTasksOn(candidate));
         }
     }
 
-    private void PushToGroupHeap(Candidate candidate)
+    private void PushToBatchHeap(Candidate candidate)
     {
         if (_ranking.LeafOf(candidate) is not { } leaf || !Fits(candidate))
             return;
-        leaf.BeginGroup(_group.Group);
-        leaf.GroupRanked.Enqueue(candidate, _group.RankOf(candidate));
+        leaf.BeginGroup(_batchId);
+        leaf.GroupRanked.Enqueue(candidate, _batch.RankOf(candidate));
     }
 
     private void AddTasksToDomains(Candidate candidate, int tasks)
     {
         foreach (var domain in _ranking.DomainsFromRootTo(candidate))
         {
-            domain.BeginGroup(_group.Group);
+            domain.BeginGroup(_batchId);
             domain.Tasks += tasks;
         }
     }
 
-    private GroupRank RankOfCachedTop(TopologyDomain leaf) => _group.RankOfCacheRanked(leaf.Nodes.TopRank);
+    private GroupRank RankOfCachedTop(TopologyDomain leaf) => _batch.RankOfCacheRanked(leaf.Nodes.TopRank);
 
-    /// <summary>A required affinity or dependency (<c>RequiresMatch</c>) is met only in the group heap.</summary>
+    /// <summary>A required affinity or dependency (<c>RequiresMatch</c>) is met only in the batch heap.</summary>
     private bool CanUseCachedHeap(TopologyDomain leaf) =>
-        _maxCachedNodes > 0 && leaf.Nodes.Count > 0 && !_group.RequiresMatch;
+        _maxCachedNodes > 0 && leaf.Nodes.Count > 0 && !_batch.RequiresMatch;
 
     private bool IsUsableFromCache(Candidate candidate) =>
-        !_group.IsGroupRanked(candidate) && NodeFilters.Group.PassAll(_group, candidate);
+        !_batch.IsGroupRanked(candidate) && NodeFilters.Group.PassAll(_batch, candidate);
 
+    /// <summary>Repeats the filters that a placement can change: free capacity, and where the tasks are.</summary>
     private bool Fits(Candidate candidate) =>
-        NodeFilters.Capacity.PassAll(_group, candidate) && NodeFilters.Group.PassAll(_group, candidate);
+        NodeFilters.Capacity.PassAll(_batch, candidate) && NodeFilters.Group.PassAll(_batch, candidate);
 }

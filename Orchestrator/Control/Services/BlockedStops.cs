@@ -27,7 +27,7 @@ public sealed class BlockedStops(StateSnapshot state)
     private string? BudgetReasonOf(ServiceTask task, Service service)
     {
         var budgets = BudgetCheckOf(service);
-        // A drain has the strictest rules. If they allow the stop, so do the rules of every other cause.
+        // A drain has the strictest rules. If they allow the stop, the task's actual cause need not be determined.
         if (budgets.ReasonToWait([task], StopCause.Drain) is not { } reason)
             return null;
         if (NodeEviction.IsDrained(state, task) && NodeEviction.IsProtectedFromDrain(state, task))
@@ -41,9 +41,10 @@ public sealed class BlockedStops(StateSnapshot state)
         if (task.PinnedNode is not null && GlobalTasks.ExclusionOf(state, task, service.Spec) is not null)
             return StopCause.Update; // the spec of a global service now excludes the task's node
         var (progress, replacements) = RolloutOf(service);
-        var replacementLacksNode =
-            replacements.TryGetValue(progress.SlotOf(task), out var next) && UpdateDeadlocks.IsUnschedulable(next);
-        return progress.StopsFirst(task) || replacementLacksNode ? progress.CauseOf(task) : null;
+        var replacement = replacements.GetValueOrDefault(progress.SlotOf(task));
+        // An unschedulable replacement may need the task's resources, so even start-first must stop the task.
+        var needsRoom = replacement is not null && UpdateDeadlocks.IsUnschedulable(replacement);
+        return progress.StopsFirst(task) || needsRoom ? progress.CauseOf(task) : null;
     }
 
     /// <returns>why the update is blocked; null if any outdated task can still be replaced</returns>
@@ -64,12 +65,11 @@ public sealed class BlockedStops(StateSnapshot state)
         return reason;
     }
 
-    /// <summary>The check needs the time only for the timeout of a wait for another member of a database cluster. The
-    /// end of that wait writes a task record, so the time of the latest write can stand in for a clock.</summary>
+    /// <summary>This class has no clock. Only a member of a database cluster needs one, to time out its wait for
+    /// another member. A task record is written when that wait ends, so the latest write serves as "now".</summary>
     private DisruptionCheck BudgetCheckOf(Service service)
     {
-        var mayBeDatabaseMember = DatabasePeers.IsCandidate(state, service);
-        if (!mayBeDatabaseMember)
+        if (!DatabasePeers.IsCandidate(state, service))
             return _budgetsWithoutTime;
         var metadata = state.TasksOf(service.Id).Values.Select(task => task.Meta).Append(service.Meta);
         return new(state, metadata.Max(meta => meta.UpdatedAt));

@@ -13,9 +13,9 @@ namespace Orchestrator.Control.Services;
 /// <summary>Derives the progress of a service's rolling update or rollback from its tasks. The sections decide, in this
 /// order: which tasks to replace, how fast, with which revision, canaries, failure, and completion.</summary>
 /// <remarks>No counters are stored. Failures are kept in the tasks' restart records, so that a new leader reaches the
-/// same result. As in Swarm, a slot is one replica's position. A task with <c>Run</c> above 0 belongs to a job.
-/// A task is "new" if it has the current template revision. It is "up to date" if it is new, would run identically, or
-/// is kept by Kubernetes' OnDelete strategy. <c>Restarts.IsFinal</c> means that it has ended for good.</remarks>
+/// same result. As in Swarm, a slot is one replica's position, and the state Ready means prepared, but not started.
+/// A task with <c>Run</c> above 0 belongs to a job. <c>Restarts.IsFinal</c> means that a task has ended for good.
+/// <c>_plan.IsDue</c> tests whether a time has come, and otherwise requeues the service for that time.</remarks>
 internal sealed class UpdateProgress
 {
     private const string UpdateTogether = "If the services must be updated together, set their update parallelism to 0";
@@ -26,31 +26,28 @@ internal sealed class UpdateProgress
 
     private readonly TaskPlan _plan;
     private readonly Service _service;
-    private readonly UpdateStatus? _status;
+    private readonly UpdateStatus? _status; // From: the revision before the update; Slots: how many it must update
     private readonly UpToDate _upToDate;
-    private readonly Lazy<Dictionary<TaskSlot, ServiceTask>> _stoppingBySlot;
-
-    /// <summary>The update waits for a job or for an eligible node. Tasks keep their templates meanwhile.</summary>
-    private readonly bool _isBlocked;
-
-    /// <summary>Why a global service's update waits: no node meets its new constraints. Otherwise null.</summary>
-    private readonly string? _noNodeReason;
-
-    private readonly Dictionary<TaskId, bool> _violatesConstraintsCache = [];
-
-    /// <summary>The canary tasks under analysis before this reconciliation; null without an analysis.</summary>
-    private readonly ILookup<TaskSlot, ServiceTask>? _analyzedCanaries;
-    private readonly bool _hasAllCanaries;
-    private readonly RolloutRetries? _retries; // null unless failed tasks are retried, as for a Kubernetes workload
     private readonly FallbackTasks? _fallbacks; // null unless old tasks stay during the new ones' minReadySeconds
-
-    /// <summary>While <see cref="IsRetrying"/>: the slots that have a new task. Other slots are not updated.</summary>
-    private readonly HashSet<TaskSlot>? _updatedSlotsInRetry;
+    private readonly Lazy<Dictionary<TaskSlot, ServiceTask>> _stoppingBySlot;
+    private readonly Dictionary<TaskId, bool> _violatesConstraintsCache = [];
     private bool? _hasMetMinRunTime;
     private bool? _needsBaselineTasks;
 
     /// <summary>Null if no update is in progress, the template is unchanged, or version 0.1 began the update.</summary>
     private readonly DateTimeOffset? _startedAt;
+
+    // Waiting: the update replaces no task until a job has ended, or until a node is eligible.
+    private readonly bool _awaitsJobOrNode;
+    private readonly string? _noNodeReason; // null unless no node meets a global service's new constraints
+
+    // Retries: some services, such as Kubernetes workloads, retry a failed task. Meanwhile no further slot is updated.
+    private readonly RolloutRetries? _retries; // null for other services
+    private readonly HashSet<TaskSlot>? _slotsAllowedInRetry; // null unless a retry is in progress
+
+    // Canary analysis: the canaries that existed before this reconciliation, and whether they are all there.
+    private readonly ILookup<TaskSlot, ServiceTask>? _analyzedCanaries; // null without an analysis
+    private readonly bool _hasAllCanaries;
 
     public UpdateProgress(TaskPlan plan, Service service)
     {
@@ -66,15 +63,15 @@ internal sealed class UpdateProgress
         Policy = (isRollback ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
         if (Policy.FailureAction != FailureAction.Continue)
             _noNodeReason = GlobalTasks.ReasonToBlockUpdate(plan.State, service);
-        _isBlocked = _noNodeReason is not null || UpdateGate.IsBlocked(plan.State, service);
+        _awaitsJobOrNode = _noNodeReason is not null || UpdateGate.IsBlocked(plan.State, service);
         _fallbacks = FallbackTasks.Of(plan, service, Parallelism);
         if (_startedAt is { } startedAt && RolloutRetries.AppliesTo(service))
             _retries = new RolloutRetries(plan, service, startedAt, MonitorPeriod);
         if (IsRetrying)
-            _updatedSlotsInRetry = [.. UpdatedSlots().Select(task => task.SlotKey)];
+            _slotsAllowedInRetry = [.. UpdatedSlots().Select(task => task.SlotKey)];
         if (!CanaryAnalysis.Applies(service))
             return;
-        _analyzedCanaries = plan.Active.Where(IsNew).ToLookup(task => task.SlotKey);
+        _analyzedCanaries = plan.Active.Where(HasNewRevision).ToLookup(task => task.SlotKey);
         _hasAllCanaries = CanariesLeft <= 0;
     }
 
@@ -88,9 +85,12 @@ internal sealed class UpdateProgress
 
     private bool IsRetrying => _retries is { IsRetrying: true };
 
-    private bool IsNew(ServiceTask task) => task.Revision == _service.TemplateRevision;
+    private bool HasNewRevision(ServiceTask task) => task.Revision == _service.TemplateRevision;
 
-    private bool IsCreatedInUpdate(ServiceTask task) => _startedAt is { } startedAt && task.Meta.CreatedAt >= startedAt;
+    /// <summary>An old task needs no update if it would run identically, or Kubernetes' OnDelete keeps it.</summary>
+    private bool NeedsUpdate(ServiceTask task) => !_upToDate.Includes(task);
+
+    private bool IsCreatedSinceStart(ServiceTask task) => _startedAt is { } start && task.Meta.CreatedAt >= start;
 
     // Which tasks to replace
 
@@ -108,13 +108,13 @@ internal sealed class UpdateProgress
         return task is { Run: 0, Eviction.IsGraceful: true } ? StopCause.Rebalancing : null;
     }
 
-    /// <summary>Whether the update replaces this task now. False for an old task that must wait.</summary>
+    /// <summary>Whether the task needs the update, and nothing keeps the update from replacing it now.</summary>
     public bool IsOutdated(ServiceTask task)
     {
-        var isHalted = _status is { IsPaused: true } || _isBlocked;
-        if (task.Run != 0 || isHalted || _upToDate.Includes(task))
+        var isHalted = _status is { IsPaused: true } || _awaitsJobOrNode;
+        if (task.Run != 0 || isHalted || !NeedsUpdate(task))
             return false;
-        var awaitsRetry = _updatedSlotsInRetry?.Contains(task.SlotKey) == false;
+        var awaitsRetry = _slotsAllowedInRetry is not null && !_slotsAllowedInRetry.Contains(task.SlotKey);
         return !IsNodeBlocked(task) && !AwaitsAnalysis(task) && !awaitsRetry;
     }
 
@@ -155,7 +155,7 @@ internal sealed class UpdateProgress
     /// <summary>The update of the task's slot is still in progress, and counts against the parallelism.</summary>
     public bool IsUpdating(ServiceTask task)
     {
-        if (!IsNew(task) || FailureAt(task) is not null
+        if (!HasNewRevision(task) || FailureAt(task) is not null
             || Restarts.IsFinal(_plan.State, task) || AwaitsOrderedStart(task))
             return false; // waiting for this slot would not advance the update
         var isStarting = !task.Status.IsServing || _retries?.MustStabilize(task) == true;
@@ -166,12 +166,12 @@ internal sealed class UpdateProgress
     {
         var needsMinRunTime = Policy.Delay < MinRunTime && _fallbacks is null && !HasMetMinRunTime;
         var delay = needsMinRunTime ? MinRunTime : Policy.Delay;
-        return IsCreatedInUpdate(task) && task.RunningSince + delay is { } delayEnd && !_plan.IsDue(delayEnd);
+        return IsCreatedSinceStart(task) && task.RunningSince + delay is { } delayEnd && !_plan.IsDue(delayEnd);
     }
 
     /// <summary>Also true if the minimum does not apply: outside an update, or with a shorter monitor period.</summary>
     private bool HasMetMinRunTime => _hasMetMinRunTime ??= _status is not { State: UpdateState.Updating }
-        || MonitorPeriod < MinRunTime || _plan.Active.Any(task => IsCreatedInUpdate(task) && IsNew(task)
+        || MonitorPeriod < MinRunTime || _plan.Active.Any(task => IsCreatedSinceStart(task) && HasNewRevision(task)
             && task.Status.IsServing && task.RunningSince + MinRunTime <= _plan.Now);
 
     /// <summary>Whether the task waits for lower slots, as in a StatefulSet. The update must not wait for it.</summary>
@@ -214,20 +214,19 @@ internal sealed class UpdateProgress
         // Jobs and Kubernetes' OnDelete strategy come first, because they have no rolling update.
         if (replaced.Run > 0)
             return _service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Revision ?? replaced.Revision;
-        if (WorkloadUpdates.IsOnDelete(_service.Spec) && _upToDate.Includes(replaced) && !IsBrokenNewTask(replaced))
+        if (WorkloadUpdates.IsOnDelete(_service.Spec) && !NeedsUpdate(replaced) && !IsBrokenNewTask(replaced))
             return IsRestartOfPod(replaced) ? replaced.Revision : _service.TemplateRevision;
         // A slot keeps its revision while the update waits, is paused or tests canaries. The exception is a failed slot
         // of a paused update, which returns to the previous revision.
         return _status switch
         {
-            { From: not null } when _isBlocked || IsRetrying => replaced.Revision,
+            { From: not null } when _awaitsJobOrNode || IsRetrying => replaced.Revision,
             { State: UpdateState.Paused, From: { } previous } when IsBrokenNewTask(replaced) => previous,
             { IsPaused: true } or { State: UpdateState.Updating, Canary: > 0 } => replaced.Revision,
             _ => _service.TemplateRevision,
         };
     }
 
-    /// <summary>Like <see cref="RevisionFor"/>, but a task that the update replaces gets the new revision.</summary>
     public ulong RevisionOfReplacement(ServiceTask oldTask) =>
         IsOutdated(oldTask) ? _service.TemplateRevision : RevisionFor(oldTask);
 
@@ -235,7 +234,7 @@ internal sealed class UpdateProgress
     private ulong RevisionOfNewSlot()
     {
         var isPausedOrCanary = _status is { State: UpdateState.Paused } or { State: UpdateState.Updating, Canary: > 0 };
-        var usesPrevious = _isBlocked || IsRetrying || isPausedOrCanary;
+        var usesPrevious = _awaitsJobOrNode || IsRetrying || isPausedOrCanary;
         return usesPrevious && _status?.From is { } previous ? previous : _service.TemplateRevision;
     }
 
@@ -244,50 +243,53 @@ internal sealed class UpdateProgress
         || task is { Eviction: null, Status.State: TaskState.Failed or TaskState.Complete };
 
     private bool IsBrokenNewTask(ServiceTask task) =>
-        IsNew(task) && (TaskExits.HasFailed(task) || IsAbandonedTask(task));
+        HasNewRevision(task) && (TaskExits.HasFailed(task) || IsAbandonedTask(task));
 
     /// <summary>Whether the update failed before this task ran. Its slot then returns to the old template.</summary>
     public bool IsAbandonedTask(ServiceTask task) =>
-        _status is { State: UpdateState.Paused, HasFailed: true, From: not null } && IsNew(task)
+        _status is { State: UpdateState.Paused, HasFailed: true, From: not null } && HasNewRevision(task)
         && task.Meta.CreatedAt >= _status.StartedAt && task.Status.State < TaskState.Running
         && !_plan.Active.Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey);
 
     // Canaries: the first few slots are updated, until the user or an analysis of the error rates promotes the update.
+    // Until then, these old tasks keep running:
+    // 1. Those in the slots that get no canary.
+    // 2. Baselines, if needed. A baseline shares its slot with a canary, and serves the remaining requests.
 
-    /// <summary>True if every slot gets a canary, as with a single replica, but a traffic split or an analysis still
-    /// needs old tasks. Each slot then runs two tasks: the canary, and the old task as its baseline.</summary>
+    /// <summary>Case 2: every slot gets a canary, but a traffic split or an analysis still needs old tasks.</summary>
     private bool NeedsBaselineTasks => _needsBaselineTasks ??= CanarySplit.IsCanaryStage(_service)
         && CanarySplit.IsRequested(_service.Spec) && !ExclusiveServices.IsOnePerSlot(_service.Spec)
         && Math.Min(_status!.Slots, SlotCount) <= _status.Canary;
 
-    private bool CanBeBaseline(ServiceTask task) =>
-        NeedsBaselineTasks && !_upToDate.RunsTemplate(task) && !IsSingleWriter(task) // OnDelete's old tasks qualify
-        && !ExclusiveServices.IsOnePerSlot(_plan.State.SpecOf(task));
+    /// <summary>The task differs from the new template, and may run at the same time as its slot's canary.</summary>
+    private bool CanBeBaseline(ServiceTask task) => NeedsBaselineTasks && !_upToDate.RunsTemplate(task)
+        && !IsSingleWriter(task) && !ExclusiveServices.IsOnePerSlot(_plan.State.SpecOf(task));
 
-    /// <summary>Whether the old task keeps running as the baseline for its slot's canary until the promotion, even if
-    /// the service is scaled up meanwhile. It serves the requests that the canary does not get.</summary>
+    /// <summary>A baseline stays until the promotion, even after a scale-up, unless it must leave its node.</summary>
     public bool StaysBesideCanary(ServiceTask task) =>
         task.Eviction is null && CanBeBaseline(task) && !ViolatesConstraints(task);
 
-    /// <summary>The in-memory key that matches a task with its replacement. A canary that runs beside a baseline gets
-    /// a negative slot number, so that neither task counts as the other's replacement.</summary>
+    /// <summary>The in-memory key that matches a task with its replacement: normally its slot. While the update leaves
+    /// a baseline alone, as in a pause, its canary gets a negative slot number, so that both tasks are kept.</summary>
     public TaskSlot SlotOf(ServiceTask task)
     {
         // After the update has failed, a canary counts only while it runs and is not being evicted.
-        var isCanary = NeedsBaselineTasks && IsNew(task)
+        var isCanary = NeedsBaselineTasks && HasNewRevision(task)
             && (!_status!.HasFailed || task is { Status.State: TaskState.Running, Eviction: null });
-        var hasBaseline = isCanary && _plan.Active // a baseline that is due for replacement does not count
-            .Any(other => other.SlotKey == task.SlotKey && CanBeBaseline(other) && !IsOutdated(other));
-        return hasBaseline ? task.SlotKey with { Number = ~task.Slot } : task.SlotKey;
+        var needsOwnKey = isCanary
+            && _plan.Active.Any(other => other.SlotKey == task.SlotKey && CanBeBaseline(other) && !IsOutdated(other));
+        return needsOwnKey ? task.SlotKey with { Number = ~task.Slot } : task.SlotKey; // ~ makes even 0 negative
     }
 
     /// <summary>Whether the task keeps its old template until the canary analysis ends, which can take hours. Meanwhile
-    /// the task is restarted and rescheduled as during a paused update. If the canary in its slot is unschedulable,
-    /// the task is replaced anyway, because the canary may need its resources.</summary>
+    /// the task is restarted and rescheduled as during a paused update.</summary>
     private bool AwaitsAnalysis(ServiceTask task)
     {
-        if (_analyzedCanaries is null || !_analyzedCanaries.Contains(task.SlotKey))
-            return _hasAllCanaries; // false without an analysis
+        if (_analyzedCanaries is null)
+            return false;
+        if (!_analyzedCanaries.Contains(task.SlotKey))
+            return _hasAllCanaries; // case 1, unless this slot may still get a canary
+        // Case 2, unless the canary is unschedulable: it may need the old task's resources.
         return CanBeBaseline(task) && !_analyzedCanaries[task.SlotKey].All(UpdateDeadlocks.IsUnschedulable);
     }
 
@@ -311,19 +313,19 @@ internal sealed class UpdateProgress
 
     /// <summary>One task for each slot that has the new template, including canaries from before a pause.</summary>
     private List<ServiceTask> UpdatedSlots() =>
-        _startedAt is null ? [] : [.. _plan.Active.Where(IsNew).DistinctBy(task => task.SlotKey)];
+        _startedAt is null ? [] : [.. _plan.Active.Where(HasNewRevision).DistinctBy(task => task.SlotKey)];
 
     // Failure: a slot fails if a new task ends early or times out, and the update fails if too many slots do.
 
     /// <summary>When the task's slot failed, through this task or an earlier new one; null if it has not.</summary>
     public DateTimeOffset? FailureAt(ServiceTask task)
     {
-        if (_startedAt is null || !IsNew(task))
+        if (_startedAt is null || !HasNewRevision(task))
             return null;
         if (_retries?.FirstFailure(task) is { } first)
             return _retries.IsExhausted(task, first) ? first : null; // counts only once the retries are used up
-        // A task from before the update was resumed counts too, unless it has already ended.
-        if ((IsCreatedInUpdate(task) || !task.Status.State.IsTerminal()) && EndedEarlyOrTimedOut(task))
+        // Resuming a failed update resets its start time. A task from the earlier attempt counts unless it has ended.
+        if ((IsCreatedSinceStart(task) || !task.Status.State.IsTerminal()) && EndedEarlyOrTimedOut(task))
             return task.Meta.UpdatedAt;
         return task.Restart?.UpdateFailedAt is { } before && before >= _startedAt ? before : null;
     }
@@ -392,13 +394,13 @@ internal sealed class UpdateProgress
     /// <summary>Whether the new task is unschedulable, and the old task that it replaces has ended. The replica then
     /// stays down unless the update is marked as failed, which restores the old template.</summary>
     private bool HasLostReplica(ServiceTask task) => UpdateDeadlocks.IsUnschedulable(task)
-        && _upToDate.Includes(task) && task.Restart is { } restart
+        && !NeedsUpdate(task) && task.Restart is { } restart
         && _plan.Find(restart.Replaces) is { RunningSince: not null } old && old.Status.State.IsTerminal()
-        && !_upToDate.Includes(old);
+        && NeedsUpdate(old);
 
     private string? TaskFailure()
     {
-        var failed = FailedSlots();
+        var failed = OneTaskPerFailedSlot();
         if (!(failed.Length > 0 && failed.Length > Policy.MaxFailureRatio * _status!.Slots))
             return null;
         var lastFailed = LastFailed(failed);
@@ -415,13 +417,12 @@ internal sealed class UpdateProgress
         if (_status!.State != UpdateState.Updating || Policy.Parallelism == 0)
             return null;
         var brokenPeer = PeerOutages.BrokenByUpdate(_plan.State, _service, _startedAt!.Value);
-        if (brokenPeer is null || !_plan.Active.Any(task => task.Status.IsServing && !_upToDate.Includes(task)))
+        if (brokenPeer is null || !_plan.Active.Any(task => task.Status.IsServing && NeedsUpdate(task)))
             return null;
         return $"due to failure of the update of {brokenPeer.Spec.Name}, which has the same image. {UpdateTogether}";
     }
 
-    /// <summary>One task for each slot in which the update has failed.</summary>
-    private ServiceTask[] FailedSlots() =>
+    private ServiceTask[] OneTaskPerFailedSlot() =>
         [.. _plan.Active.Where(task => FailureAt(task) is not null).DistinctBy(task => task.SlotKey)];
 
     /// <summary>The task that failed last, whose error is reported. It may have been replaced already.</summary>
@@ -452,10 +453,10 @@ internal sealed class UpdateProgress
         var isUnverified = _plan.State.AwaitsVerification(_service); // scaled to zero: the template has not run
         if (isUnverified && QuotaHeadroom.MaxReplicas(_plan.State, _service) > 0)
             return null; // the autoscaler starts a task
-        var failed = FailedSlots();
+        var failed = OneTaskPerFailedSlot();
         if (HasUnfinishedSlot(failed))
             return AreCanariesReady() ? SetStatus(AwaitingPromotion(_status)) : null;
-        var monitorEnd = _plan.Active.Where(IsCreatedInUpdate).Max(task => task.RunningSince) + MonitorPeriod;
+        var monitorEnd = _plan.Active.Where(IsCreatedSinceStart).Max(task => task.RunningSince) + MonitorPeriod;
         if (monitorEnd is { } until && !_plan.IsDue(until))
             return null;
         return SetStatus(Completed(_status, failed, isUnverified) with
@@ -482,9 +483,8 @@ internal sealed class UpdateProgress
         return _plan.Active.Any(task => IsUnfinished(task) && !skippedSlots.Contains(task.SlotKey));
     }
 
-    /// <summary>Whether the task is not up to date, or is expected to serve but does not yet.</summary>
     private bool IsUnfinished(ServiceTask task) => !IsNodeBlocked(task)
-        && (!_upToDate.Includes(task) || (!task.Status.IsServing && !Restarts.IsFinal(_plan.State, task)));
+        && (NeedsUpdate(task) || (!task.Status.IsServing && !Restarts.IsFinal(_plan.State, task)));
 
     private UpdateStatus AwaitingPromotion(UpdateStatus status)
     {
@@ -501,9 +501,9 @@ internal sealed class UpdateProgress
             return status.WithMessage(
                 $"{done}, but was not verified: the namespace's quota allows no task", UpdateReason.Unverified);
         var isPromoted = status.Reason == UpdateReason.CanaryPromoted;
-        // After an automatic rollback, the message keeps the reason for the failure.
-        var wasRolledBack = _service.PreviousRevision is null && status.Reason != UpdateReason.Requested;
-        if (wasRolledBack || (isPromoted && failed.Length == 0))
+        // A rollback clears PreviousRevision. If no user requested it, the message keeps the reason for the failure.
+        var isAutomaticRollback = _service.PreviousRevision is null && status.Reason != UpdateReason.Requested;
+        if (isAutomaticRollback || (isPromoted && failed.Length == 0))
             return status.WithMessage($"{done}: {status.Message}", isPromoted ? status.Reason : UpdateReason.None);
         return status.WithMessage(failed.Length == 0
             ? done

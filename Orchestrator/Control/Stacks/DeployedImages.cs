@@ -1,10 +1,9 @@
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>
-/// Records a stack revision's images, so that a later deployment without a build can reuse them. A rollback does not
-/// rerun a one-shot service, such as a migration, so that service keeps its newer image. The image of the rollback's
-/// target revision is then saved as the service's <see cref="RecordedService.RolledBackImage"/>. Pure.
-/// </summary>
+/// <summary>Records a stack revision's images, so that a later deployment without a build can reuse them.</summary>
+/// <remarks>Pure. A rollback does not rerun a one-shot service, such as a migration. After a rollback from v2 to v1,
+/// that service's spec therefore still has the image v2. Its <see cref="RecordedService.RolledBackImage"/> is then v1,
+/// the image that was rolled back to, and that the next deployment must reuse.</remarks>
 public static class DeployedImages
 {
     public static string Of(RecordedService service) =>
@@ -16,10 +15,10 @@ public static class DeployedImages
     {
         var rollbackTarget = history.FirstOrDefault(item => item.Number == current.RollbackTo);
         var redeployed = current.RollbackTo is null ? current.Deployment?.Services ?? [] : [];
-        var baselineByName =
+        var earlierByName =
             (rollbackTarget ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
         ImmutableArray<RecordedService> services =
-            [.. current.Services.Select(service => service with { RolledBackImage = UnrestoredImageOf(service) })];
+            [.. current.Services.Select(service => service with { RolledBackImage = RolledBackImageOf(service) })];
         // Compared by digest, because the managers normalize image names.
         var built = history.SelectMany(item => item.BuiltImages).Concat(current.BuiltImages).Select(DigestOf)
             .ToHashSet();
@@ -31,16 +30,16 @@ public static class DeployedImages
 
         static string DigestOf(string image) => image.Split('@')[^1];
 
-        string? UnrestoredImageOf(RecordedService service)
+        string? RolledBackImageOf(RecordedService service)
         {
             var (name, image) = (service.Spec.Name, service.Spec.Template.Container.Image);
-            if (redeployed.Contains(name) || !baselineByName.TryGetValue(name, out var baseline))
+            if (redeployed.Contains(name) || !earlierByName.TryGetValue(name, out var earlier))
                 return null;
-            // A rollback saves the target's image, unless the service already has that image.
+            // In a rollback, "earlier" is from the target revision. Its image is saved if the spec did not get it.
             if (rollbackTarget is not null)
-                return Of(baseline) == image ? null : Of(baseline);
-            // Later revisions inherit the saved image until the service is deployed again or its image changes.
-            return baseline.Spec.Template.Container.Image == image ? baseline.RolledBackImage : null;
+                return Of(earlier) == image ? null : Of(earlier);
+            // Otherwise it is from the previous revision, whose saved image is kept while the spec's image is the same.
+            return earlier.Spec.Template.Container.Image == image ? earlier.RolledBackImage : null;
         }
     }
 }

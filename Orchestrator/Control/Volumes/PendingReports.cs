@@ -5,11 +5,11 @@ namespace Orchestrator.Control.Volumes;
 /// <summary>Keeps tasks with volumes from starting after the cluster state was restored from a backup. The state may
 /// then lack a node's copy of a volume. Writing to an older or empty copy would make the data diverge, so tasks wait
 /// until every node has reported its volumes or is removed. Pure; one instance for each decision.</summary>
-/// <remarks>A copy's generation is the time when it last became active or stale, in Unix milliseconds.</remarks>
+/// <remarks>A copy is active if tasks may mount it, stale once it is replaced, and incomplete while a move or restore
+/// writes it. Its <c>Generation</c> is the time when it last became active or stale, in Unix milliseconds.</remarks>
 public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
-    /// <summary>The nodes that have not reported their volumes since the restore, with down nodes last. Omits a node if
-    /// its host has reported under a new node ID.</summary>
+    /// <summary>The nodes that tasks wait for, down nodes last. Omits hosts that reported under a new ID.</summary>
     public Node[] UnreportedNodes => field ??=
     [
         .. state.Nodes.Values.Where(node => LacksReport(node) && !ReportedHosts.Contains(node.Description.Hostname))
@@ -30,7 +30,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
             .Select(change => change.Value).OfType<Volume>().Select(copy => copy.Name),
     ];
 
-    public static bool IsReportPending(Node? node) => node is { IsDown: false, Description.Volumes.IsFromBackup: true };
+    public static bool IsReportPending(Node? node) => node is { IsDown: false } && LacksReport(node);
 
     /// <summary>The node's volume list is still the one from the backup.</summary>
     public static bool LacksReport(Node node) => node.Description.Volumes is { IsFromBackup: true };
@@ -85,8 +85,9 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         && copy.Generation < lastRestore.At.ToUnixTimeMilliseconds()
         && state.Node(copy.NodeId) is { IsDown: false } && UnreportedNodes.Length > 0;
 
-    /// <summary>Whether a user ran <c>volume reset</c> after the restore, when the node was already down.</summary>
+    /// <summary>Whether a user ran <c>volume reset</c> after the restore, when the node was already down. Such a reset
+    /// shows as a write that made a complete copy stale, and that is newer than the node's last change.</summary>
     private static bool WasResetWhileDown(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }
-        && copy.Meta.Version > down.Meta.Version // the copy's record was written after the node's record
-        && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds(); // and that write made the copy stale
+        && copy.Meta.Version > down.Meta.Version // versions order the writes of all records
+        && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds(); // it became stale in its last write
 }

@@ -9,8 +9,10 @@ namespace Orchestrator.Control.Volumes;
 /// - Bound: active (tasks may mount it), and all the volume's tasks run on its node, like a local PersistentVolume.
 /// - Per node: active, and one of several independent copies. It pins only the replicas in its <c>Slots</c>.
 /// - Stale: replaced by another copy, or incomplete because a move or restore has not finished writing it.
-/// - Being removed: it has a <c>RemovalId</c>, and its node has not yet confirmed the deletion.</remarks>
-/// <param name="name">in the form of <see cref="Volume.Name"/></param>
+/// - Being removed: it has a <c>RemovalId</c>, and its node has not yet confirmed the deletion.
+/// A copy's <c>EngineName</c> names its Docker volume, and <c>IsCreated</c> says that Docker has created it. The copy
+/// is missing if its node then reports that Docker volume as absent, or as replaced by another one.</remarks>
+/// <param name="name">the volume's name with its namespace prefix; the default <c>EngineName</c></param>
 public sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
 {
     private readonly string _displayName = EngineNames.DisplayName(name);
@@ -69,13 +71,12 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         VolumeErrors.RequireUnlocked(AllCopies);
         var target = RequireTarget(node, chosen);
         var active = AllCopies.Where(copy => copy.IsActive).ToArray();
-        // The target becomes bound, unless the active copies belong to individual replicas.
-        var becomesBound = active.Any(copy => copy.IsBound) || active.All(copy => copy.Slots.IsEmpty);
-        var replaced = CopiesReplacedBy(target, becomesBound, active);
+        var hasCopyPerReplica = !active.Any(copy => copy.IsBound) && active.Any(copy => !copy.Slots.IsEmpty);
+        var replaced = CopiesReplacedBy(target, becomesBound: !hasCopyPerReplica, active);
         MarkStale(replaced);
         var activated = target with
         {
-            IsStale = false, IsIncomplete = false, IsPerNode = !becomesBound, IsCreated = true, Warning = "",
+            IsStale = false, IsIncomplete = false, IsPerNode = hasCopyPerReplica, IsCreated = true, Warning = "",
             IsLabelled = false, // a Docker volume that was created by hand lacks the label with the record's ID
             Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))],
         };
@@ -89,7 +90,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         ? copy.IsIncomplete && copy.EngineName == incomplete
         : !onlyStale || (copy.IsStale && !IsAbandonedIncomplete(copy));
 
-    /// <summary>An incomplete copy that is no longer locked by the move or restore that was writing it.</summary>
+    /// <summary>The move or restore that was writing the copy has released its lock without finishing.</summary>
     private static bool IsAbandonedIncomplete(Volume copy) => copy is { IsIncomplete: true, Lock: null };
 
     private static bool PinsTasks(Volume copy) => copy.IsBound || !copy.Slots.IsEmpty;
@@ -126,7 +127,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         var target = AllCopies.Where(copy => copy.NodeId == node.Id)
             .Append(NewRecordFor(node, chosen)).Where(copy => Exists(node, copy.EngineName))
             .Where(copy => chosen.Length > 0 ? copy.EngineName == chosen : !IsRecordedAsIncomplete(copy))
-            // First choice: an active copy that counts as missing (lost) but exists, because a user has restored it.
+            // Prefer an active copy that was lost and recreated by hand, then the default name, then any active copy.
             .MaxBy(copy => (copy.IsActive && _users.IsMissing(copy), copy.EngineName == name, copy.IsActive));
         if (target is null && chosen.Length > 0)
             throw StorageException.Missing(

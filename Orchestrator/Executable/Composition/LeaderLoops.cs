@@ -43,9 +43,7 @@ internal sealed class LeaderLoops
     private readonly FormatGuard _proposer; // also rejects changes that a manager of an older version cannot read
     private readonly HostContext _context;
     private volatile ControllerLoop? _autoscaler;
-
-    /// <summary>Set before the dispatcher runs.</summary>
-    private RemoteDataPathProbe? _remoteProbe;
+    private RemoteDataPathProbe? _remoteProbe; // set before the dispatcher runs
 
     public LeaderLoops(
         Leadership leadership, StateStore store, RaftNode node, HistoryStore history, HostContext context)
@@ -73,14 +71,13 @@ internal sealed class LeaderLoops
                 ProbeDataPaths = async (nodes, ct) =>
                     await localProbe.RunAsync(nodes, ct) ?? await _remoteProbe!.RunAsync(store.Current, nodes, ct),
                 Activate = service => _autoscaler?.Request(service.Value), // scales the service up from zero
-                IsMember = id => ManagerRecognition.IsMember(node.Status, id),
+                IsMember = id => ManagerRecognition.IsMember(node.Status, id), // of the Raft group
             },
             context.Logging.For("Dispatching.Dispatcher"));
     }
 
     public Dispatcher Dispatcher { get; }
 
-    /// <summary>Runs until the leadership is lost, or until cancelled.</summary>
     public async Task RunAsync(NodeStreams streams, CancellationToken ct)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, _leadership.Lost);
@@ -123,13 +120,14 @@ internal sealed class LeaderLoops
         loops.Start("forecasts", forecasts.RunAsync);
     }
 
+    /// <summary>The first argument of <c>Start</c> only labels the loop in the log.</summary>
     private void StartClusterLoops(LoopGroup loops, NodeStreams streams)
     {
         var (time, logs) = (_context.Time, _context.Logging);
         _remoteProbe = new RemoteDataPathProbe(streams, time);
         loops.Start("dispatcher", Dispatcher.RunAsync);
         loops.Start("managers", new ManagerLoop(_raft, _store, _proposer, logs.For("Managers.ManagerLoop")).RunAsync);
-        loops.Start("level", CreateFormatUpgradeLoop().RunAsync);
+        loops.Start("level", CreateSchemaUpgradeLoop().RunAsync);
         loops.Start("ca", new CaRotationLoop(_store, _proposer, time, logs.For("Managers.CaRotationLoop")).RunAsync);
         loops.Start("ca expiry", new CaExpiryLoop(
             _store, _proposer, time, _context.Ids, logs.For("Managers.CaExpiryLoop")).RunAsync);
@@ -141,12 +139,12 @@ internal sealed class LeaderLoops
         loops.Start("repository checks", new RepositoryCheckLoop(
             backups, logs.For("Leader.Backups.RepositoryCheckLoop")).RunAsync);
         loops.Start("history", new RecordingLoop(_history, _store, () => Dispatcher.Usage, time).RunAsync);
-        loops.Start("addresses", SendManagerAddressesAsync);
-        loops.Start("news", RecordLeaderChangeAsync);
+        loops.StartOnce("addresses", SendManagerAddressesAsync);
+        loops.StartOnce("news", RecordLeaderChangeAsync);
         loops.Start("hooks", DeliverWebhooksAsync);
         var raftMembers = new LocalManagerGroup(_raft, _store);
-        loops.Start("problems", new ProblemLoop( // raises alerts
-            _store, _proposer, raftMembers, time, logs.For("Problems.ProblemLoop")).RunAsync);
+        var alerts = new ProblemLoop(_store, _proposer, raftMembers, time, logs.For("Problems.ProblemLoop"));
+        loops.Start("problems", alerts.RunAsync);
         loops.Start("certificates", CreateCertificateLoop().RunAsync);
         loops.Start("volume moves", new VolumeMoveLoop(_store, _proposer, streams, time, _context.Ids)
         {
@@ -158,10 +156,8 @@ internal sealed class LeaderLoops
 
     private async Task SendManagerAddressesAsync(CancellationToken ct)
     {
-        await foreach (var _ in _raft.WatchAsync(ct))
+        await foreach (var _ in _raft.WatchAsync(ct)) // ends when Raft shuts down; Raft's own loop logs the cause
             Dispatcher.ManagersChanged();
-        // Raft has shut down, and its own loop logs the cause.
-        await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
     }
 
     /// <summary>Records the leader change once, so that it appears in the cluster's events.</summary>
@@ -179,16 +175,15 @@ internal sealed class LeaderLoops
         {
             // The leadership was lost. The next leader records its own event.
         }
-        await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
     }
 
     private async Task DeliverWebhooksAsync(CancellationToken ct)
     {
-        using var sender = WebhookSender.ForGroup(_raft, _context.Time); // knows the Raft members' addresses
+        using var sender = WebhookSender.ForGroup(_raft, _context.Time); // gets the managers' addresses from Raft
         var context = new WebhookContext(_store, _proposer, sender, _context.Time) { Plugins = _context.Plugins };
         var logger = _context.Logging.For("Leader.Webhooks.HookLoop");
-        await using var heartbeats = new LoopGroup(_context, logger);
-        heartbeats.Start("heartbeats", new HeartbeatLoop(context, logger).RunAsync);
+        await using var deadMansSwitch = new LoopGroup(_context, logger); // pings external monitors
+        deadMansSwitch.Start("heartbeats", new HeartbeatLoop(context, logger).RunAsync);
         await new HookLoop(context, logger).RunAsync(ct);
     }
 
@@ -201,8 +196,8 @@ internal sealed class LeaderLoops
         },
         _context.Logging.For("Certificates.CertificateLoop"));
 
-    /// <summary>Raises the state's schema version, logged as "level", once all managers are upgraded.</summary>
-    private FormatUpgradeLoop CreateFormatUpgradeLoop() => new(
+    /// <summary>Raises the stored state's schema version (<c>Format</c>) once all managers are upgraded.</summary>
+    private FormatUpgradeLoop CreateSchemaUpgradeLoop() => new(
         _raft, _store, _fenced,
         (state, format) => FormatMigration.To(format, state, new NetworkId(_context.Ids.Next()), _context.Now),
         _context.Logging.For("Managers.LevelLoop"));

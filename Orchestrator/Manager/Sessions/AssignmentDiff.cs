@@ -28,7 +28,7 @@ internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> De
 /// <summary>Port detection makes an agent report the ports that a task listens on, so that the HTTP gateway can infer
 /// its target port. A task is resent when these inputs change.</summary>
 /// <param name="MinReadyRevision">the service's revision while an update applies <c>minReadySeconds</c> to the task,
-/// otherwise 0. Each service change then resends the task, in case it corrects the port that is awaited</param>
+/// otherwise 0. The task is ready only once it listens on the gateway's port, which any revision may correct</param>
 internal readonly record struct PortDetectionInputs(PortDetection Mode, ulong MinReadyRevision)
 {
     public static ulong MinReadyRevisionOf(Service? service, ulong taskRevision) =>
@@ -63,19 +63,20 @@ internal static class AssignmentDiff
     {
         var (tasks, delayedStops) = (state.TasksOn(node), view.DelayedStops);
         var (put, removed) = (ImmutableArray.CreateBuilder<Assignment>(), ImmutableArray.CreateBuilder<TaskId>());
-        var (detection, toResend) = DiffPortDetection(view, state, tasks);
+        var (detection, forcedResends) = DiffPortDetection(view, state, tasks);
         if (view.Format != state.Format)
-            toResend = toResend.Union(view.Tasks.Keys);
-        foreach (var key in KeysToCompare(view, tasks, toResend))
+            forcedResends = forcedResends.Union(view.Tasks.Keys);
+        foreach (var key in KeysToCompare(view, tasks, forcedResends))
         {
             var (previous, task) = (view.Tasks.GetValueOrDefault(key), tasks.GetValueOrDefault(key));
             var wasDelayed = view.DelayedStops.Contains(key);
             var isDelayed = task is not null && IsStopPending(task) && isStopDelayed(task.Id);
             delayedStops = isDelayed ? delayedStops.Add(key) : delayedStops.Remove(key);
-            var (oldState, newState) = (StateToSend(previous, wasDelayed), StateToSend(task, isDelayed));
-            var mustSend = newState != oldState || toResend.Contains(key)
+            // Compare what the agent was told with what it must be told now. A delay postpones a suspension too.
+            var (sentState, newState) = (StateToSend(previous, wasDelayed), StateToSend(task, isDelayed));
+            var mustSend = newState != sentState || forcedResends.Contains(key)
                 || HasNewInstructions(previous, task, delayChanged: wasDelayed != isDelayed);
-            if (task is null && oldState is not null)
+            if (task is null && sentState is not null)
                 removed.Add(new TaskId(key));
             else if (mustSend && newState is { } desired)
                 put.Add(ForAgent(task!, desired) with { DefersSuspension = isDelayed });
@@ -98,10 +99,10 @@ internal static class AssignmentDiff
 
     /// <summary>Includes the delayed stops, because a delay can end without a change to the task.</summary>
     private static IEnumerable<string> KeysToCompare(
-        AssignmentView view, TaskMap tasks, ImmutableHashSet<string> toResend)
+        AssignmentView view, TaskMap tasks, ImmutableHashSet<string> forcedResends)
     {
         var changed = MapDifference.Between(view.Tasks, tasks).Select(change => change.Key);
-        var others = toResend.Union(view.DelayedStops);
+        var others = forcedResends.Union(view.DelayedStops);
         return others.IsEmpty ? changed : changed.Union(others).Order(StringComparer.Ordinal);
     }
 
@@ -114,7 +115,7 @@ internal static class AssignmentDiff
     private static bool IsStopPending(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) switch
     {
         SuspensionPhase.Stopping or SuspensionPhase.Stopped => false,
-        _ => task.Desired > TaskState.Complete || task.Suspension is not null,
+        _ => task.Desired >= TaskState.Shutdown || task.Suspension is not null,
     };
 
     private static (SortedMap<PortDetectionInputs> ByTask, ImmutableHashSet<string> ChangedTasks) DiffPortDetection(
@@ -159,8 +160,8 @@ internal static class AssignmentDiff
         task.Status.State is not (TaskState.Starting or TaskState.Running)
         && (spec.Namespace.Length > 0 || SecurityFeatures.FirstOf(spec, restrictions) is not null);
 
-    /// <summary>A version 0.2 agent would leave sidecars unsupervised, skip probes and hooks, and expose secret
-    /// variables, so such a task is shut down in any state. Other pod features matter only before it starts.</summary>
+    /// <summary>A version 0.2 agent would leave sidecars unsupervised, skip probes and hooks, and expose variables
+    /// from secrets. Such a task is shut down in any state. Other pod features matter only before it starts.</summary>
     private static bool NeedsPods(ServiceTask task, ServiceSpec spec, StateSnapshot state) =>
         NeedsPodsWhileRunning(spec)
         || (task.Status.State is not (TaskState.Starting or TaskState.Running) && NeedsPodsToStart(spec, state));
@@ -175,7 +176,7 @@ internal static class AssignmentDiff
         || OptionRules.RequiredCapabilities(spec, spec).HasFlag(AgentCapabilities.Pods);
 
     /// <summary>A version 0.2 agent would wait forever for the values from a secret driver. A task that has started is
-    /// shut down only if it has secret variables, because the agent would lack their values for probes.</summary>
+    /// shut down only if it has variables from secrets, because the agent would lack them for probes.</summary>
     private static bool NeedsSecretDrivers(ServiceTask task, StateSnapshot state)
     {
         var template = state.SpecOf(task).Template;
@@ -191,7 +192,7 @@ internal static class AssignmentDiff
 
     /// <summary>The task has its container or no longer needs one, so it needs no registry credentials.</summary>
     private static bool NeedsNoPull(ServiceTask task) =>
-        task.Status.State >= TaskState.Ready || task.Desired > TaskState.Complete;
+        task.Status.State >= TaskState.Ready || task.Desired >= TaskState.Shutdown;
 
     private static Assignment AssignmentOf(ServiceTask task, StateSnapshot state, NodeId node)
     {
@@ -243,7 +244,7 @@ internal static class AssignmentDiff
             PortDetection = DetectionOf(state, task),
             MinReady = MinReadyPeriods.Of(state, task),
             HasFallback = service is not null && MinReadyPeriods.UsesFallbacks(state, service), // old tasks stay up
-            MustListen = task.IsIsolated, // a database must listen on its port before a dump is loaded into it
+            MustListen = task.IsIsolated, // isolated while a dump is restored, which needs the database to listen
             HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],
         };
     }

@@ -2,25 +2,23 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>
-/// Implements Kubernetes' minReadySeconds for a new task. During that period, the task is reported as running and gets
-/// traffic if it has a health check and an old task stays as a fallback. Otherwise it is reported as starting. Pure.
-/// </summary>
+/// <summary>Implements Kubernetes' minReadySeconds. During that period, a new task is reported as running and gets
+/// traffic if it has a health check and an old task stays as a fallback. Otherwise it is reported as starting.
+/// <c>Status.MinReady</c>, set through <c>StoredMinReady</c>, records which of the two applies. Pure.</summary>
 internal static class TaskMinReady
 {
-    // The status records how the task is reported, in MinReady. That property is written as StoredMinReady.
     private const MinReadyKind ReportedAsRunning = MinReadyKind.WithFallback;
-    private const MinReadyKind ReportedAsStarting = MinReadyKind.Node;
+    private const MinReadyKind ReportedAsStarting = MinReadyKind.Node; // held back by this node, not by the leader
 
     /// <param name="status">the newly observed status, which this method may hold back</param>
     /// <param name="hasProbe">the task has a health check or a readiness probe</param>
     public static TaskStatus Apply(TaskRecord task, TaskStatus status, bool hasProbe, DateTimeOffset now)
     {
         var previous = task.Status;
-        var hasPassedPeriod = previous.State >= TaskState.Running && previous.MinReady != ReportedAsRunning;
-        if (task.Assignment.MinReady is not { Ticks: > 0 } period || status.State != TaskState.Running
-            || hasPassedPeriod)
+        if (task.Assignment.MinReady is not { Ticks: > 0 } period || status.State != TaskState.Running)
             return status;
+        if (previous.State >= TaskState.Running && previous.MinReady != ReportedAsRunning)
+            return status; // the period is over: until then, only a task with a fallback is reported as running
         var since = IsPeriodRunning(previous) ? previous.Timestamp : now;
         var wasClockSetBack = now < since; // the elapsed time is then unknown, so the period ends
         if (status.IsServing && (now >= since + period || wasClockSetBack))

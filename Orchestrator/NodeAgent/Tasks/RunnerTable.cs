@@ -24,13 +24,13 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private readonly CancellationTokenSource _stop = new();
     private readonly ILogger _log = agent.Loggers.For("Agents.RunnerTable");
     private BackupReads? _backupReads;
-    private bool _hasContainerList;
+    private bool _wasListedAtStartup;
     private volatile bool _hasDependents; // set once any task has a dependency; avoids needless searches
 
     /// <summary>Completes once no other host, such as a cloned VM, uses this node's ID. Restarts wait for it.</summary>
     public Task CloneCheck { get; init; } = Task.CompletedTask;
 
-    public TaskScratch Scratch => calls.Scratch;
+    public TaskScratch Scratch => calls.Scratch; // the tasks' emptyDir volumes
 
     /// <summary>The backups that are reading the volumes of stopped tasks.</summary>
     public BackupReads VolumeReads => LazyInitializer.EnsureInitialized(ref _backupReads, () => new(Records));
@@ -46,22 +46,21 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     {
         lock (_lock)
         {
-            _hasContainerList = found is not null;
+            _wasListedAtStartup = found is not null;
             foreach (var containers in (found ?? []).GroupBy(container => container.TaskId))
                 _containersWithoutRunner[containers.Key] = [.. containers];
             foreach (var task in tasks)
-                Add(task.AfterRestart(), isListCurrent: true);
+                Add(task.AfterRestart(), isAtStartup: true);
         }
     }
 
-    /// <summary>Applies a new or changed assignment, and returns the task's current record.</summary>
     public TaskRecord Assign(Assignment assigned)
     {
         lock (_lock)
         {
             var runner = Find(assigned.TaskId);
             runner?.Assign(assigned);
-            var task = runner?.View.Task ?? Add(TaskRecord.New(assigned), isListCurrent: false);
+            var task = runner?.View.Task ?? Add(TaskRecord.New(assigned), isAtStartup: false);
             if (assigned is { Desired: TaskState.Ready, StartsAfter: { } predecessor } && Find(predecessor) is not null)
             {
                 _replacementOf[predecessor] = assigned.TaskId;
@@ -79,11 +78,10 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             _containersWithoutRunner[container.TaskId] = [container];
             var leftover = TaskRecord.ForOrphanedContainer(container.TaskId, isPod ? "" : container.ContainerId);
             if (Find(container.TaskId) is null)
-                Add(isPod ? leftover with { Pod = new PodRecord() } : leftover, isListCurrent: false);
+                Add(isPod ? leftover with { Pod = new PodRecord() } : leftover, isAtStartup: false);
         }
     }
 
-    /// <summary>Runs until cancelled, and completes when all runners have stopped.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         try
@@ -108,11 +106,11 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     public void Dispose() => _stop.Dispose();
 
-    private TaskRecord Add(TaskRecord task, bool isListCurrent)
+    private TaskRecord Add(TaskRecord task, bool isAtStartup)
     {
         if (task.Boot.Length == 0)
             task = task with { Boot = agent.Uptime().Boot }; // the host's boot ID, which reveals a reboot
-        var view = AdoptContainers(task, isListCurrent);
+        var view = AdoptContainers(task, isAtStartup);
         _hasDependents |= !task.Assignment.Shared.IsEmpty;
         var runner = new TaskRunner(view, agent, calls, events with { StatusChanged = StatusChanged })
         {
@@ -125,17 +123,18 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         return view.Task;
     }
 
-    /// <summary>Pairs the task with its containers. If their state is unknown, the runner inspects them.</summary>
-    private TaskAndContainer AdoptContainers(TaskRecord task, bool isListCurrent)
+    /// <summary>Pairs the task with its listed containers. Their listed state is trusted (fresh) only at startup, and
+    /// only if it is as expected. Otherwise the runner inspects them, to detect a host or engine shutdown.</summary>
+    private TaskAndContainer AdoptContainers(TaskRecord task, bool isAtStartup)
     {
-        var isListed = _containersWithoutRunner.Remove(task.TaskId, out var found);
-        var containers = isListed ? found : ImmutableArray<ContainerObservation>.Empty;
-        var isUnknown = !isListed && !_hasContainerList;
-        // The container list does not show whether a host or engine shutdown removed or stopped a container.
-        if (isUnknown || (!containers.Any(task.IsMain) && Interruptions.NeedsCheck(task, container: null)))
+        var hasContainers = _containersWithoutRunner.Remove(task.TaskId, out var found);
+        var containers = hasContainers ? found : ImmutableArray<ContainerObservation>.Empty;
+        if (!hasContainers && !_wasListedAtStartup) // the runtime did not respond
             return TaskProgress.Initial(task, listed: null, isFresh: false);
-        var mayBeInterrupted = containers.Any(container => Interruptions.NeedsCheck(task, container));
-        return TaskProgress.Initial(task, containers, isFresh: isListCurrent && !mayBeInterrupted);
+        if (!containers.Any(task.IsMain) && Interruptions.NeedsCheck(task, container: null)) // container vanished
+            return TaskProgress.Initial(task, listed: null, isFresh: false);
+        var hasStoppedUnexpectedly = containers.Any(container => Interruptions.NeedsCheck(task, container));
+        return TaskProgress.Initial(task, containers, isFresh: isAtStartup && !hasStoppedUnexpectedly);
     }
 
     private async Task RunLoopAsync(TaskRunner runner, CancellationToken ct)
@@ -191,8 +190,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     private string? ReasonToWait(Assignment task)
     {
-        var isBlockedByOldContainer = StrayTasks.BlockStart(All().Select(runner => runner.View), task);
-        if (isBlockedByOldContainer)
+        if (StrayTasks.BlockStart(All().Select(runner => runner.View), task)) // ended tasks that may still run
             return "waiting for the previous task's container to stop";
         var restarting = task.Shared.FirstOrDefault(
             shared => Find(shared.TaskId) is { } dependency && InPlaceStepper.IsDown(dependency.View.Task));
@@ -214,7 +212,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         && (view.Task.IsPod || !InPlaceStepper.IsDown(view.Task)); // IsDown: awaiting an in-place restart
 
     private static bool SharesNetwork(Assignment task, TaskId dependency) =>
-        RuntimeCalls.SourcesOf(task).Any(source => source.TaskId == dependency && source.Dependency.Network);
+        RuntimeCalls.SourcesOf(task).Any(shared => shared.TaskId == dependency && shared.Dependency.Network);
 
     private void Remove(TaskRunner runner)
     {

@@ -15,7 +15,7 @@ internal static class SecretOrConfigHistory
         Flags = [Flag.Format("table or json")],
     };
 
-    /// <returns>the versions, newest first</returns>
+    /// <returns>the versions of the secret or config, newest first</returns>
     public static Task<IReadOnlyList<FileVersionDto>> VersionsAsync(
         Invocation cli, ArgumentKind kind, string name, CancellationToken ct) =>
         NameSearch.WithHintAsync(cli, kind, name, (id, token) =>
@@ -23,15 +23,16 @@ internal static class SecretOrConfigHistory
 
     private static void Write(Invocation cli, IReadOnlyList<FileVersionDto> versions)
     {
+        const string PinnedSuffix = " (stays)"; // for a service that does not follow new versions
         var table = new TextTable();
-        table.Add("VERSION", "MADE", "RUNNING", "SERVICES"); // MADE is the creation time
+        table.Add("VERSION", "MADE", "RUNNING", "SERVICES");
         foreach (var version in versions)
-            table.Add(
-                Numbers.Text(version.Number) + (version.Current ? " *" : ""),
-                Ages.Ago(version.CreatedAt, cli.Now),
-                Numbers.Text((ulong)version.Running),
-                string.Join(", ", version.Services.Select( // a service that does not follow is pinned to this version
-                    service => service.Name + (service.Follow == false ? " (stays)" : ""))));
+        {
+            var number = Numbers.Text(version.Number) + (version.Current ? " *" : "");
+            var created = Ages.Ago(version.CreatedAt, cli.Now);
+            var services = version.Services.Select(item => item.Name + (item.Follow == false ? PinnedSuffix : ""));
+            table.Add(number, created, Numbers.Text((ulong)version.Running), string.Join(", ", services));
+        }
         table.WriteTo(cli.Out);
     }
 }

@@ -32,12 +32,13 @@ internal static class EventWebhookDeliveries
     private static void Write(Invocation cli, IReadOnlyList<HookDeliveryDto> deliveries)
     {
         var table = new TextTable();
+        // The columns are the cursor, event, object, state, number of attempts, last attempt, and HTTP response.
         table.Add("PLACE", "EVENT", "OBJECT", "STATE", "TRIES", "LAST TRY", "ANSWER");
         foreach (var item in deliveries)
         {
             var (cursor, attempts) = (item.Place, item.Tries.ToString(CultureInfo.InvariantCulture));
-            var lastAttempt = Ages.Ago(item.LastTry, cli.Now);
-            table.Add(cursor, item.Event, item.Subject, StateOf(item, cli.Now), attempts, lastAttempt, ResultOf(item));
+            var (lastAttempt, response) = (Ages.Ago(item.LastTry, cli.Now), ResponseOf(item));
+            table.Add(cursor, item.Event, item.Subject, StateOf(item, cli.Now), attempts, lastAttempt, response);
         }
         table.WriteTo(cli.Out);
     }
@@ -46,7 +47,7 @@ internal static class EventWebhookDeliveries
         ? $"{item.State}, again in {Ages.Describe(retryAt - now).ToLowerInvariant()}"
         : item.State;
 
-    private static string ResultOf(HookDeliveryDto item) =>
+    private static string ResponseOf(HookDeliveryDto item) =>
         string.Join(": ", new[] { item.Status?.ToString(CultureInfo.InvariantCulture), item.Error }.OfType<string>());
 
     private static async Task<int> RedeliverAsync(Invocation cli, CancellationToken ct)

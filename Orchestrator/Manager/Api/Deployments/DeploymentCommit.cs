@@ -9,10 +9,10 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>One attempt to store a stack's deployment or rollback. Its API writes first run on <see cref="DryRun"/>, a
-/// private copy of the state, with the caller's permissions. They are then committed as one Raft transaction, together
-/// with a stack revision (like a Helm release revision). Afterwards the leader performs the rollout, and prunes the
-/// objects that the stack no longer defines.</summary>
+/// <summary>One attempt to store a stack's deployment or rollback. Its API writes are staged in <see cref="DryRun"/>, a
+/// private copy of the state, with the caller's permissions. The staged writes are committed as one Raft transaction,
+/// together with a stack revision (like a Helm release revision). Afterwards the leader performs the rollout, and
+/// prunes the objects that the stack no longer defines.</summary>
 internal sealed class DeploymentCommit
 {
     private readonly ManagerContext _manager;
@@ -24,7 +24,7 @@ internal sealed class DeploymentCommit
     {
         ClusterFormat.Require(manager, Formats.Version05, "stored deployments");
         (_manager, _stack, _namespaces) = (manager, stack, [.. namespaces.Distinct()]);
-        DryRun = new DryRunCluster(manager, isSubmission: true); // not a preview: its writes will be committed
+        DryRun = new DryRunCluster(manager, isSubmission: true);
         foreach (var ns in _namespaces.Where(RecordsRevisionIn)) // earlier drift gets its own revision first
             DryRun.Apply(DeploymentLifecycle.SyncHistory(DryRun.ContextIn(ns), stack));
     }
@@ -34,15 +34,14 @@ internal sealed class DeploymentCommit
     /// <summary>The indexes of the writes that prune objects, which the leader performs after the rollout.</summary>
     public HashSet<int> Deferred { get; } = [];
 
-    /// <summary>The new stack revision numbers, by namespace.</summary>
-    public Dictionary<string, ulong> Revisions { get; } = new(StringComparer.Ordinal);
+    public Dictionary<string, ulong> Revisions { get; } = new(StringComparer.Ordinal); // the new numbers, by namespace
 
     public List<string> Warnings { get; } = [];
 
     public static ApiException TooManyConflicts(string stack) =>
         ApiException.Unavailable($"stack {stack} keeps being modified concurrently: try again");
 
-    /// <param name="order">has applied the writes to <see cref="DryRun"/>, in an order in which they succeed</param>
+    /// <param name="order">the planner that has staged the writes, in an order in which they succeed</param>
     /// <param name="services">the names of the services that must become ready, by namespace</param>
     /// <param name="revision">the fields that the new revisions of all namespaces share</param>
     /// <returns>false after a conflict with a concurrent change</returns>
@@ -72,16 +71,17 @@ internal sealed class DeploymentCommit
     private bool RecordsRevisionIn(string ns) => _stack != StackLabels.Applied
         && _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
 
-    /// <summary>Undoes the prune writes in <see cref="DryRun"/>, so that old objects stay until the rollout ends. An
+    /// <summary>Takes the prune writes out of the transaction, so that old objects stay until the rollout ends. An
     /// object is still removed at once if its namespace has no rollout to wait for, or if it is a service whose data or
     /// host port another service takes over.</summary>
     private async Task<ILookup<string, PlannedRemoval>> DeferRemovalsAsync(
-        WriteOrder order, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)
+        WriteOrder planner, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)
     {
         var deferringNamespaces = _namespaces.Where(ns => RecordsRevisionIn(ns)
             && Pruning.MustWaitFor(DryRun.Start.In(ns), DryRun.State.In(ns), _stack, services[ns])).ToList();
         var removals = new List<(string Namespace, PlannedRemoval Removal)>();
-        foreach (var index in deferringNamespaces.Count == 0 ? [] : order.UndoPruning())
+        var unstagedWrites = deferringNamespaces.Count == 0 ? [] : planner.UndoPruning();
+        foreach (var index in unstagedWrites)
         {
             var write = writes[index];
             var removed = deferringNamespaces.Contains(write.Namespace) ? write.RemovedFrom(DryRun.State) : null;
@@ -92,8 +92,8 @@ internal sealed class DeploymentCommit
                 Deferred.Add(index);
                 removals.Add((write.Namespace, new() { Table = Change.TableOf(removed), Key = removed.Key }));
             }
-            else if (!order.Rejections.ContainsKey(index))
-                await write.RunAsync(DryRun.Manager); // the write is not deferred, so redo it
+            else if (!planner.Rejections.ContainsKey(index))
+                await write.RunAsync(DryRun.Manager); // the write is not deferred, so stage it again
         }
         return removals.ToLookup(entry => entry.Namespace, entry => entry.Removal);
     }

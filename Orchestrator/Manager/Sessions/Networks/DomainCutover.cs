@@ -6,30 +6,30 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>
-/// A service's timer that avoids downtime while a gateway domain moves between two services of a stack. Docker's
-/// client, and clients before version 0.5, need several requests for that, and a deployment may have to remove the old
-/// owner first. Deployments that move a domain in one step use <see cref="RouteCutovers"/> instead.
-/// </summary>
-/// <param name="HasNewOwner">false while the domain has no owner, and nodes keep serving the old routes; true while
-/// nodes queue its requests until a task of the new owner is listening</param>
+/// <summary>Avoids downtime while a gateway domain moves between two services of a stack in several steps. Docker's
+/// client and clients before version 0.5 need several requests for that, and a deployment may have to remove the old
+/// owner first. Deployments that move a domain in one step use <see cref="RouteCutovers"/> instead.</summary>
+/// <remarks>A move has two phases, each with a timeout. This record says which phase one service is in.
+/// 1. A domain has no owner yet, so nodes keep serving the old routes. The stack's old and new owners are all in this
+///    phase, so that swapped domains change together.
+/// 2. <c>HasNewOwner</c>: nodes queue requests until a task is listening. Only new owners are in this phase.</remarks>
 internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
 {
-    /// <summary>How long the old routes are served if no service takes over the domain.</summary>
-    public static readonly TimeSpan NewOwnerTimeout = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan NewOwnerTimeout = TimeSpan.FromSeconds(5); // phase 1
 
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1); // phase 2
 
     /// <summary>The cutovers of the next route table, by service ID.</summary>
-    /// <param name="changed">IDs of the changed services, and of the services with an earlier cutover</param>
+    /// <param name="changed">IDs of the changed services, and of all services in <c>before.Cutovers</c></param>
     public static SortedMap<DomainCutover> After(
         RouteTable before, IReadOnlyCollection<string> changed, StateSnapshot state, DateTimeOffset now)
     {
         var next = SortedMap<DomainCutover>.Empty.ToBuilder();
-        foreach (var (id, cutover) in before.Cutovers)
+        foreach (var (id, cutover) in before.Cutovers) // carry over phase 2
             if (cutover.HasNewOwner && cutover.IsActive(now) && AwaitsListeningTask(state, new ServiceId(id)))
                 next[id] = cutover;
         var hasNewPorts = new Lazy<bool>(() => changed.Any(id => PublishesNewPort(new ServiceId(id))));
+        // Phase 1 needs no carrying over: nodes still serve the old routes, so MovesOf finds the same moves again.
         foreach (var moves in MovesOf(before, changed, state).GroupBy(move => (move.From.Namespace, move.From.Stack)))
             foreach (var (id, cutover) in CutoversInStack([.. moves], before, state, now, hasNewPorts))
                 next[id] = cutover;
@@ -39,8 +39,7 @@ internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
             (state.Service(id)?.IngressPorts ?? []).Except(before.State.Service(id)?.IngressPorts ?? []).Any();
     }
 
-    /// <summary>While a route waits for an owner, all services involved keep their old routes, so that swapped domains
-    /// change together. Afterwards, only the new owners that are still starting get a cutover.</summary>
+    /// <summary>Puts the services in phase 1 if it applies, or else the starting new owners in phase 2.</summary>
     private static IEnumerable<(string Id, DomainCutover Cutover)> CutoversInStack(
         List<RouteMove> moves, RouteTable before, StateSnapshot state, DateTimeOffset now, Lazy<bool> hasNewPorts)
     {
@@ -49,24 +48,25 @@ internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
         var ownersInStack = newOwners.FindAll(owner => owner.Namespace == ns && StackObjects.StackOf(owner) == stack);
         var staysInStack = ownersInStack.Count == newOwners.Count;
         var ids = moves.Select(move => move.From.Id.Value).Union(ownersInStack.Select(owner => owner.Key)).ToList();
-        var ownerWait = ContinueOrBeginWait(ids, before, now);
+        var phase1 = ContinueOrBeginPhase1(ids, before, now);
         var isDeploying = new StackRevisions(state.In(ns), stack).Unfinished is not null;
-        // The wait ends early if another stack takes a domain, or the gateway may have to free a newly published port.
-        if (AwaitsOwner(moves, isDeploying) && ownerWait.IsActive(now) && staysInStack && !hasNewPorts.Value)
-            return ids.Select(id => (id, ownerWait));
+        // A newly published port ends phase 1, because the gateway may be holding that port for the old routes.
+        if (ExpectsNewOwner(moves, isDeploying) && phase1.IsActive(now) && staysInStack && !hasNewPorts.Value)
+            return ids.Select(id => (id, phase1));
         return ownersInStack.Where(owner => AwaitsListeningTask(state, owner.Id))
             .Select(owner => (owner.Key, new DomainCutover(now, HasNewOwner: true)));
     }
 
-    /// <summary>Reuses a wait that is in progress, so that further changes do not restart its timeout.</summary>
-    private static DomainCutover ContinueOrBeginWait(List<string> ids, RouteTable before, DateTimeOffset now) =>
+    /// <summary>Reuses a phase 1 that is in progress, so that further changes do not restart its timeout.</summary>
+    private static DomainCutover ContinueOrBeginPhase1(List<string> ids, RouteTable before, DateTimeOffset now) =>
         ids.Select(id => before.Cutovers.GetValueOrDefault(id))
             .FirstOrDefault(existing => existing is { HasNewOwner: false }) ?? new(now, HasNewOwner: false);
 
-    /// <summary>During a deployment, any route without an owner may still get one from a later request. If the client
-    /// has recorded no deployment, deleting a service or replacing its route with another counts as final.</summary>
-    private static bool AwaitsOwner(List<RouteMove> moves, bool isDeploying) =>
-        isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move is { To: null, IsFinal: false });
+    /// <summary>During a deployment, more requests follow, so any route without an owner may still get one. If the
+    /// client has recorded no deployment, more requests are expected only if routes were merely dropped.</summary>
+    private static bool ExpectsNewOwner(List<RouteMove> moves, bool isDeploying) => isDeploying
+        ? moves.Any(move => move.To is null)
+        : moves.All(move => move is { To: null, IsOwnerDeletedOrRerouted: false });
 
     /// <summary>False after the timeout, and if the clock was set back.</summary>
     private bool IsActive(DateTimeOffset now) =>
@@ -84,9 +84,9 @@ internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
             var service = state.Service(oldOwner.Id);
             var newRoutes = service is null ? [] : GatewayOptions.RoutesOf(RouteCutovers.EffectiveSpec(state, service));
             var newNames = newRoutes.Select(GatewayOptions.NameOf).ToHashSet();
-            var isFinal = service is null || !newNames.IsSubsetOf(routes.Select(GatewayOptions.NameOf));
+            var isDeletedOrRerouted = service is null || !newNames.IsSubsetOf(routes.Select(GatewayOptions.NameOf));
             foreach (var route in routes.ExceptBy(newNames, GatewayOptions.NameOf))
-                yield return new RouteMove(oldOwner, index.OwnerOf(route.Host, route.Path), isFinal);
+                yield return new RouteMove(oldOwner, index.OwnerOf(route.Host, route.Path), isDeletedOrRerouted);
         }
     }
 
@@ -95,6 +95,6 @@ internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
         && !state.TasksOf(id).Values.Any(task => task.Status is { IsServing: true, Detected.Listening.IsEmpty: false });
 
     /// <summary>A route that <c>From</c> has lost, but nodes still serve. <c>To</c> is its new owner, if any.</summary>
-    /// <param name="IsFinal"><c>From</c> was deleted, or has gained another route</param>
-    private sealed record RouteMove(RoutedService From, Service? To, bool IsFinal);
+    /// <param name="IsOwnerDeletedOrRerouted"><c>From</c> was deleted, or has gained another route</param>
+    private sealed record RouteMove(RoutedService From, Service? To, bool IsOwnerDeletedOrRerouted);
 }

@@ -41,7 +41,7 @@ internal sealed class CutoverPlan
 
     public List<ImportFinding> Findings { get; } = [];
 
-    /// <summary>Every unit's cutover has begun, and is not being rolled back: the warnings were accepted.</summary>
+    /// <summary>The user has accepted the warnings: each unit has begun, and is not Returning (rolling back).</summary>
     public bool IsInProgress => Services.Count > 0 && Services.GroupBy(move => move.Old.CutoverUnit)
         .All(unit => unit.Any(move => move.Old.Record is { Phase: not CutoverPhase.Returning }));
 
@@ -49,14 +49,13 @@ internal sealed class CutoverPlan
     public static IReadOnlyList<CutoverPlan> For(ImportState state, IEnumerable<string> units)
     {
         var links = UnitLinks.Of(state);
-        var groups = UnitLinks.Groups(units.Where(unit => !state.IsMoved(unit)), links);
+        var groups = UnitLinks.Groups(units.Where(unit => !state.IsMoved(unit)), links); // IsMoved: cutover complete
         return [.. groups.Select(group => new CutoverPlan(state, group, links))];
     }
 
     public static IEnumerable<ImportFinding> GlobalFindings(ImportState state)
     {
-        // swarmnet also uses the port after its own.
-        var port = state.New.Swarm.DataPathPort;
+        var port = state.New.Swarm.DataPathPort; // swarmnet also uses port + 1
         if (state.SharesHosts && (state.Old.DataPort == port || state.Old.DataPort == port + 1))
             yield return ImportFinding.Blocker("overlay traffic", $"both systems use UDP port {state.Old.DataPort}: "
                 + "create the swarmnet cluster with another one, such as swarmnet init --data-path-port 4799");
@@ -87,6 +86,8 @@ internal sealed class CutoverPlan
     private static bool IsUnfinished(TaskDto task) => task is { DesiredState: "complete" or "running" or "ready" }
         && task.Status.State is not ("complete" or "shutdown" or "failed" or "rejected" or "orphaned");
 
+    /// <summary>A service has left Swarm once its Swarm containers have ended, even before it exists in swarmnet.
+    /// <c>Current</c> is the service as Swarm reports it now, and <c>Original</c> is its pre-cutover spec.</summary>
     private void AddService(OldService service, DataPlanner data)
     {
         var subject = $"service {service.Name}";
@@ -100,7 +101,7 @@ internal sealed class CutoverPlan
         {
             Running = _state.Old.RunningOf(service).Count,
         };
-        if (!record.HasLeftSwarm) // a service that is still in Swarm starts over at the first phase
+        if (!record.HasLeftSwarm) // start over at the first phase
             record = record with { Phase = CutoverPhase.Stopping, SlotNodes = data.SlotNodesOf(service), Removed = [] };
         var spec = new SpecTranslation(_state, service, Findings).Translate(data);
         Services.Add(new ServiceMove(service, spec, record, data.HostsOf(service)));
