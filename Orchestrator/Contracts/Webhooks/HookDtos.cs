@@ -15,7 +15,7 @@ public sealed record HookDto
 
     public HookSpecDto Spec { get; set; } = new();
 
-    /// <summary>The cursor of the last fully processed event.</summary>
+    /// <summary>The event cursor: all events up to it have been processed.</summary>
     public string Done { get; set; } = "";
 
     /// <summary>Why the last delivery attempt failed; absent if no retry is pending.</summary>
@@ -81,7 +81,7 @@ public sealed record HookCreateResponseDto
     public string? Secret { get; set; }
 }
 
-/// <summary>The delivery of one event to a webhook, with its attempts (tries).</summary>
+/// <summary>The delivery of one event to an event webhook, including its retries.</summary>
 public sealed record HookDeliveryDto
 {
     /// <summary>The event's cursor.</summary>
@@ -90,10 +90,10 @@ public sealed record HookDeliveryDto
     /// <summary>The event type, such as <c>task.failed</c>.</summary>
     public string Event { get; set; } = "";
 
-    /// <summary>Name of the object, or its id.</summary>
+    /// <summary>The name or ID of the object that the event is about.</summary>
     public string Subject { get; set; } = "";
 
-    /// <summary><c>waiting</c>, <c>delivered</c>, or <c>given up</c> if it has failed permanently.</summary>
+    /// <summary><c>waiting</c> (pending), <c>delivered</c> or <c>given up</c> (failed permanently).</summary>
     public string State { get; set; } = "";
 
     [JsonIgnore(Condition = Never)]

@@ -8,7 +8,8 @@ namespace Orchestrator.Control.Backups;
 /// volume's instance on one node. A restore usually writes a new copy, and keeps the old one as stale. Pure.</summary>
 public static class RestoreEffects
 {
-    /// <summary>The same tasks' other volumes. A file restore includes those saved in the same cold backup.</summary>
+    /// <summary>The other volumes that the same tasks mount. A file restore also restores those that were saved in the
+    /// same cold backup, which means during the same stop of the tasks.</summary>
     public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
         run.SkipsSiblingVolumes || !run.Settings.Command.IsEmpty || state.Format < Formats.DataSafety
             ? []
@@ -30,30 +31,31 @@ public static class RestoreEffects
             yield return "the dump overwrites the data in the running task, because the volume is replicated or cannot "
                 + "be copied" + (policy?.Settings.Command.IsEmpty == false ? ". The present data is dumped first" : "");
         }
-        if (run.Replica is not null || run.NodeId is not { } id || state.Node(id) is not { } target)
+        var hasVolumePerReplica = run.Replica is not null;
+        if (hasVolumePerReplica || run.NodeId is not { } id || state.Node(id) is not { } target)
             yield break; // the remaining risks concern a single volume on a known target node
         var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
         if (copies is [var replica] && ReplicaVolumes.MayBeReplica(state, replica))
             yield return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
                 + "data. This can damage software that replicates its data";
         if (run.LoadsIntoNewVolume && copies is [var replaced])
-            foreach (var risk in DumpLoadRisks(state, run, replaced, target))
+            foreach (var risk in RisksOfNewVolume(state, run, replaced, target))
                 yield return risk;
         if (new RestoreTargets(state, run.Namespace, run.Volume).SchedulingProblemOn(target) is { } rejection)
             yield return $"the volume's tasks will wait after the restore, because {rejection}";
         foreach (var copy in copies)
-            if (CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name) is { } warning)
-                yield return warning;
+            if (CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name) is { } versionSkewWarning)
+                yield return versionSkewWarning;
     }
 
-    /// <summary>The risks of loading a dump into a new Docker volume, which replaces the old one.</summary>
-    private static IEnumerable<string> DumpLoadRisks(StateSnapshot state, BackupRun run, Volume old, Node target)
+    private static IEnumerable<string> RisksOfNewVolume(StateSnapshot state, BackupRun run, Volume old, Node target)
     {
-        var dropsFiles = !run.CopiesFiles && !run.UsesTemporaryService; // only unmounted volumes use one
+        // The new volume may start with the old files. A temporary service loads the dump into an unused volume.
+        var dropsFiles = !run.CopiesFiles && !run.UsesTemporaryService;
         if (dropsFiles && state.Node(old.NodeId) is { IsDown: false } && !new VolumeUsers(state).IsMissing(old))
             yield return "the new copy gets only what the dump has. The present files stay as a stale copy";
-        if (LoadReadiness.WriterOf(state, old) is { } dbTask && UsesHostNetwork(state.SpecOf(dbTask), target))
-            yield return $"task {state.NameOf(dbTask)} may listen on the address of node "
+        if (LoadReadiness.WriterOf(state, old) is { } loadingTask && UsesHostNetwork(state.SpecOf(loadingTask), target))
+            yield return $"task {state.NameOf(loadingTask)} may listen on the address of node "
                 + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";
     }
 

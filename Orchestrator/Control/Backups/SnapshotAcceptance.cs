@@ -2,40 +2,67 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// Keeps backups of an accidentally replaced volume, such as an empty one, from superseding its good backups. Pure.
-/// </summary>
-/// <remarks>
-/// Each snapshot is tagged with the volume's lineage ID, which changes when the volume is replaced. From then on,
-/// backups produce suspect snapshots, whose <c>replaces=</c> tag holds the lineage ID of the good data. That ends when
-/// a user accepts the new data, with <c>--accept</c> or by restoring a suspect snapshot. All other snapshots are good.
-/// A legacy snapshot, from before 0.4, has neither tag. Its own ID is its lineage ID, and its status is inferred.
-/// </remarks>
+/// <summary>Classifies a volume's snapshots as good or suspect, so that backups of an accidentally replaced volume do
+/// not supersede those of the real data. A "copy" is the volume's instance on one node. Pure.</summary>
+/// <remarks>A lineage ID identifies the volume's data, and changes when the volume is replaced. For example:
+/// 1. Backups of the original data are tagged <c>lineage=A</c>. They are good.
+/// 2. An empty volume replaces it. Its backups are tagged <c>lineage=B replaces=A</c>. They are suspect.
+/// 3. A user accepts B, with <c>--accept</c> or by restoring a suspect snapshot. Later backups are good again.
+/// A legacy snapshot, from before 0.4, has neither tag. Its snapshot ID serves as its lineage ID.</remarks>
 public sealed class SnapshotAcceptance
 {
     private readonly BackupOwners _owners;
-    private readonly Volume? _copy;
+    private readonly Volume? _activeCopy;
     private readonly BackupRun[] _succeededRuns;
     private readonly ImmutableArray<ResticSnapshot> _snapshots;
-    private readonly HashSet<string> _suspect;
-    private readonly HashSet<string> _emptied = [];
+    private readonly HashSet<string> _suspectIds;
+    private readonly HashSet<string> _emptiedIds = [];
 
     /// <param name="snapshots">oldest first</param>
     public SnapshotAcceptance(
-        StateSnapshot state, BackupCatalog catalog, string ns, string volume,
-        ImmutableArray<ResticSnapshot> snapshots)
+        StateSnapshot state, BackupCatalog catalog, string ns, string volume, ImmutableArray<ResticSnapshot> snapshots)
     {
         (_owners, _snapshots) = (new BackupOwners(state.Cluster!), snapshots);
-        _copy = BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] ? copy : null;
+        _activeCopy = BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] ? copy : null;
         _succeededRuns =
         [
             .. catalog.Runs[BackupPolicy.KeyOf(ns, volume)]
                 .Where(run => run is { Phase: BackupPhase.Succeeded, LineageId.Length: > 0 })
                 .OrderBy(run => run.PhaseStartedAt),
         ];
-        var taggedSuspect = snapshots.Where(s => GoodLineageIdIn(s) is not null);
-        _suspect = [.. taggedSuspect.Concat(InferSuspectLegacy()).Select(s => s.Id)];
+        var taggedSuspect = snapshots.Where(s => ReplacesTagOf(s) is not null);
+        _suspectIds = [.. taggedSuspect.Concat(InferSuspectLegacy()).Select(s => s.Id)];
         MarkEmptied();
+    }
+
+    private IEnumerable<ResticSnapshot> GoodSnapshots => _snapshots.Where(s => !_suspectIds.Contains(s.Id));
+
+    /// <summary>Prefers this cluster's snapshots over those of the clusters that it was restored from.</summary>
+    private ResticSnapshot? LastGood => GoodSnapshots.OrderBy(_owners.RankOf).LastOrDefault();
+
+    /// <summary>Whether the snapshot is of a replaced volume, and therefore suspect.</summary>
+    public bool IsReplaced(ResticSnapshot snapshot) => _suspectIds.Contains(snapshot.Id);
+
+    /// <summary>A separate check of good snapshots: the volume was not replaced, but has lost all its files.</summary>
+    public bool IsEmptied(ResticSnapshot snapshot) => _emptiedIds.Contains(snapshot.Id);
+
+    /// <summary>Restoring a replaced volume's snapshot accepts it, except an automatic pre-restore backup.</summary>
+    public string LineageIdAfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.LineageIdOf(
+        IsReplaced(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot) ? snapshot : LastGood ?? snapshot);
+
+    /// <summary>The lineage ID of the good data. If the copy has another one, its next backup is suspect.</summary>
+    public string AcceptedLineageId(Volume copy, BackupRepository repository)
+    {
+        if (LastGood is { } lastGood)
+        {
+            // A legacy snapshot did not record the copy's lineage ID, so the IDs can differ for the same data.
+            var isSameLegacyData = !SnapshotNames.HasLineageId(lastGood) && StillContainsDataOf(copy, lastGood);
+            return isSameLegacyData ? copy.LineageId : SnapshotNames.LineageIdOf(lastGood);
+        }
+        // A repository in a local folder lacks the good snapshots after a failover. A tag or a run may still name them.
+        return _snapshots.Select(ReplacesTagOf).LastOrDefault(lineageId => lineageId is not null)
+            ?? _succeededRuns.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.LineageId
+            ?? copy.LineageId; // this is the first backup to the repository
     }
 
     /// <summary>Marks each empty snapshot that follows one with files, until a user accepts the empty volume.</summary>
@@ -50,80 +77,54 @@ public sealed class SnapshotAcceptance
             else if (SnapshotNames.IsAccepted(snapshot) && (IsFromOwnCluster(snapshot) || !hasOwnSnapshots))
                 hadFiles = false;
             else if (hadFiles)
-                _emptied.Add(snapshot.Id);
+                _emptiedIds.Add(snapshot.Id);
         }
     }
 
-    private IEnumerable<ResticSnapshot> GoodSnapshots => _snapshots.Where(s => !IsReplaced(s));
-
-    /// <summary>This cluster's snapshots take precedence over its ancestors', which have a lower rank.</summary>
-    private ResticSnapshot? LastGood => GoodSnapshots.OrderBy(_owners.RankOf).LastOrDefault();
-
-    /// <summary>Whether the snapshot is suspect: it was taken after the volume was replaced.</summary>
-    public bool IsReplaced(ResticSnapshot snapshot) => _suspect.Contains(snapshot.Id);
-
-    /// <summary>Whether the volume kept its lineage ID but lost all its files, and no user has accepted that.</summary>
-    public bool IsEmptied(ResticSnapshot snapshot) => _emptied.Contains(snapshot.Id);
-
-    /// <summary>Restoring a suspect snapshot accepts its lineage ID, unless it is a pre-restore safety copy.</summary>
-    public string LineageIdAfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.LineageIdOf(
-        IsReplaced(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot) ? snapshot : LastGood ?? snapshot);
-
-    /// <summary>The lineage ID of the good data. If the node's copy has another one, the volume was replaced.</summary>
-    public string AcceptedLineageId(Volume copy, BackupRepository repository)
-    {
-        var last = LastGood;
-        if (last is not null && SnapshotNames.HasLineageId(last))
-            return SnapshotNames.LineageIdOf(last);
-        if (last is not null)
-            return StillContainsDataOf(copy, last) ? copy.LineageId : SnapshotNames.LineageIdOf(last);
-        // There is no good snapshot. After a failover, a repository in a local folder lacks the earlier snapshots.
-        return _snapshots.Select(GoodLineageIdIn).LastOrDefault(lineageId => lineageId is not null)
-            ?? _succeededRuns.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.LineageId
-            ?? copy.LineageId;
-    }
-
-    /// <summary>Whether this cluster took it, or an ancestor: a cluster that this one was restored from.</summary>
+    /// <summary>Whether the snapshot was taken by this cluster, or by one that it was restored from.</summary>
     private bool IsFromOwnCluster(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0; // 0 is an unrelated cluster
 
-    private static string? GoodLineageIdIn(ResticSnapshot suspect) => SnapshotNames.ReplacedLineageIdOf(suspect);
+    private static string? ReplacesTagOf(ResticSnapshot snapshot) => SnapshotNames.ReplacedLineageIdOf(snapshot);
 
     /// <summary>Whether the copy still contains the data of a legacy snapshot. The last successful run's lineage ID
     /// decides. Without such a run, the copy must not be newer than the snapshot.</summary>
     private bool StillContainsDataOf(Volume copy, ResticSnapshot legacy)
     {
-        if (!IsFromOwnCluster(legacy)
-            || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageIdOf(s) == copy.LineageId))
+        if (!IsFromOwnCluster(legacy) || HasSuspectSnapshots(copy))
             return false;
         return _succeededRuns is [.., var run] ? run.LineageId == copy.LineageId : copy.Meta.CreatedAt <= legacy.Time;
     }
 
+    private bool HasSuspectSnapshots(Volume copy) =>
+        _snapshots.Any(s => _suspectIds.Contains(s.Id) && SnapshotNames.LineageIdOf(s) == copy.LineageId);
+
+    /// <summary>Legacy snapshots have no <c>replaces=</c> tag, so other evidence must show which are suspect.</summary>
     private IEnumerable<ResticSnapshot> InferSuspectLegacy()
     {
-        // 1. The backup run that took the snapshot warned that the volume was replaced.
-        var reported = LegacySnapshots.Where(WasReportedAsReplaced).ToList();
-        // 2. Other such runs may have been pruned from the history, so add all snapshots of the unaccepted copy.
-        var ofUnacceptedCopy = reported.Count > 0 ? LegacyOfUnacceptedCopy() : [];
-        // 3. A replaces= tag names the last good snapshot at its time, so the snapshots in between were not good.
-        var skippedByTag = _snapshots.DistinctBy(GoodLineageIdIn)
-            .SelectMany(tagged => LegacyBetween(GoodLineageIdIn(tagged), tagged.Time));
-        // 4. Likewise, a restored copy's lineage ID names the last good snapshot at the time of the restore.
-        var skippedByRestore = _copy is null ? [] : LegacyBetween(_copy.LineageId, _copy.Meta.CreatedAt);
-        return reported.Concat(ofUnacceptedCopy).Concat(skippedByTag).Concat(skippedByRestore);
+        // The backup run warned that the volume was replaced.
+        var warned = LegacySnapshots.Where(HasReplacementWarning).ToList();
+        // Old runs and their warnings get pruned, so one warning makes all snapshots since the replacement suspect.
+        var sinceReplacement = warned.Count > 0 ? LegacySinceReplacement() : [];
+        // After the legacy snapshots S1 and S2, a tag replaces=S1 says that S1 was the last good one, so S2 is suspect.
+        var skippedByTag = _snapshots.DistinctBy(ReplacesTagOf)
+            .SelectMany(tagged => LegacyBetween(ReplacesTagOf(tagged), tagged.Time));
+        // The same holds if a restore has given the active copy the lineage ID S1.
+        var skippedByRestore = _activeCopy is { } copy ? LegacyBetween(copy.LineageId, copy.Meta.CreatedAt) : [];
+        return warned.Concat(sinceReplacement).Concat(skippedByTag).Concat(skippedByRestore);
     }
 
     private IEnumerable<ResticSnapshot> LegacySnapshots => _snapshots.Where(s => !SnapshotNames.HasLineageId(s));
 
-    private bool WasReportedAsReplaced(ResticSnapshot snapshot) => _succeededRuns.Any(run =>
+    private bool HasReplacementWarning(ResticSnapshot snapshot) => _succeededRuns.Any(run =>
         !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run) && LegacyMessages.FoundReplacedVolume(run));
 
-    /// <summary>A copy is unaccepted if it did not inherit a lineage ID (<c>StoredDataId</c>) from a move or a restore,
-    /// and the last successful run recorded another lineage ID as the good one.</summary>
-    private IEnumerable<ResticSnapshot> LegacyOfUnacceptedCopy() =>
-        _copy is { StoredDataId: "" } copy && _succeededRuns[^1].LineageId != copy.LineageId
+    /// <summary>The snapshots of the active copy, if it is a replacement: it inherited no lineage ID from a move or a
+    /// restore, and its own is not the good one that the last successful run recorded.</summary>
+    private IEnumerable<ResticSnapshot> LegacySinceReplacement() =>
+        _activeCopy is { StoredDataId: "" } copy && _succeededRuns[^1].LineageId != copy.LineageId
             ? LegacySnapshots.Where(s => IsFromOwnCluster(s) && s.Time > copy.Meta.CreatedAt)
             : [];
 
-    private IEnumerable<ResticSnapshot> LegacyBetween(string? afterLineageId, DateTimeOffset end) => LegacySnapshots
-        .SkipWhile(s => SnapshotNames.LineageIdOf(s) != afterLineageId).Skip(1).Where(s => s.Time < end);
+    private IEnumerable<ResticSnapshot> LegacyBetween(string? lastGoodId, DateTimeOffset end) => LegacySnapshots
+        .SkipWhile(s => SnapshotNames.LineageIdOf(s) != lastGoodId).Skip(1).Where(s => s.Time < end);
 }

@@ -5,9 +5,11 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Infers the container port for a domain (an HTTP ingress route) that has no <c>=PORT</c>. The port is
-/// declared in the spec, detected by the node from the image or the listening sockets, or last known from the tasks
-/// that ran before a scale to zero. Port 0 means "not set". Pure.</summary>
+/// <summary>Infers the container port for a domain (an HTTP ingress route) that has no <c>=PORT</c>. Port 0 means
+/// "not set". Pure. The first of these sources that applies wins:
+/// 1. Declared: the spec names the port.
+/// 2. Detected: the node reports the image's EXPOSE port, or else the only port that the tasks listen on.
+/// 3. Last known: until the node reports, the port that was detected before a scale to zero.</summary>
 public static class TargetPorts
 {
     /// <summary>Cached per immutable task map, so that a pass over a service's tasks takes linear time.</summary>
@@ -24,16 +26,16 @@ public static class TargetPorts
         if (service is null || GatewayOptions.Domains.Of(service.Spec).IsEmpty)
             return PortDetection.None;
         if (!NeedsDetection(service.Spec))
-            return PortDetection.Observed; // only to diagnose a wrongly declared port
-        // A Reported port is used for routing. With Required, a task is also not running until its port is known.
-        // A rollback does not require detection, because it must also restore tasks whose port was always ambiguous.
+            return PortDetection.Observed; // not for routing, only to diagnose a wrongly declared port
+        // Both remaining modes route to the detected port. Required also keeps a task starting until it has one.
+        // A rollback does not require a port, because it must also restore tasks whose port was always ambiguous.
         var isUpdating = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
         return isUpdating && revision == service.TemplateRevision ? PortDetection.Required : PortDetection.Reported;
     }
 
     /// <summary>A task does not wait for the detection if its revision has a last known port.</summary>
     public static PortDetection DetectionOf(StateSnapshot state, ServiceTask task) =>
-        state.Service(task.ServiceId) is { } service && LastPortOf(state, service, task.Revision) > 0
+        state.Service(task.ServiceId) is { } service && LastKnown(state, service, task.Revision) > 0
             ? PortDetection.Observed
             : DetectionOf(state.Service(task.ServiceId), task.Revision);
 
@@ -51,7 +53,7 @@ public static class TargetPorts
     /// <summary>The ports on which a new task should listen before it receives requests.</summary>
     public static ImmutableArray<int> Expected(StateSnapshot state, Service service)
     {
-        var port = LastPortOf(state, service, service.TemplateRevision);
+        var port = LastKnown(state, service, service.TemplateRevision);
         return port > 0 ? AllDeclared(service.Spec).Add(port) : AllDeclared(service.Spec);
     }
 
@@ -61,7 +63,7 @@ public static class TargetPorts
     (
         from task in state.TasksOf(service.Id).Values
         where task.Revision == service.TemplateRevision && task.Status is { IsServing: true, Detected.Exposed: 0 }
-        let port = DetectedPort(state, task)
+        let port = Detected(state, task)
         where port > 0 && NeedsDetection(service.Spec)
         select new LastKnownPort { Revision = task.Revision, Port = port }).FirstOrDefault();
 
@@ -86,24 +88,23 @@ public static class TargetPorts
         var declared = Declared(service.Spec);
         if (declared > 0)
             return declared;
-        return task.Status.Detected is null ? LastPortOf(state, service, task.Revision) : DetectedPort(state, task);
+        return task.Status.Detected is null ? LastKnown(state, service, task.Revision) : Detected(state, task);
     }
 
-    /// <summary>For a task of an older revision, the first of these candidates that is set wins.</summary>
     private static int OfOutdatedTask(StateSnapshot state, Service service, ServiceTask task)
     {
         var oldSpec = EffectiveSpecs.NewestSpecOf(state, service.Id, task.Revision); // the last with this task template
-        int[] candidates =
+        int[] byPriority =
         [
-            Declared(oldSpec), DetectedPort(state, task), Declared(service.Spec),
+            Declared(oldSpec), Detected(state, task), Declared(service.Spec),
             .. GatewayOptions.Domains.Of(oldSpec).Select(route => route.Port),
         ];
-        return Array.Find(candidates, candidate => candidate > 0);
+        return Array.Find(byPriority, port => port > 0);
     }
 
-    /// <summary>An update may change a program and its port together, so old tasks keep their ports. Up-to-date tasks
-    /// also use the old ports for <c>FormerRoutes</c>, which they serve until another service takes over.</summary>
-    /// <param name="service">with its effective spec, whose routes include the <c>FormerRoutes</c></param>
+    /// <summary>An update may change a program and its port together, so old tasks keep their ports. A route that is
+    /// moving to another service (one of the <c>FormerRoutes</c>) keeps its old port on up-to-date tasks too.</summary>
+    /// <param name="service">with a spec that still includes the moving routes</param>
     /// <returns>overrides for the routes whose current port or TLS setting would be wrong for this task</returns>
     public static ImmutableArray<RouteTarget> RouteOverridesOf(StateSnapshot state, Service service, ServiceTask task)
     {
@@ -114,13 +115,14 @@ public static class TargetPorts
         if (!GatewayOptions.Domains.IsSet(oldSpec) || ReferenceEquals(oldSpec, service.Spec))
             return [];
         var (routes, oldRoutes) = (GatewayOptions.Domains.Of(service.Spec), GatewayOptions.Domains.Of(oldSpec));
-        var oldInferredPort = Of(state, service with { Spec = oldSpec }, task); // as if there had been no update
+        var portInferredFromOldSpec = Of(state, service with { Spec = oldSpec }, task);
         var targets = ImmutableArray.CreateBuilder<RouteTarget>();
         foreach (var route in routes)
         {
             if (EarlierRouteOf(route, routes, oldRoutes) is not { } oldRoute)
                 continue;
-            var (oldPort, usedTls) = (oldRoute.Port > 0 ? oldRoute.Port : oldInferredPort, UsesTls(oldSpec, oldRoute));
+            var oldPort = oldRoute.Port > 0 ? oldRoute.Port : portInferredFromOldSpec;
+            var usedTls = UsesTls(oldSpec, oldRoute);
             var currentPort = route.Port > 0 ? route.Port : Of(state, service, task);
             if (oldPort > 0 && (oldPort != currentPort || usedTls != UsesTls(service.Spec, route)))
                 targets.Add(new() { Host = route.Host, Path = route.Path, Port = oldPort, UsesTls = usedTls });
@@ -155,12 +157,12 @@ public static class TargetPorts
             .Distinct().Order()
             .ToLookup(pair => pair.Revision, pair => pair.Port))[task.Revision];
 
-    private static int LastPortOf(StateSnapshot state, Service service, ulong revision) =>
-        state.AutoscalerOf(service.Id)?.Port is { } known && known.Revision == revision && NeedsDetection(service.Spec)
-            ? known.Port
+    private static int LastKnown(StateSnapshot state, Service service, ulong revision) =>
+        state.AutoscalerOf(service.Id)?.Port is { } last && last.Revision == revision && NeedsDetection(service.Spec)
+            ? last.Port
             : 0;
 
-    private static int DetectedPort(StateSnapshot state, ServiceTask task) => task.Status.Detected switch
+    private static int Detected(StateSnapshot state, ServiceTask task) => task.Status.Detected switch
     {
         null => 0,
         { Exposed: > 0 } detected => detected.Exposed,

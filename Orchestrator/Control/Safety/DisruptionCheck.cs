@@ -23,9 +23,8 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
     private readonly Dictionary<ServiceId, ImmutableArray<Service>> _peers = [];
     private readonly HashSet<TaskId> _stopped = [];
 
-    /// <summary>The services whose ready tasks are guarded by preconditions. The value is true to guard all of those
-    /// tasks, and false to guard only the ones that a concurrent backup or move could stop.</summary>
-    private readonly Dictionary<ServiceId, bool> _guardsAllTasksByService = [];
+    /// <summary>The services that the admitted stops rely on, and which of their tasks get a precondition.</summary>
+    private readonly Dictionary<ServiceId, PreconditionScope> _preconditionScopes = [];
 
     private bool _waitsForRestoreOrPeer;
 
@@ -53,9 +52,8 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
     /// <returns>why the tasks must keep running; null if they may stop now</returns>
     public string? ReasonToWait(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
-        // A running restore also delays the stops that ignore budgets.
         var rule = StopRules.Of(cause);
-        if (rule.WaitsForRestore && VolumeBeingRestored(tasks) is { } volume)
+        if (rule.WaitsForRestore && VolumeBeingRestored(tasks) is { } volume) // even if the stop ignores budgets
         {
             _waitsForRestoreOrPeer = true;
             return VolumeLocks.ReasonOf(volume);
@@ -100,30 +98,26 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
 
     /// <summary>Optimistic concurrency checks on the ready tasks that the admitted stops rely on. If two decisions
     /// race, each stops a task that the other one requires unchanged, so the store accepts only the first.</summary>
-    public IEnumerable<Change> Preconditions() => _guardsAllTasksByService
-        .SelectMany(pair => GuardedTasksOf(pair.Key, guardsAll: pair.Value))
+    public IEnumerable<Change> Preconditions() => _preconditionScopes
+        .SelectMany(pair => TasksInScope(pair.Key, pair.Value))
         .SelectMany(task => WithDependencies(State, task)).DistinctBy(task => task.Id).Select(Change.Precondition);
 
     public static IEnumerable<ServiceTask> WithDependents(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
         tasks.SelectMany(task => WithDependents(state, state.DependentTasksOf(task.Id).Values).Prepend(task));
 
-    /// <summary>The task, followed by all tasks that it depends on directly or indirectly.</summary>
     public static IEnumerable<ServiceTask> WithDependencies(StateSnapshot state, ServiceTask task) =>
         (task.Allocation?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).OfType<ServiceTask>()
         .SelectMany(owner => WithDependencies(state, owner)).Prepend(task);
 
     private static bool EnforcesBudgets(StopRule rule) => rule.Budget is BudgetRule.AtLeastOne or BudgetRule.Strict;
 
+    /// <summary>Backups and volume moves are the only causes whose rule stops replicas one by one.</summary>
     private static bool IsBackupOrMove(StopRule rule) => rule.StopConcurrency == StopConcurrency.OneByOne;
 
-    private static string Replicas(int count) => count == 1 ? "1 replica" : $"{count} replicas";
+    private static int ParallelismOf(Service service) =>
+        (int)Math.Min((service.Spec.Update ?? new()).Parallelism, int.MaxValue);
 
-    private IEnumerable<ServiceTask> GuardedTasksOf(ServiceId service, bool guardsAll)
-    {
-        if (guardsAll)
-            return ReplicasOf(service).Tasks;
-        return State.Volumes.IsEmpty ? [] : ReplicasOf(service).Tasks.Where(MayUseLockedVolume);
-    }
+    private static string Replicas(int count) => count == 1 ? "1 replica" : $"{count} replicas";
 
     private Volume? VolumeBeingRestored(IEnumerable<ServiceTask> tasks) => State.Volumes.IsEmpty
         ? null
@@ -142,7 +136,7 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
         var alreadyDown = limit.Services.Sum(service => ReplicasOf(service).Unavailable);
         // A stopping slot whose task is still starting is also already down, and must not count twice.
         var othersDown = alreadyDown - stopping.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.SlotKey));
-        if (stopping.Length == 0 || othersDown + stopping.Length <= limit.Max)
+        if (stopping.Length == 0 || othersDown + stopping.Length <= limit.MaxTotalUnavailable)
             return null;
         if (othersDown == 0)
             return limit.AllowsOneStop ? null : $"{limit.Text}, but {Replicas(stopping.Length)} would have to stop";
@@ -179,29 +173,35 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
 
     private ImmutableArray<Service> PeersOf(ServiceTask task, StopRule rule)
     {
-        if (rule.StopConcurrency == StopConcurrency.None)
+        if (rule.StopConcurrency == StopConcurrency.None) // no limit on concurrent stops
             return [];
         if (!_peers.TryGetValue(task.ServiceId, out var others))
             _peers[task.ServiceId] = others = DatabasePeers.OthersOf(State, State.Service(task.ServiceId)!);
         return others;
     }
 
+    /// <summary>A stop relies on all ready tasks that share a limit with it, and on those of its peers. Otherwise it
+    /// relies only on its service's tasks on locked volumes, which a concurrent backup or move could stop.</summary>
     private void AddPreconditions(ServiceTask[] counted, StopRule rule)
     {
         foreach (var task in counted)
-            _guardsAllTasksByService.TryAdd(task.ServiceId, false);
+            _preconditionScopes.TryAdd(task.ServiceId, PreconditionScope.TasksOnLockedVolumes);
         // The updates and drains of one service are decided sequentially by its reconciler and cannot race each other,
         // so a large service does not need a precondition on every task.
         var isSequential = rule.StopConcurrency == StopConcurrency.Parallelism && !HasCheckedSeveralServices;
         foreach (var service in LimitsOf(counted, rule).SelectMany(limit => limit.Services))
             if (!isSequential || ReplicasOf(service).Expected <= MaxPreconditions)
-                _guardsAllTasksByService[service] = true;
+                _preconditionScopes[service] = PreconditionScope.AllReadyTasks;
         foreach (var peer in counted.SelectMany(task => PeersOf(task, rule)))
-            _guardsAllTasksByService[peer.Id] = true;
+            _preconditionScopes[peer.Id] = PreconditionScope.AllReadyTasks;
     }
 
-    private static int ParallelismOf(Service service) =>
-        (int)Math.Min((service.Spec.Update ?? new()).Parallelism, int.MaxValue);
+    private IEnumerable<ServiceTask> TasksInScope(ServiceId service, PreconditionScope scope)
+    {
+        if (scope == PreconditionScope.AllReadyTasks)
+            return ReplicasOf(service).Tasks;
+        return State.Volumes.IsEmpty ? [] : ReplicasOf(service).Tasks.Where(MayUseLockedVolume);
+    }
 
     private bool MayUseLockedVolume(ServiceTask task) =>
         (HasDependencies(task) || State.SpecOf(task).Template.HasMounts())
@@ -269,7 +269,8 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
         return [new([service.Id], parallelism, true, $"a backup, restore or move has interrupted service {name}")];
     }
 
-    /// <param name="Max">the allowed unavailable replicas, summed over the services</param>
     /// <param name="AllowsOneStop">tasks that must stop together may exceed the limit if all others are ready</param>
-    private sealed record Limit(ServiceId[] Services, int Max, bool AllowsOneStop, string Text);
+    private sealed record Limit(ServiceId[] Services, int MaxTotalUnavailable, bool AllowsOneStop, string Text);
+
+    private enum PreconditionScope { TasksOnLockedVolumes, AllReadyTasks }
 }

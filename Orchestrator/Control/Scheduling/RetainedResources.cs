@@ -51,15 +51,14 @@ internal sealed class RetainedResources
         return null;
     }
 
-    /// <param name="isNext">selects the replacement tasks that are about to be placed</param>
-    public void ReleaseFor(ServiceId service, Func<ServiceTask, bool> isNext)
+    public void ReleaseFor(ServiceId service, Func<ServiceTask, bool> isInNextBatch)
     {
         foreach (var retained in _releasedForBatch.Where(item => !_placedTasks.Contains(item.Replacement.Id)))
             SetReserved(retained, true);
         _releasedForBatch.Clear();
         foreach (var retained in _byService.GetValueOrDefault(service) ?? [])
         {
-            if (!retained.IsReserved || retained.Replacement.NodeId is not null || !isNext(retained.Replacement))
+            if (!retained.IsReserved || retained.Replacement.NodeId is not null || !isInNextBatch(retained.Replacement))
                 continue;
             SetReserved(retained, false);
             _releasedForBatch.Add(retained);
@@ -86,7 +85,7 @@ internal sealed class RetainedResources
     {
         var stored = _state.All(StoredKinds.VolumeMoves);
         List<VolumeMove> moves = stored.IsEmpty ? [] : [.. stored.Values.Where(KeepsTasksDown)];
-        // A moving task that has not ended has no replacement yet, so it reserves the target node for itself.
+        // A moving task that has not ended has no replacement yet, so it stands in for one on the target node.
         foreach (var move in moves.Where(move => move.IsBeforeCutover))
             foreach (var task in _state.TasksOn(move.Source).Values)
                 if (task.Status.State.HoldsResources() && IsMovedBy(move, task))
@@ -96,16 +95,17 @@ internal sealed class RetainedResources
             if (task.Restart is null || PredecessorOf(_state, task) is not { } old || !old.Status.State.IsTerminal())
                 continue;
             var move = moves.Find(candidate => IsMovedBy(candidate, old));
-            Reserve(task, old, move?.Target); // does nothing without a move
-            // Keep the old node too, unless a move has passed its cutover. Until then, a failed move returns to it.
+            if (move is not null)
+                Reserve(replacement: task, stopped: old, move.Target);
+            // A move that fails before its cutover (the switch to the target node) returns the task to the old node.
             if (move is null || move.IsBeforeCutover)
-                Reserve(task, old, old.NodeId);
+                Reserve(replacement: task, stopped: old, old.NodeId);
         }
     }
 
-    /// <summary>A move's tasks are down after its cutover (the phase Starting), and before it while the source volume
-    /// is locked. Testing the lock, not the phase, excludes a move that is only being simulated as complete: the
-    /// simulation unlocks the volume, and counts the tasks' resources itself.</summary>
+    /// <summary>A move keeps its tasks down from when it locks the source volume until they start on the target.
+    /// The lock is tested instead of the phase because of dry runs, which check whether the tasks fit on the target. A
+    /// dry run unlocks the volume and counts the tasks' resources itself, so they must not be reserved too.</summary>
     private bool KeepsTasksDown(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
         || (move.IsBeforeCutover && _state.VolumesOn(move.Source).Any(
             copy => copy is { IsActive: true, Lock.StopsTasks: true } && copy.Lock.Operation == move.Id));

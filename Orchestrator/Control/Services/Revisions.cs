@@ -14,8 +14,8 @@ namespace Orchestrator.Control.Services;
 /// <summary>Maintains a service's revision history. Every change of the spec adds a revision. The template revision is
 /// the one that up-to-date tasks run, like a Deployment's current ReplicaSet.</summary>
 /// <remarks>There are two rollback targets. A manual rollback returns to <see cref="Service.PreviousRevision"/>. The
-/// automatic rollback of a failed update returns to <see cref="UpdateStatus.From"/>. Each check of
-/// <see cref="Formats"/> is a legacy branch: it leaves a field unset until all managers can store it.</remarks>
+/// automatic rollback of a failed update returns to <see cref="UpdateStatus.From"/>. A test of <c>state.Format</c> is a
+/// feature gate: it leaves a field unset until all managers can store it. Current clusters pass every gate.</remarks>
 public static class Revisions
 {
     public const string InProgress = "update in progress";
@@ -31,7 +31,7 @@ public static class Revisions
         [
             Change.Create(service with { Job = JobRuns.InitialStatus(service) }),
             Change.Create(NewRevision(service.Id, service.Revision, service.Spec, service.Meta)),
-            .. RequireReferences(state, service.Spec),
+            .. PreconditionsOnReferences(state, service.Spec),
         ];
     }
 
@@ -46,41 +46,42 @@ public static class Revisions
         next = next with { Spec = AutoscaledReplicas.ToStore(state, old, next.Spec, isRollback) };
         var revision = NewRevision(old.Id, old.Revision + 1, next.Spec, ObjectMeta.New(now));
         var equivalent = TemplateIdentity.Find(state, old.Id, next.Spec); // a revision with the same task template
-        var template = equivalent?.Number ?? revision.Number;
-        var continuesUpdate = ContinuesUpdate(old, next, template, isDeployment);
+        var templateRevision = equivalent?.Number ?? revision.Number;
+        var continuesUpdate = ContinuesUpdate(old, next, templateRevision, isDeployment);
         var continuedStatus = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
-        var keepsPreviousRevision = continuesUpdate || KeepsManualTarget(state, old, template, updateState);
-        var previousAuth = keepsPreviousRevision ? old.PreviousRegistryAuth : old.RegistryAuth;
+        var replacesNoTask = updateState == UpdateState.Updating && templateRevision == old.TemplateRevision;
+        var keepsManualTarget = continuesUpdate || KeepsManualTarget(state, old, replacesNoTask);
+        var previousAuth = keepsManualTarget ? old.PreviousRegistryAuth : old.RegistryAuth;
         yield return Change.Update(next with
         {
             Meta = old.Meta.Touched(now),
             Revision = revision.Number,
-            TemplateRevision = template,
-            PreviousRevision = keepsPreviousRevision ? old.PreviousRevision : old.Revision,
+            TemplateRevision = templateRevision,
+            PreviousRevision = keepsManualTarget ? old.PreviousRevision : old.Revision,
             PreviousRegistryAuth = state.Format < Formats.Images ? "" : previousAuth,
-            Job = JobRuns.AfterUpdate(old, next.Spec, template, now),
+            Job = JobRuns.AfterUpdate(old, next.Spec, templateRevision, now),
             // The tasks, such as a migration, that the update waits for. A new template discards them.
-            AwaitedTasks = template == old.TemplateRevision ? old.AwaitedTasks : [],
+            AwaitedTasks = templateRevision == old.TemplateRevision ? old.AwaitedTasks : [],
             // The routes whose maintenance page a user turned on, as opposed to a deployment or a rollback.
             ManualMaintenance = state.Format < Formats.Version05
                 ? []
                 : MaintenancePages.ManualAfter(old, next.Spec, updateState == UpdateState.Updating && !isDeployment),
             UpdateStatus = continuesUpdate
                 ? continuedStatus
-                : StatusOfNewUpdate(state, old, next, template, updateState, message, now),
+                : StatusOfNewUpdate(state, old, next, templateRevision, updateState, message, now),
         });
         yield return Change.Create(revision);
         if (equivalent is not null)
             yield return Change.Precondition(equivalent);
-        foreach (var requirement in RequireReferences(state, next.Spec))
-            yield return requirement;
+        foreach (var precondition in PreconditionsOnReferences(state, next.Spec))
+            yield return precondition;
     }
 
-    /// <summary>Whether an unfinished update keeps its status and rollback targets, as it does when scaled.</summary>
-    private static bool ContinuesUpdate(Service old, Service next, ulong template, bool isDeployment)
+    /// <summary>Whether the change, such as scaling, joins an unfinished update instead of starting one.</summary>
+    private static bool ContinuesUpdate(Service old, Service next, ulong templateRevision, bool isDeployment)
     {
         var isUnfinished = old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsInProgress: true });
-        if (!isUnfinished || template != old.TemplateRevision)
+        if (!isUnfinished || templateRevision != old.TemplateRevision)
             return false;
         if (isDeployment || CanaryAnalysis.Applies(old)) // a new update would promote the canary
             return true;
@@ -98,24 +99,23 @@ public static class Revisions
     };
 
     private static UpdateStatus? StatusOfNewUpdate(
-        StateSnapshot state, Service old, Service next, ulong template, UpdateState updateState, string message,
+        StateSnapshot state, Service old, Service next, ulong templateRevision, UpdateState updateState, string message,
         DateTimeOffset now)
     {
         if (old.Spec.Mode.IsJob || (updateState == UpdateState.Updating && state.Format < Formats.UpdateProgress))
             return null;
         var reason = updateState == UpdateState.RollbackStarted ? UpdateReason.Requested : UpdateReason.None;
-        var initial = InitialStatus(state, old, template, updateState, message, now, reason);
+        var initial = InitialStatus(state, old, templateRevision, updateState, message, now, reason);
         if (updateState != UpdateState.Updating || state.Format < Formats.Lifecycle)
             return initial;
-        if (template != old.TemplateRevision)
+        if (templateRevision != old.TemplateRevision)
             return initial with { Canary = ServiceOptions.UpdateCanary.Of(next.Spec) };
         var hasOutdatedReplicas = initial.Slots > 0;
         return hasOutdatedReplicas ? initial : null; // as in Docker, scaling is not an update
     }
 
-    /// <summary>The status with which the service starts an update or a rollback to the template revision.</summary>
     public static UpdateStatus InitialStatus(
-        StateSnapshot state, Service service, ulong template, UpdateState updateState, string message,
+        StateSnapshot state, Service service, ulong templateRevision, UpdateState updateState, string message,
         DateTimeOffset now, UpdateReason reason)
     {
         var status = FormatRules.ToStore(
@@ -124,36 +124,34 @@ public static class Revisions
             return status;
         // An unfinished update's template is unproven, so it does not become the automatic rollback target.
         var isUnfinished = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
-        var repeatsRollback = template == service.TemplateRevision
+        var repeatsRollback = templateRevision == service.TemplateRevision
             && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackPaused };
         var keepsAutomaticTarget = updateState == UpdateState.Updating ? isUnfinished : repeatsRollback;
         return status with
         {
             From = (keepsAutomaticTarget ? service.UpdateStatus!.From : null) ?? service.TemplateRevision,
-            Slots = CountOutdatedSlots(state, service, template),
+            Slots = CountOutdatedSlots(state, service, templateRevision),
         };
     }
 
     /// <summary>Also counts replicas with no task yet: a concurrent write may give them the old template.</summary>
-    private static int CountOutdatedSlots(StateSnapshot state, Service service, ulong template)
+    private static int CountOutdatedSlots(StateSnapshot state, Service service, ulong templateRevision)
     {
         var slots = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete)
             .ToLookup(task => task.SlotKey);
-        var outdated = slots.Count(slot => slot.Any(task => task.Revision != template));
-        if (service.Spec.Mode.Kind != ModeKind.Replicated || template == service.TemplateRevision)
+        var outdated = slots.Count(slot => slot.Any(task => task.Revision != templateRevision));
+        if (service.Spec.Mode.Kind != ModeKind.Replicated || templateRevision == service.TemplateRevision)
             return outdated;
         return outdated + Math.Max(0, int.CreateSaturating(state.ReplicasOf(service)) - slots.Count);
     }
 
-    /// <summary>A paused update, or a change that replaces no task, keeps the manual rollback target.</summary>
-    private static bool KeepsManualTarget(StateSnapshot state, Service old, ulong template, UpdateState updateState)
-    {
-        var wasPaused = old.UpdateStatus is { State: UpdateState.Paused, From: not null };
-        var replacesNoTask = updateState == UpdateState.Updating && template == old.TemplateRevision;
-        return wasPaused || (replacesNoTask && WouldRollBackTasks(state, old));
-    }
+    /// <summary>A paused update never becomes the manual rollback target. A change that replaces no task, such as
+    /// scaling, keeps a target with another task template, so that the user can still undo the last rollout.</summary>
+    private static bool KeepsManualTarget(StateSnapshot state, Service old, bool replacesNoTask) =>
+        old.UpdateStatus is { State: UpdateState.Paused, From: not null }
+        || (replacesNoTask && ManualTargetHasOtherTemplate(state, old));
 
-    private static bool WouldRollBackTasks(StateSnapshot state, Service service) =>
+    private static bool ManualTargetHasOtherTemplate(StateSnapshot state, Service service) =>
         service.PreviousRevision is { } number && state.Revision(service.Id, number) is { } before
         && TemplateIdentity.Find(state, service.Id, before.Spec)?.Number != service.TemplateRevision;
 
@@ -164,7 +162,6 @@ public static class Revisions
         UpdateStatus.State: UpdateState.RollbackStarted or UpdateState.RollbackPaused or UpdateState.RollbackCompleted,
     };
 
-    /// <summary>Deletes revisions that are not recent, not a rollback target, and not used by a task.</summary>
     public static IEnumerable<Change> PruneHistory(ReconcileContext context, Service service)
     {
         var stored = context.State.RevisionsOf(service.Id).ToArray();
@@ -224,7 +221,7 @@ public static class Revisions
         return number + 1 == service.Revision ? before.Spec : WithTaskSettingsOf(state, before, service.Spec);
     }
 
-    /// <summary>Restores a revision's task settings, and adjusts the ingress options to suit those tasks.</summary>
+    /// <summary>Restores a revision's task settings, and adjusts the ingress (domain) options to suit them.</summary>
     private static ServiceSpec WithTaskSettingsOf(StateSnapshot state, ServiceRevision earlier, ServiceSpec current) =>
         DomainRollback.Adjust(state, earlier, current with
         {
@@ -255,8 +252,7 @@ public static class Revisions
     private static ServiceRevision NewRevision(ServiceId service, ulong number, ServiceSpec spec, ObjectMeta meta) =>
         new() { ServiceId = service, Meta = meta, Number = number, Spec = spec };
 
-    /// <summary>Preconditions: the spec's networks, secrets and configs are unchanged at the commit.</summary>
-    private static IEnumerable<Change> RequireReferences(StateSnapshot state, ServiceSpec spec)
+    private static IEnumerable<Change> PreconditionsOnReferences(StateSnapshot state, ServiceSpec spec)
     {
         foreach (var attachment in spec.Template.Networks)
             if (state.Network(NetworkId.From(attachment.Network)) is { } network)

@@ -2,19 +2,19 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Key prefixes in the store's secondary index. Each prefix lists services by their ingress routes.</summary>
+/// <summary>Key prefixes in the store's secondary index. <c>OnX</c> is the prefix of the index on X. In a cutover, an
+/// ingress route moves between two services: it is a former route of one, and a pending route of the other.</summary>
 public static class RouteIndexKeys
 {
-    /// <summary>Services that use an authentication service (forward auth).</summary>
     public const string OnForwardAuth = "route-auth/";
 
-    /// <summary>Services that still serve a route that has left their spec, until its new service is ready.</summary>
+    /// <summary>The old service of each cutover, which serves the route until the new service is ready.</summary>
     public const string OnFormerRoutes = "route-former/";
 
-    /// <summary>Services that take over a route, or hand one over.</summary>
+    /// <summary>Both services of each cutover.</summary>
     public const string OnCutovers = "route-takeover/";
 
-    /// <summary>Services whose earlier revisions may still get requests, so the old access rules still apply.</summary>
+    /// <summary>Services whose earlier revisions' access rules still apply, during a cutover or an update.</summary>
     public const string OnEarlierRules = "route-earlier/";
 
     public static IEnumerable<string> Of(Service service)

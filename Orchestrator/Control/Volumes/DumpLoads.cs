@@ -3,33 +3,32 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Restores a database dump into a new, empty copy of a volume on a node. Only a running database can load a
-/// dump, so the replicas (<c>Slots</c>) switch to the new copy before the load. Pure.</summary>
-/// <remarks>During the load, both copies are locked, and the tasks on the new copy are isolated from traffic. The
-/// earlier copy is stale: it is kept for a rollback, but not mounted.
-/// A copy's generation lets a cluster that was restored from a backup find the newest copy: nodes store it beside the
-/// data (except during a load) and report it. The active copy with the highest one wins. <c>Put</c> raises it if a copy
-/// becomes active or stale. <c>PutKeepingGeneration</c> does not, and <c>StoredGeneration</c> sets its value.</remarks>
+/// <summary>Restores a database dump into a new, empty copy (an instance on one node) of a volume. Only a running
+/// database can load a dump, so its tasks switch from the earlier copy to the new one before the load. Pure.</summary>
+/// <remarks>Tasks mount the active copy. A stale copy is kept, but not mounted. An isolated task gets no traffic.
+///   After      New copy         Earlier copy    Tasks on the new copy
+///   Begin      active, locked   stale, locked   isolated
+///   Complete   active           stale           serving
+///   Undo       deleted          active          evicted
+/// A cluster that was restored from a backup uses the active copy with the highest generation. Nodes keep the
+/// generation beside the data and report it, but do not update it during a load.</remarks>
 public static class DumpLoads
 {
-    /// <summary>Switches the replicas to the new copy. The earlier copy keeps its generation, so that it does not
-    /// count as newer if the load fails and it is used again.</summary>
     /// <param name="target">the new copy, from <see cref="VolumeCutover.Begin"/></param>
     /// <param name="earlier">the copy to replace; null if the volume has no copy yet</param>
     /// <param name="isCreated">false if the Docker volume does not exist yet, so that the first task creates it</param>
     internal static void Begin(VolumeChangeSet changeSet, Volume target, Volume? earlier, bool isCreated)
     {
-        var volumeLock = target.Lock! with { IsLoading = true };
+        var loadLock = target.Lock! with { IsLoading = true };
         var activated = VolumeCutover.Complete(changeSet, target, earlier is null ? [] : [earlier]);
         // The cutover has unlocked both copies, so lock them again. A volume gets its Docker label when it is created.
-        changeSet.Put(activated with { Lock = volumeLock, IsCreated = isCreated, IsLabelled = isCreated });
+        changeSet.Put(activated with { Lock = loadLock, IsCreated = isCreated, IsLabelled = isCreated });
+        // The cutover has also raised the earlier copy's generation. Revert that, or it would look newer after an undo.
         if (earlier is not null)
-            changeSet.PutKeepingGeneration(
-                earlier with { IsStale = true, Slots = [], Lock = volumeLock, StoredGeneration = earlier.Generation });
+            PutWithGeneration(changeSet, AsStale(earlier) with { Lock = loadLock }, earlier.Generation);
     }
 
-    /// <summary>Makes the switch final after a successful load, and ends the isolation. Both copies get a new
-    /// generation, so that their nodes record the switch. The loaded copy gets the higher one.</summary>
+    /// <summary>Raises both generations, so that the nodes record the switch. The loaded copy's is higher.</summary>
     /// <returns>changes for the transaction that releases the locks</returns>
     internal static IEnumerable<Change> Complete(
         StateSnapshot state, VolumeChangeSet changeSet, Volume loaded, DateTimeOffset now)
@@ -40,15 +39,13 @@ public static class DumpLoads
         return EndIsolation(state, loaded, now);
     }
 
-    /// <summary>Rolls back to the earlier copy, and evicts the new copy's tasks that are still isolated.</summary>
     /// <returns>changes to commit in one transaction with the change set</returns>
     internal static IEnumerable<Change> Undo(
         StateSnapshot state, VolumeChangeSet changeSet, Volume loading, DateTimeOffset now)
     {
-        // Releasing the lock of an incomplete copy deletes that copy.
-        VolumeLocks.Release(changeSet, loading with { IsStale = true, IsIncomplete = true, Slots = [] });
+        VolumeLocks.Release(changeSet, AsIncomplete(loading)); // releasing an incomplete copy deletes it
         if (EarlierCopyOf(changeSet, loading) is { } earlier)
-            changeSet.PutKeepingGeneration(earlier with { IsStale = false, Slots = loading.Slots, Lock = null });
+            changeSet.PutKeepingGeneration(Reactivated(earlier, loading));
         return EvictIsolated(state, [loading], now);
     }
 
@@ -63,14 +60,22 @@ public static class DumpLoads
         var changeSet = new VolumeChangeSet(state, now);
         foreach (var copy in loading)
         {
-            changeSet.PutKeepingGeneration(
-                copy with { IsStale = true, IsIncomplete = true, Slots = [], Lock = null, StoredGeneration = 1 });
+            PutWithGeneration(changeSet, AsIncomplete(copy) with { Lock = null }, generation: 1);
             if (EarlierCopyOf(changeSet, copy) is { } earlier)
-                changeSet.PutKeepingGeneration(
-                    earlier with { IsStale = false, Slots = copy.Slots, Lock = null, StoredGeneration = 1 });
+                PutWithGeneration(changeSet, Reactivated(earlier, copy), generation: 1);
         }
         return changeSet.Changes.Concat(EvictIsolated(state, loading, now));
     }
+
+    private static Volume AsStale(Volume copy) => copy with { IsStale = true, Slots = [] }; // serves no replicas
+
+    private static Volume AsIncomplete(Volume copy) => AsStale(copy) with { IsIncomplete = true };
+
+    private static Volume Reactivated(Volume earlier, Volume failed) =>
+        earlier with { IsStale = false, Slots = failed.Slots, Lock = null };
+
+    private static void PutWithGeneration(VolumeChangeSet changeSet, Volume copy, long generation) =>
+        changeSet.PutKeepingGeneration(copy with { StoredGeneration = generation });
 
     public static bool IsLoading(Volume copy) => copy is { IsActive: true, Lock.IsLoading: true };
 
@@ -89,17 +94,16 @@ public static class DumpLoads
     internal static Volume? LoadAwaitedBy(
         StateSnapshot state, VolumeChangeSet changeSet, ServiceTask task, ImmutableArray<VolumeMount> mounts)
     {
-        var isJob = task.Run > 0;
+        var isJob = task.Run > 0; // only a job's tasks have a run number
         var loading = mounts.Select(mount => changeSet.CopiesOf(mount.Name).FirstOrDefault(IsLoading)).OfType<Volume>();
         return loading.FirstOrDefault(copy => isJob || !IsWritable(copy, mounts))
-            ?? DependencyLoad(state, changeSet, task);
+            ?? LoadingCopyOfDependency(state, changeSet, task);
     }
 
-    /// <summary>Finds a loading copy of a service whose network or volumes the task shares.</summary>
-    private static Volume? DependencyLoad(StateSnapshot state, VolumeChangeSet changeSet, ServiceTask task)
+    private static Volume? LoadingCopyOfDependency(StateSnapshot state, VolumeChangeSet changeSet, ServiceTask task)
     {
         var spec = state.SpecOf(task);
-        foreach (var dependency in state.Volumes.IsEmpty ? [] : Dependencies.Of(spec))
+        foreach (var dependency in state.Volumes.IsEmpty ? [] : Dependencies.Of(spec)) // shared networks and volumes
             if (state.In(spec.Namespace).ResolveService(dependency.Service) is { } source
                 && VolumeMounts.Of(source.Spec, source.Id, Math.Max(1, task.Slot))
                     .SelectMany(mount => changeSet.CopiesOf(mount.Name)).FirstOrDefault(IsLoading) is { } copy)
@@ -110,8 +114,7 @@ public static class DumpLoads
     public static bool IsWritable(Volume copy, ImmutableArray<VolumeMount> mounts) =>
         mounts.Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly);
 
-    /// <summary>Lets the tasks that wait for no other load receive traffic. A task that started without its host ports
-    /// is replaced, regardless of the disruption budget.</summary>
+    /// <summary>Lets the tasks that wait for no other load receive traffic.</summary>
     private static IEnumerable<Change> EndIsolation(StateSnapshot state, Volume loaded, DateTimeOffset now)
     {
         var others = state.VolumesOn(loaded.NodeId).Where(copy => IsLoading(copy) && copy.Key != loaded.Key).ToArray();
@@ -119,10 +122,10 @@ public static class DumpLoads
         // Without these version checks, two loads that finish concurrently would both leave a shared task isolated.
         foreach (var other in others)
             yield return Change.Precondition(other);
-        var permit = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
+        var ignoringBudgets = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
         foreach (var task in IsolatedUsersOf(state, loaded).Where(task => !waiting.Contains(task.Id)))
-            yield return Change.Update(HasUnpublishedHostPorts(state, task)
-                ? permit.Evict(task, $"volume {loaded.DisplayName} is restored")
+            yield return Change.Update(HasUnpublishedHostPorts(state, task) // only a new task can publish them
+                ? ignoringBudgets.Evict(task, $"volume {loaded.DisplayName} is restored")
                 : task with { IsIsolated = false, Meta = task.Meta.Touched(now) });
     }
 

@@ -19,7 +19,7 @@ public sealed class VolumeController : IController
     /// <summary>Finds hosts that rejoined with a new ID. Their old node may be marked down before or after.</summary>
     private static IEnumerable<string> RejoinedNodes(StateChange change)
     {
-        if (change.Snapshot.Placements.IsEmpty) // no service is pinned to an old node ID, so nothing needs a transfer
+        if (change.Snapshot.Placements.IsEmpty) // these records pin services to node IDs; there are none to transfer
             yield break;
         var changed = change.Keys?.Where(key => key.Table == Table.Nodes).Select(key => key.Key).ToHashSet();
         if (changed is { Count: 0 })
@@ -78,6 +78,7 @@ public sealed class VolumeController : IController
             return new ControllerDecision([Transaction.Of([.. recovered])], null);
         foreach (var volume in state.VolumesOn(new NodeId(key)))
             Reconcile(state, changeSet, volume, node);
+        // Services that bind-mount host paths are pinned to a node ID. The pins follow a host that has rejoined.
         Change[] changes = [.. changeSet.Changes, .. HostPathPins.AfterRejoin(state, node)];
         return new ControllerDecision(changes.Length > 0 ? [Transaction.Of([.. changes])] : [], null);
     }
@@ -87,7 +88,7 @@ public sealed class VolumeController : IController
     {
         if (volume.IsTombstone)
             Tombstones.DeleteIfObsolete(changeSet, volume, node);
-        else if (!VolumeLocks.IsAbandoned(state, volume))
+        else if (!VolumeLocks.IsAbandoned(state, volume)) // unlocked, or locked by an operation that still runs
             ReconcileWithNode(state, changeSet, volume, node);
         else if (volume.Lock?.Table == Table.VolumeMoves)
             VolumeLocks.ReleaseAndKeep(changeSet, volume); // even a partial copy may be all that is left of the data
@@ -103,22 +104,22 @@ public sealed class VolumeController : IController
             return; // a volume restore is about to replace the copy, or may have to roll back to it
         if (isNodeLost && FindRejoinedNode(state, changeSet, volume) is { } rejoined)
         {
-            // The node ID is part of the key, so a new record (version 0) replaces the old one. The data is the same.
+            // The node ID is part of the key, so a new record (version 0) replaces the old one.
             changeSet.Delete(volume);
             var moved = volume with { Meta = volume.Meta with { Version = 0 }, NodeId = rejoined.Id };
-            changeSet.PutKeepingGeneration(moved);
+            changeSet.PutKeepingGeneration(moved); // the data is the same, so it must not rank as a newer copy
         }
         else if (WasDeletedThroughDocker(state, changeSet, volume))
             changeSet.Delete(volume);
         else if (node is not null)
             ApplyReport(changeSet, volume, node);
         // The node was removed. A record that a task needs is kept, so that the task waits instead of starting empty.
-        else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true }) // no replica uses this copy
+        else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true }) // no replica (slot) uses it
             changeSet.Delete(volume);
     }
 
-    /// <summary>Whether a stale copy was deleted through Docker while an intact active copy exists. Otherwise the
-    /// record is kept: it documents a <c>volume reset</c>, and the node's disk might merely be unmounted.</summary>
+    /// <summary>Whether a stale copy was deleted through Docker, while an intact active copy exists. Otherwise
+    /// the record is kept: it shows that the volume was replaced, and the disk might merely be unmounted.</summary>
     private static bool WasDeletedThroughDocker(StateSnapshot state, VolumeChangeSet changeSet, Volume volume)
     {
         if (volume is not { IsStale: true, Lock: null, RemovalId.Length: 0 }
@@ -151,10 +152,10 @@ public sealed class VolumeController : IController
             changeSet.Put(volume with { IsLabelled = isLabelled, Hostname = node.Description.Hostname });
     }
 
-    /// <summary>Whether tasks began to use the other copy while the removal was pending. That copy is then on the same
-    /// node, or is bound (it serves all tasks, as the removed copy did), or serves one of the same replicas.</summary>
+    /// <summary>Whether tasks began to use the other copy while the removal was pending: it is on the same node, or
+    /// both are copies for the whole cluster instead of one node, or it serves one of the same replicas.</summary>
     private static bool Replaces(Volume other, Volume removed) => other.IsActive
-        && (other.NodeId == removed.NodeId || (other.IsBound && !removed.IsPerNode)
+        && (other.NodeId == removed.NodeId || (!other.IsPerNode && !removed.IsPerNode)
             || other.Slots.Intersect(removed.Slots).Any());
 
     /// <summary>Finds the volume's host under the new node ID that it got by rejoining or restoring a backup.</summary>

@@ -18,7 +18,6 @@ public static class Formats
     /// <summary>Task start times, update failures, rollback targets, global services, and jobs.</summary>
     public const int Lifecycle = 8;
 
-    /// <summary>Secrets and configs, and services that reference them.</summary>
     public const int Secrets = 9;
 
     /// <summary>From this format on, all managers store the same events.</summary>
@@ -30,22 +29,22 @@ public static class Formats
     /// <summary>Volumes, and the other records that version 0.3 added.</summary>
     public const int Volumes = 10;
 
-    /// <summary>Containers of <c>docker run</c>, and volumes that get a node only when one first mounts them.</summary>
+    /// <summary>Standalone containers (<c>docker run</c>), and volumes that get a node on their first mount.</summary>
     public const int Standalones = 11;
 
-    /// <summary>An older manager would resolve a pushed tag in a registry.</summary>
+    /// <summary>Images pushed directly to nodes. An older manager would resolve their tags in a registry.</summary>
     public const int PushedImages = Standalones;
 
     /// <summary>Multi-tenancy: users, roles, namespaces, the security context, CA rotation and autolock.</summary>
     public const int Teams = 12;
 
-    /// <summary>Domains, certificates, the mesh and network policies.</summary>
+    /// <summary>HTTP ingress routes, TLS certificates, the service mesh and network policies.</summary>
     public const int Gateway = 13;
 
     /// <summary>Pods, Kubernetes Services, and the moves and backups of volumes.</summary>
     public const int Pods = 14;
 
-    /// <summary>Autoscaling, placement by usage, evictions under memory pressure, and queues.</summary>
+    /// <summary>Resource usage metrics: autoscaling, load-aware scheduling, memory evictions, and queues.</summary>
     public const int Usage = 15;
 
     /// <summary>Plugins, secret drivers, and webhooks for NATS and Slack.</summary>

@@ -4,26 +4,28 @@ using Orchestrator.Client.Commands.Services;
 namespace Orchestrator.Client.Commands.Imports;
 
 /// <summary>Undoes an import from Docker Swarm: removes the services from swarmnet, starts them in Swarm pinned to the
-/// nodes with their data, then restores their specs. <c>plan.Units</c> names the stacks and services to roll back.
-/// <c>import.Old</c> is the Swarm API client. <c>step.Old</c> is one Swarm service as it was during planning, and
-/// <c>step.Record</c> is the progress of its import, which is stored in a label of that service.</summary>
-internal sealed class SwarmRollback(ImportRun import, OldSwarm snapshot, SwarmRollbackPlan plan)
+/// nodes with their data, then restores their specs. Each step rolls back one service. <c>step.Old</c> is the Swarm
+/// service as read during planning, and <c>step.Record</c> is the progress of its import, kept in a label.</summary>
+internal sealed class SwarmRollback(ImportRun import, OldSwarm swarmAtPlanning, SwarmRollbackPlan plan)
 {
+    private OldSwarmClient SwarmApi => import.Old;
+
+    /// <summary>On failure, advises the user how to recover the affected stacks and services (the units).</summary>
     public Task RunAsync(CancellationToken ct) => import.RunWithRecoveryAdviceAsync(plan.Units, async () =>
     {
-        // Lock each Swarm service against other imports by storing its record. The record also saves the service IDs
+        // Writing the record into its label locks a Swarm service against other imports. It also saves the service IDs
         // and the nodes with bind mount data, which would be lost when swarmnet's services are removed.
         foreach (var step in plan.Services)
-            await import.Old.LockAsync(step.Old, step.Record.Store, ct);
+            await SwarmApi.LockAsync(step.Old, step.Record.Store, ct);
         await RemoveFromSwarmnetAsync(ct);
         foreach (var step in plan.Services.OrderBy(step => step.IsPerSlot))
         {
             import.Log($"Starting Swarm service {step.Old.Name}"
-                + (step.Nodes.Count > 0 ? $" on {ImportState.Join(step.Nodes.Select(snapshot.NodeName))}" : ""));
+                + (step.Nodes.Count > 0 ? $" on {ImportState.Join(step.Nodes.Select(swarmAtPlanning.NodeName))}" : ""));
             await (step.IsPerSlot ? StartSlotsAsync(step, ct) : PinAndScaleAsync(step, replicas: null, ct));
         }
         if (plan.Services.Exists(step => step.IsPerSlot))
-            await import.Old.PauseOnlyAsync([], ct); // resumes the nodes that were paused to place slots
+            await ResumePausedNodesAsync(ct);
         await RestoreSpecsAsync(ct);
     });
 
@@ -41,7 +43,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm snapshot, SwarmRo
         }
         await import.WaitAsync("the containers to end", async token =>
         {
-            var tasks = await import.Old.ReadTasksAsync(token);
+            var tasks = await SwarmApi.ReadTasksAsync(token);
             var cluster = await import.Cli.Api.ReadClusterTasksAsync(token);
             return plan.RemainingSwarmnetTasks(cluster).Concat(plan.RemainingSwarmTasks(tasks, cluster.Engines))
                 .Select(x => x.Text);
@@ -49,39 +51,39 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm snapshot, SwarmRo
     }
 
     private Task PinAndScaleAsync(RollbackStep step, int? replicas, CancellationToken ct) =>
-        import.Old.ChangeLockedAsync(step.Old,
+        SwarmApi.ChangeLockedAsync(step.Old,
             spec => (step.Record with { Phase = CutoverPhase.Returning })
-                .Constrain(spec, step.Constraints(snapshot.Nodes), replicas, step.MaxPerNode), ct);
+                .Constrain(spec, step.Constraints(swarmAtPlanning.Nodes), replicas, step.MaxPerNode), ct);
 
     /// <summary>Starts a service whose replicas (slots) have their own data. Swarm's constraints cannot name a slot, so
     /// the service grows by one replica at a time, while the other nodes with its data are paused.</summary>
     private async Task StartSlotsAsync(RollbackStep step, CancellationToken ct)
     {
-        // An interrupted rollback has the phase Returning. It keeps its replicas, unless a slot is on the wrong node.
-        var canResume = step.Old.Record!.Phase == CutoverPhase.Returning && step.MisplacedSlot(snapshot) is null;
-        var replicaCount = canResume ? (int)(step.Old.Current.Spec.Mode?.Replicated?.Replicas ?? 0) : 0;
+        var wasRollbackInterrupted = step.Old.Record!.Phase == CutoverPhase.Returning;
+        var keepsReplicas = wasRollbackInterrupted && step.MisplacedSlot(swarmAtPlanning) is null;
+        var replicaCount = keepsReplicas ? (int)(step.Old.Current.Spec.Mode?.Replicated?.Replicas ?? 0) : 0;
         if (replicaCount == 0)
         {
             await PinAndScaleAsync(step, replicas: 0, ct);
             await import.WaitAsync($"the slots of {step.Old.Name} to be free", async token =>
-                (await import.Old.ReadTasksAsync(token)).TasksOf(step.Old)
+                (await SwarmApi.ReadTasksAsync(token)).TasksOf(step.Old)
                     .Where(task => task.DesiredState is "ready" or "running").Select(task => $"slot {task.Slot}"), ct);
         }
         for (var slot = Math.Max(replicaCount, 1); slot <= step.Old.Replicas; slot++)
-            if (slot != replicaCount || !IsPlaced(snapshot, step, slot))
+            if (slot != replicaCount || !IsPlaced(swarmAtPlanning, step, slot))
                 await PlaceSlotAsync(step, slot, ct);
     }
 
     private async Task PlaceSlotAsync(RollbackStep step, int slot, CancellationToken ct)
     {
-        await import.Old.RequireLocksAsync([step.Old], ct);
+        await SwarmApi.RequireLocksAsync([step.Old], ct);
         try
         {
             var node = step.Record.SlotNodes[slot - 1]; // empty if the slot has no data
-            await import.Old.PauseOnlyAsync(node.Length == 0 ? [] : [.. step.Nodes.Except([node])], ct);
+            await SwarmApi.PauseOnlyAsync(node.Length == 0 ? [] : [.. step.Nodes.Except([node])], ct);
             await PinAndScaleAsync(step, replicas: slot, ct);
             await import.WaitAsync($"slot {slot} of {step.Old.Name} to be placed", async token =>
-                IsPlaced(await import.Old.ReadTasksAsync(token), step, slot)
+                IsPlaced(await SwarmApi.ReadTasksAsync(token), step, slot)
                     ? []
                     : [$"see: docker service ps --no-trunc {step.Old.Name}"], ct);
         }
@@ -89,10 +91,12 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm snapshot, SwarmRo
         {
             // Scale down first: once the nodes are resumed, the waiting task could start on the wrong one.
             await PinAndScaleAsync(step, replicas: slot - 1, CancellationToken.None);
-            await import.Old.PauseOnlyAsync([], CancellationToken.None);
+            await ResumePausedNodesAsync(CancellationToken.None);
             throw;
         }
     }
+
+    private Task ResumePausedNodesAsync(CancellationToken ct) => SwarmApi.PauseOnlyAsync([], ct);
 
     private static bool IsPlaced(OldSwarm swarm, RollbackStep step, int slot) => swarm.TasksOf(step.Old)
         .Any(task => task.Slot == slot && task is { NodeId.Length: > 0, DesiredState: "ready" or "running" });
@@ -103,8 +107,8 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm snapshot, SwarmRo
         var pending = plan.Services.ToList();
         return import.WaitAsync("Swarm's tasks to run", async token =>
         {
-            await import.Old.RequireLocksAsync(pending.Select(step => step.Old), token);
-            var latest = await import.Old.ReadTasksAsync(token);
+            await SwarmApi.RequireLocksAsync(pending.Select(step => step.Old), token);
+            var latest = await SwarmApi.ReadTasksAsync(token);
             foreach (var step in pending)
                 if (step.MisplacedSlot(latest) is { } reason)
                 {
@@ -114,7 +118,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm snapshot, SwarmRo
             foreach (var step in pending.FindAll(step => step.WaitReason(latest) is null))
             {
                 import.Log($"Restoring the spec of Swarm service {step.Old.Name}");
-                await import.Old.ChangeLockedAsync(step.Old, step.Record.Restore, token);
+                await SwarmApi.ChangeLockedAsync(step.Old, step.Record.Restore, token);
                 pending.Remove(step);
             }
             return pending.Select(step => step.WaitReason(latest)!);

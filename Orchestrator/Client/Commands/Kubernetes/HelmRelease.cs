@@ -11,26 +11,25 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>Plans <c>helm install</c> or <c>helm upgrade</c>. Helm hooks become jobs with dependencies, so the managers
-/// run them in order without a client. No release record is stored. Instead, service labels hold a digest of the
-/// manifests, so the same manifests give the same plan. A deployment is an install if the install hooks have not
-/// completed yet, or if its digest equals that of the install. Any other deployment is an upgrade. Pure.</summary>
+/// run them in order without a client. Pure.</summary>
+/// <remarks>No release record is stored. Instead, labels hold a digest of the manifests, and these rules apply:
+/// 1. The action is install until the install hooks have completed, and afterwards while the digest is unchanged.
+///    Otherwise the action is upgrade. The action selects the hooks, such as pre-install and post-install.
+/// 2. A hook runs once for the install, or once per upgrade to a new digest. A hook that has failed runs again.
+/// 3. The digest misses some changes. The caller detects them with <see cref="NeedsUpgrade"/>, and then plans a second
+///    time. That second plan is always an upgrade, and runs its hooks.</remarks>
 internal sealed class HelmRelease
 {
-    /// <summary>The container label that holds a hook's run ID. Changing the ID runs the hook again.</summary>
-    private const string RunLabel = "com.swarmnet.manifest.run";
+    private const string RunIdLabel = "com.swarmnet.manifest.run";
 
     private readonly NamespacePlan _namespace;
     private readonly Dictionary<string, ServiceDto> _existing;
     private readonly string _digest = "";
     private readonly bool _forcesUpgrade;
-
-    /// <summary>Install or upgrade. It selects the hooks that run, such as pre-install and post-install.</summary>
     private readonly string _action = HelmHook.Upgrade;
+    private readonly bool _isAlreadyDeployed;
 
-    /// <summary>The plan has the digest of the deployed install or upgrade, so the hooks do not run again.</summary>
-    private readonly bool _repeatsRelease;
-
-    /// <param name="firstAttempt">an earlier plan whose <see cref="NeedsUpgrade"/> is true; forces an upgrade</param>
+    /// <param name="firstAttempt">the first plan, if this is the second one (rule 3)</param>
     public HelmRelease(NamespacePlan ns, StackState state, HelmRelease? firstAttempt = null)
     {
         (_namespace, _forcesUpgrade) = (ns, firstAttempt is not null);
@@ -41,30 +40,45 @@ internal sealed class HelmRelease
             return;
         var deployed = DeployedServicesInManifests();
         var isFirstInstall = _existing.Count == 0 || deployed.Exists(IsUnfinishedInstallHook);
-        if (!isFirstInstall) // secrets and configs that are hooks keep their data
-            Plan = Plan with
-            {
-                Secrets = KeepData(Plan.Secrets, state.Secrets), Configs = KeepData(Plan.Configs, state.Configs),
-            };
+        if (!isFirstInstall)
+            Plan = KeepDataOfHooks(Plan, state);
         if (!Plan.Services.Any(IsHookJob))
             return;
         // After a first attempt, the caller has pinned the images in the specs, which would change the digest.
         _digest = firstAttempt?._digest ?? DigestOf(Plan);
-        var repeatsInstall = !_forcesUpgrade && deployed.Count > 0 && deployed.TrueForAll(HasInstallDigest);
-        _action = isFirstInstall || repeatsInstall ? HelmHook.Install : HelmHook.Upgrade;
-        _repeatsRelease = (repeatsInstall || HasHookRunForThisRelease()) && !isFirstInstall;
+        var matchesInstall = !_forcesUpgrade && deployed.Count > 0 && deployed.TrueForAll(HasInstallDigest);
+        _action = isFirstInstall || matchesInstall ? HelmHook.Install : HelmHook.Upgrade;
+        _isAlreadyDeployed = (matchesInstall || AnyHookKeepsItsRun()) && !isFirstInstall;
         Plan = Plan with { Services = [.. ServicesInHookOrder()] };
     }
 
     public StackPlan Plan { get; }
 
-    /// <summary>Whether to plan again as an upgrade. This is needed if the digest is unchanged, but something outside
-    /// it has changed: the data of a secret or config, a Service's settings, or the image behind a tag.</summary>
+    /// <summary>Whether this release is already deployed, but something outside its digest has changed.</summary>
     /// <param name="changes">the changes of <see cref="Plan"/>, with their images resolved</param>
-    public bool NeedsUpgrade(StackChanges changes) => _repeatsRelease
-        && (changes.Secrets.Concat(changes.Configs).Any(change => change.Kind == FileChangeKind.Replace)
-            || changes.Names.Any(change => change is { Current: not null, IsChange: true })
-            || changes.Services.Any(HasNewImage) || UsesOutdatedSecretOrConfig(changes));
+    public bool NeedsUpgrade(StackChanges changes) => _isAlreadyDeployed
+        && (changes.Secrets.Concat(changes.Configs).Any(change => change.Kind == FileChangeKind.Replace) // new data
+            || changes.Names.Any(change => change is { Current: not null, IsChange: true }) // Kubernetes Services
+            || changes.Services.Any(TagHasNewDigest) || UsesOutdatedSecretOrConfig(changes));
+
+    /// <summary>A hook's job runs whenever its run ID, a container label, changes. The ID is RELEASE.ITERATION, where
+    /// RELEASE is "install" or the digest of an upgrade.</summary>
+    private string RunIdOf(string jobName) => RunIdToKeep(jobName)
+        ?? $"{ReleaseId}.{(_existing.GetValueOrDefault(jobName)?.JobStatus?.JobIteration.Index ?? 0) + 1}";
+
+    private string ReleaseId => _action == HelmHook.Install ? HelmHook.Install : _digest;
+
+    /// <returns>the deployed job's run ID; null if the hook must run again (rules 2 and 3)</returns>
+    private string? RunIdToKeep(string jobName)
+    {
+        var job = _existing.GetValueOrDefault(jobName);
+        var runId = job?.Spec.TaskTemplate?.ContainerSpec?.Labels?.GetValueOrDefault(RunIdLabel) ?? "";
+        var ranForThisRelease = !_forcesUpgrade && runId.StartsWith(ReleaseId, StringComparison.Ordinal);
+        return ranForThisRelease && OutcomeOf(job) != "failed" ? runId : null;
+    }
+
+    private bool AnyHookKeepsItsRun() => HookJobsOf($"pre-{_action}").Concat(HookJobsOf($"post-{_action}"))
+        .Any(hook => RunIdToKeep(hook.Spec.Name!) is not null);
 
     /// <summary>Detects an earlier deployment that rotated a secret or config, but did not update its users.</summary>
     private static bool UsesOutdatedSecretOrConfig(StackChanges changes)
@@ -76,7 +90,7 @@ internal sealed class HelmRelease
             .Any(id => !currentIds.Contains(id));
     }
 
-    private static bool HasNewImage(ServiceChange change) => change.Current is { } current
+    private static bool TagHasNewDigest(ServiceChange change) => change.Current is { } current
         && current.Spec.TaskTemplate.Containers().Zip(change.Desired.TaskTemplate.Containers()).Any(pair =>
             pair.First.Image?.Split('@') is [_, var oldDigest] && pair.Second.Image?.Split('@') is [_, var newDigest]
             && oldDigest != newDigest);
@@ -103,36 +117,36 @@ internal sealed class HelmRelease
     /// <summary>The deployed services that are still in the manifests. Others have an older release's labels.</summary>
     private List<ServiceDto> DeployedServicesInManifests()
     {
-        var origins = Plan.Services.Select(service => StackNames.OriginOf(service.Spec.Labels)).ToHashSet();
-        return _existing.Values.Where(service => origins.Contains(StackNames.OriginOf(service.Spec.Labels))).ToList();
+        var kindsAndNames = Plan.Services.Select(service => StackNames.OriginOf(service.Spec.Labels)).ToHashSet();
+        return [.. _existing.Values.Where(service => kindsAndNames.Contains(StackNames.OriginOf(service.Spec.Labels)))];
     }
 
     private bool HasInstallDigest(ServiceDto service) =>
         service.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest;
-
-    private bool HasHookRunForThisRelease() => HookJobsOf($"pre-{_action}").Concat(HookJobsOf($"post-{_action}"))
-        .Any(hook => ReusableRunId(hook.Spec.Name!) is not null);
 
     private bool IsUnfinishedInstallHook(ServiceDto service) => service.Spec.Labels!.ContainsKey(WorkloadLabels.Install)
         && service.Spec.Labels.TryGetValue(WorkloadLabels.Hook, out var phase)
         && HookOf(service.Spec.Labels)?.Events.Contains(phase) == true && OutcomeOf(service) != "complete";
 
     private HelmHook? HookOf(IReadOnlyDictionary<string, string>? labels) =>
-        _namespace.Hooks.GetValueOrDefault(StackNames.OriginOf(labels) ?? "");
+        _namespace.Hooks.GetValueOrDefault(StackNames.OriginOf(labels) ?? ""); // by the Kind/name of the manifest
 
     private bool IsHookJob(PlannedService service) => HookOf(service.Spec.Labels) is not null
         && service.Spec.Mode?.ReplicatedJob is not null
         && ServiceOptions.Schedule.Read(service.Spec.Labels).Length == 0;
 
-    /// <summary>Keeps existing secrets and configs that are hooks: charts generate a password only once. A null
-    /// <c>Request</c> marks the object as external, so the deployment leaves it unchanged.</summary>
+    /// <summary>Secrets and configs that are hooks keep their stored data: charts generate a password once.</summary>
+    private StackPlan KeepDataOfHooks(StackPlan plan, StackState state) =>
+        plan with { Secrets = KeepData(plan.Secrets, state.Secrets), Configs = KeepData(plan.Configs, state.Configs) };
+
     private ImmutableArray<PlannedFile> KeepData(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> stored)
     {
-        var names = stored.Select(file => file.Spec.Name).ToHashSet(StringComparer.Ordinal);
-        return [.. planned.Select(file => IsKept(file) ? file with { Request = null } : file)];
+        var storedNames = stored.Select(file => file.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        // Without a create request, a secret or config counts as external, so the deployment leaves it unchanged.
+        return [.. planned.Select(file => IsStoredHook(file) ? file with { Request = null } : file)];
 
-        bool IsKept(PlannedFile file) => file.Request is { Templating: null }
-            && HookOf(file.Request.Labels) is not null && names.Contains(file.Name);
+        bool IsStoredHook(PlannedFile file) => file.Request is { Templating: null }
+            && HookOf(file.Request.Labels) is not null && storedNames.Contains(file.Name);
     }
 
     /// <summary>Orders the pre-hooks, the workloads and the post-hooks. Each job is sent before the services that
@@ -186,23 +200,8 @@ internal sealed class HelmRelease
             Labels = Sorted(spec.Labels).SetItem(WorkloadLabels.Hook, phase).Remove(ServiceOptions.TimeToLive.Label),
             TaskTemplate = spec.TaskTemplate with
             {
-                ContainerSpec = container with { Labels = Sorted(container.Labels).SetItem(RunLabel, RunIdOf(name)) },
+                ContainerSpec = container with { Labels = Sorted(container.Labels).SetItem(RunIdLabel, RunIdOf(name)) },
             },
         };
-    }
-
-    /// <summary>A run ID is this prefix, a dot, and the number of the job's iteration.</summary>
-    private string RunIdPrefix => _action == HelmHook.Install ? HelmHook.Install : _digest;
-
-    private string RunIdOf(string name) => ReusableRunId(name)
-        ?? $"{RunIdPrefix}.{(_existing.GetValueOrDefault(name)?.JobStatus?.JobIteration.Index ?? 0) + 1}";
-
-    /// <returns>the job's current <see cref="RunLabel"/>; null if the hook needs a new run</returns>
-    private string? ReusableRunId(string name)
-    {
-        var job = _existing.GetValueOrDefault(name);
-        var runId = job?.Spec.TaskTemplate?.ContainerSpec?.Labels?.GetValueOrDefault(RunLabel) ?? "";
-        var ranForThisRelease = !_forcesUpgrade && runId.StartsWith(RunIdPrefix, StringComparison.Ordinal);
-        return ranForThisRelease && OutcomeOf(job) != "failed" ? runId : null;
     }
 }

@@ -3,19 +3,18 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Scheduling;
 
-/// <summary>Formats a placement decision: the eligible nodes, best first, then the rejected ones.</summary>
+/// <summary>Formats a placement decision: the nodes that fit the task, best first, then the rejected ones.</summary>
 internal static class DecisionText
 {
-    /// <summary>The limit for eligible nodes, and for each filter's rejected nodes. The rest are counted.</summary>
+    /// <summary>The limit for the nodes that fit, and for each filter's rejected nodes. The rest are counted.</summary>
     private const int MaxShown = 5;
 
     public static void Write(TextWriter output, PlacementDecisionDto decision)
     {
-        var (eligibleCount, rejectedByFilter) = (decision.Fitting, decision.Refusals);
-        if (eligibleCount > 0)
-            WriteEligible(output, decision, eligibleCount);
-        foreach (var rejected in rejectedByFilter)
-            WriteRejected(output, rejected);
+        if (decision.Fitting > 0) // the number of nodes that fit
+            WriteNodesThatFit(output, decision);
+        foreach (var rejectedByOneFilter in decision.Refusals)
+            WriteRejected(output, rejectedByOneFilter);
     }
 
     public static string Count(int number, string noun) =>
@@ -32,11 +31,11 @@ internal static class DecisionText
 
     public static string Percent(double percent) => percent.ToString("0.#", CultureInfo.InvariantCulture) + " %";
 
-    private static void WriteEligible(TextWriter output, PlacementDecisionDto decision, int eligibleCount)
+    private static void WriteNodesThatFit(TextWriter output, PlacementDecisionDto decision)
     {
         output.WriteLine();
         output.WriteLine(
-            $"{eligibleCount} of {Count(decision.Nodes, "node")} fit, best first; strategy {decision.Strategy}, "
+            $"{decision.Fitting} of {Count(decision.Nodes, "node")} fit, best first; strategy {decision.Strategy}, "
             + (decision.Strategy == "usage" ? "lowest load wins" : "criteria in order of priority"));
         if (decision.Strategy == "usage")
             output.WriteLine(decision.TaskUsage is { } used
@@ -52,7 +51,7 @@ internal static class DecisionText
         foreach (var node in shown)
             table.Add([node.Name, .. columns.Select(column => column.Value(node.Score!))]);
         table.WriteTo(output);
-        WriteMore(output, eligibleCount - shown.Length);
+        WriteMore(output, decision.Fitting - shown.Length);
     }
 
     private sealed record Column(string Header, Func<NodeScoreDto, string> Value, bool IsAlwaysShown = false);
@@ -81,8 +80,7 @@ internal static class DecisionText
     private static void WriteRejected(TextWriter output, FilterRefusalsDto rejected)
     {
         output.WriteLine();
-        var requeueEvents = rejected.Wakes;
-        output.WriteLine($"{rejected.Summary}; retried when {requeueEvents}");
+        output.WriteLine($"{rejected.Summary}; retried when {rejected.Wakes}"); // the requeue events, as text
         var table = new TextTable();
         table.Add("NODE", "WHY", "WHAT WOULD HELP");
         foreach (var node in rejected.Shown.Take(MaxShown))

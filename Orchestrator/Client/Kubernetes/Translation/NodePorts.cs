@@ -4,8 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>Publishes the ports of NodePort and LoadBalancer Services in the routing mesh. A translation's
-/// <c>Source</c> is the Kubernetes Service, and its <c>Name</c> is the swarmnet object that it becomes.</summary>
+/// <summary>Publishes the ports of Kubernetes NodePort and LoadBalancer Services in the routing mesh.</summary>
 internal sealed class NodePorts
 {
     private readonly Dictionary<(string Protocol, uint Port), string> _ownerByPort = [];
@@ -42,17 +41,19 @@ internal sealed class NodePorts
     {
         var type = service.Source.Spec["type"];
         CheckAnnotations(service.Source.Annotations);
-        if (service.Backends.Length > 1)
+        if (service.Backends.Length > 1) // a published port can route to only one workload
             type.Error("a published port leads to one workload, but the Service selects "
                 + string.Join(" and ", service.Backends.Select(backend => backend.Source.Name)));
         var portMappings = new List<string>(); // each maps a published port to the Service's own port
         foreach (var port in service.Ports)
             PublishPort(service, port, type, portMappings);
-        var translatedSpec = service.Name.Spec;
-        if (portMappings.Count > 0) // records the mappings in a label
+        var translatedSpec = TranslatedSpecOf(service);
+        if (portMappings.Count > 0) // with this label, the managers move the ports if the Service switches workloads
             translatedSpec.Labels = translatedSpec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
                 .SetItem(RolloutLabels.Published, string.Join(',', portMappings));
     }
+
+    private static ServiceNameSpecDto TranslatedSpecOf(ServiceTranslation service) => service.Name.Spec;
 
     /// <summary>Publishes the nodePort and a LoadBalancer's port. The fallback is a dynamic port (0).</summary>
     private void PublishPort(ServiceTranslation service, ServicePort port, Field type, List<string> portMappings)
@@ -68,14 +69,14 @@ internal sealed class NodePorts
             portMappings.Add(RolloutLabels.PortEntry(0, port.Port, port.Protocol));
         if (!isPublished && !backend.Ports.Contains(IngressPort(0)))
             backend.Ports.Add(IngressPort(0));
-        if (service.Name.Spec.BySource) // sessionAffinity: ClientIP, which routes each client IP to one task
+        if (TranslatedSpecOf(service).BySource) // sessionAffinity: ClientIP, which routes each client IP to one task
             backend.Options.Set(ServiceOptions.BalanceBySource, "source", type);
 
-        bool TryPublish(uint number, Action<string> report, string consequence)
+        bool TryPublish(uint number, Action<string> reportPortInUse, string consequence)
         {
             if (!_ownerByPort.TryAdd((port.Protocol, number), $"Service {service.Source.Name}"))
             {
-                report($"{_ownerByPort[(port.Protocol, number)]} has port {number} of the nodes{consequence}");
+                reportPortInUse($"{_ownerByPort[(port.Protocol, number)]} has port {number} of the nodes{consequence}");
                 return false;
             }
             backend.Ports.Add(IngressPort(number));

@@ -32,12 +32,12 @@ internal static class RollbackOrder
             var commit = new DeploymentCommit(manager, stack, [manager.Namespace]);
             var target = find(commit.DryRun.Manager.State);
             var warnings = new Dictionary<int, IReadOnlyList<string>>();
-            var (plan, changes, writes, search) = await OrderAsync(manager, commit.DryRun, target, warnings, ct);
+            var (plan, changes, writes, orderSearch) = await OrderAsync(manager, commit.DryRun, target, warnings, ct);
             var revision = new StackRevision { Stack = stack, RollbackTo = target.Number };
             var servicesByNamespace = plan.Services.ToLookup(_ => manager.Namespace); // a rollback has one namespace
-            if (!await commit.TryStoreAsync(search, writes, servicesByNamespace, revision, ct))
+            if (!await commit.TryStoreAsync(orderSearch, writes, servicesByNamespace, revision, ct))
                 continue;
-            foreach (var index in commit.Deferred)
+            foreach (var index in commit.Deferred) // removals that the leader performs after the rollout
                 changes[index].Deferred = true;
             manager.Audit?.Parts.AddRange(plan.Changes.Select(change => AuditPartOf(manager, stack, change)));
             return plan with
@@ -58,7 +58,6 @@ internal static class RollbackOrder
                 $"{change.Name} ({change.Kind} of stack {stack})", request);
     }
 
-    /// <summary>Finds an order of the changes in which the dry-run cluster accepts them all.</summary>
     /// <param name="warnings">receives each change's warnings, by its index</param>
     private static async Task<OrderedPlan> OrderAsync(
         ManagerContext manager, DryRunCluster cluster, StackRevision revision,
@@ -72,12 +71,12 @@ internal static class RollbackOrder
         var indexes = changes.Index().ToLookup(item => (item.Item.Kind, item.Item.Name), item => item.Index);
         // writes[i] performs changes[i]. Both lists keep their order: the search returns a permutation of the indexes.
         var writes = changes.Select(WriteOf).Select(write => write with { Namespace = manager.Namespace }).ToList();
-        // In a rollback that will be committed, a service may take over the HTTP routes of a service that is pruned.
-        var search = new WriteOrder(cluster, writes) { MayTakeOverRoutes = cluster.Manager.IsSubmission };
-        if (await search.FindAsync(ct) is { } order)
-            return new(plan with { Changes = [.. order.Select(index => changes[index])] }, changes, writes, search);
-
-        throw Reject(manager, revision, changes, search);
+        // A service may take over the HTTP routes of a pruned service, except in a mere preview of the rollback.
+        var orderSearch = new WriteOrder(cluster, writes) { MayTakeOverRoutes = cluster.Manager.IsSubmission };
+        if (await orderSearch.FindAsync(ct) is not { } order)
+            throw Reject(manager, revision, changes, orderSearch);
+        var planInExecutionOrder = plan with { Changes = [.. order.Select(index => changes[index])] };
+        return new(planInExecutionOrder, changes, writes, orderSearch);
 
         DeploymentWrite WriteOf(StackChangeDto change, int index)
         {
@@ -102,9 +101,9 @@ internal static class RollbackOrder
     {
         var restored = plan.Changes.Where(IsRestoredService)
             .Select(change => (state.ServiceNamed(change.Name)?.Spec, specs[change.Name]));
-        var handover = new WriterHandover<ServiceSpec>(restored, Pruning.WritableSourcesOf);
+        var newWriters = new WriterHandover<ServiceSpec>(restored, Pruning.WritableSourcesOf);
         return plan.Changes.Where(change => change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Remove }
-            && handover.Replaces(state.ServiceNamed(change.Name)?.Spec)).ToList();
+            && newWriters.Replaces(state.ServiceNamed(change.Name)?.Spec)).ToList();
     }
 
     /// <summary>The indexes of the changes that must precede this service's. Otherwise it would get a newer secret or
@@ -119,12 +118,12 @@ internal static class RollbackOrder
     ];
 
     private static ApiException Reject(
-        ManagerContext manager, StackRevision revision, List<StackChangeDto> changes, WriteOrder search)
+        ManagerContext manager, StackRevision revision, List<StackChangeDto> changes, WriteOrder orderSearch)
     {
-        var first = search.Rejections.Values.First();
+        var first = orderSearch.Rejections.Values.First();
         if (first.Status == StatusCodes.Status403Forbidden)
             manager.Audit?.Deny($"{revision.Stack} (stack)");
-        var reasons = search.Rejections.Select(pair => $"\n  {changes[pair.Key].Name}: {pair.Value.Message}");
+        var reasons = orderSearch.Rejections.Select(pair => $"\n  {changes[pair.Key].Name}: {pair.Value.Message}");
         return new ApiException(
             first.Status,
             $"the rollback to revision {revision.Number} is refused, so nothing was changed:{string.Concat(reasons)}",
@@ -142,8 +141,7 @@ internal static class RollbackOrder
     {
         manager.Require(PermissionToRemove(change), $"the rollback removes {change.Name}");
         if (change.Kind == StackChangeDto.BackupPolicy)
-            return manager.CommitAsync(
-                state => new BackupWrites(manager, state, change.Name).RemovePolicy(), ct);
+            return manager.CommitAsync(state => new BackupWrites(manager, state, change.Name).RemovePolicy(), ct);
         return change.Kind == StackChangeDto.Service
             ? ServiceWrites.RemoveAsync(manager, change.Name, ct)
             : manager.CommitAsync(
@@ -152,5 +150,5 @@ internal static class RollbackOrder
 
     /// <param name="Changes">indexed like the writes, whereas the plan lists them in execution order</param>
     private sealed record OrderedPlan(
-        StackRollbackDto Plan, List<StackChangeDto> Changes, List<DeploymentWrite> Writes, WriteOrder Search);
+        StackRollbackDto Plan, List<StackChangeDto> Changes, List<DeploymentWrite> Writes, WriteOrder OrderSearch);
 }

@@ -3,16 +3,28 @@ using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
+internal enum DeliveryReason
+{
+    /// <summary>The next event in order, or its retry.</summary>
+    Next,
+
+    /// <summary>A later event, to test whether the receiver rejects only the next one.</summary>
+    Probe,
+
+    /// <summary>The retry of a deferred event, which was set aside so that it no longer blocks the others.</summary>
+    Aside,
+
+    /// <summary>A manual redelivery: a user has requested that a past event is sent again.</summary>
+    Again,
+}
+
 /// <summary>Decides what a webhook sends next, and updates its delivery progress from the response. Events are sent in
 /// order, so a failed event blocks the rest. To tell a poison message from an outage, a probe is sent: a later event of
 /// another object (service, node, etc.). If the receiver accepts the probe, the blocking event is deferred: it is
 /// retried separately, and delays only the events of its own object. Pure.</summary>
-/// <param name="log">the retained events</param>
-/// <param name="matches">the webhook's event filter</param>
-internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches)
+internal sealed class WebhookPlan(EventLog eventLog, Func<ClusterEvent, bool> matchesFilter)
 {
-    /// <summary>Deliveries kept in the history, per outcome.</summary>
-    private const int MaxHistory = 20;
+    private const int MaxHistoryPerOutcome = 20;
 
     /// <summary>Limits the objects with deferred events. Each adds about 130 bytes to every webhook write.</summary>
     private const int MaxDeferred = 1000;
@@ -20,8 +32,7 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
     /// <summary>From this many deferred objects on, <see cref="ShortRetryPeriod"/> applies, to free up space.</summary>
     private const int ManyDeferred = MaxDeferred / 2;
 
-    /// <summary>Failed attempts of the blocking event before the first probe.</summary>
-    private const int AttemptsBeforeProbe = 3;
+    private const int FailuresBeforeFirstProbe = 3;
 
     private static readonly TimeSpan RetryPeriod = TimeSpan.FromHours(24);
     private static readonly TimeSpan ShortRetryPeriod = TimeSpan.FromMinutes(15);
@@ -39,7 +50,7 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
     public WebhookStep Next(WebhookProgress progress, ProbeState probing, DateTimeOffset now)
     {
         foreach (var cursor in progress.Redeliveries)
-            if (log.Find(cursor) is { } redelivered)
+            if (eventLog.Find(cursor) is { } redelivered)
                 return Send(progress, DeliveryReason.Again, redelivered);
             else
                 progress = progress with { Redeliveries = progress.Redeliveries.Remove(cursor) };
@@ -49,10 +60,10 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
 
     private WebhookStep NextInOrder(WebhookProgress progress, DateTimeOffset now)
     {
-        if (log.LastDropped.IsAfter(progress.Cursor))
+        if (eventLog.LastDropped.IsAfter(progress.Cursor))
             return Send(progress, DeliveryReason.Next, GapEvent());
-        foreach (var item in log.After(progress.Cursor))
-            if (IsDeferred(progress.Deferred, item) || !matches(item))
+        foreach (var item in eventLog.After(progress.Cursor))
+            if (IsDeferred(progress.Deferred, item) || !matchesFilter(item))
                 progress = progress with { Cursor = item.Cursor };
             else
                 return Send(progress, DeliveryReason.Next, item);
@@ -62,10 +73,12 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
     private WebhookStep NextDuringBackoff(WebhookProgress progress, ProbeState probing, DateTimeOffset now)
     {
         var probe = probing.NextAttempt <= now ? ChooseProbe(progress, probing.Attempts) : null;
+        // A probe may only directly follow a rejection of the blocking event. Otherwise an outage may have ended
+        // unnoticed: the probe would succeed, and the backlog would arrive out of order.
         if (probe is not null && probing.FollowsRejection)
             return Send(progress, DeliveryReason.Probe, probe);
-        if (probe is not null && !probing.IsThrottled) // retry early, because a probe needs a fresh rejection
-            return Send(progress, DeliveryReason.Next, log.Find(progress.Blocking!.Cursor)!);
+        if (probe is not null && !probing.IsThrottled) // retry the blocking event early, so that the probe can follow
+            return Send(progress, DeliveryReason.Next, eventLog.Find(progress.Blocking!.Cursor)!);
         return NextDeferred(progress, probing.NextAttempt > now ? probing.NextAttempt : null, now);
     }
 
@@ -73,7 +86,7 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
     private WebhookStep NextDeferred(WebhookProgress progress, DateTimeOffset? probesAt, DateTimeOffset now)
     {
         while (progress.Deferred.FirstOrDefault(item => item.NextAttempt <= now) is { } due)
-            if (log.Find(due.Cursor) is { } deferredEvent)
+            if (eventLog.Find(due.Cursor) is { } deferredEvent)
                 return Send(progress, DeliveryReason.Aside, deferredEvent);
             else
                 progress = AddToHistory(AdvanceDeferred(progress, due, now), due with
@@ -81,7 +94,8 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
                     Outcome = WebhookOutcome.GivenUp, NextAttempt = null,
                     Error = $"the event is no longer retained; {due.Error}",
                 });
-        return new WebhookStep(progress, null, RequeueAt(progress, probesAt));
+        var retryTimes = progress.Deferred.Select(item => item.NextAttempt).Append(progress.Blocking?.NextAttempt);
+        return new WebhookStep(progress, Send: null, RequeueAt: retryTimes.Append(probesAt).Min());
     }
 
     /// <param name="random">a random number in [0, 1)</param>
@@ -93,12 +107,12 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
         var previous = isDeferred ? progress.Deferred.First(delivery => delivery.Cursor == cursor) : blocking;
         var retryPeriod = isDeferred && progress.Deferred.Length >= ManyDeferred ? ShortRetryPeriod : RetryPeriod;
         var attempt = RecordAttempt(previous, send, result, now, retryPeriod, random);
-        var isFinal = attempt.Outcome != WebhookOutcome.Waiting; // delivered, or given up
+        var isFinal = attempt.Outcome != WebhookOutcome.Waiting; // delivered, or failed permanently
         return send.Reason switch
         {
             DeliveryReason.Again => // a redelivery gets only one attempt
                 AddToHistory(progress with { Redeliveries = progress.Redeliveries.Remove(cursor) }, attempt),
-            DeliveryReason.Aside => isFinal // the retry of a deferred event
+            DeliveryReason.Aside => isFinal
                 ? AddToHistory(AdvanceDeferred(progress, previous!, now), attempt)
                 : progress with { Deferred = progress.Deferred.Replace(previous!, attempt) },
             DeliveryReason.Probe when !result.IsAccepted => progress,
@@ -110,19 +124,16 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
     }
 
     /// <summary>Progress is stored lazily, but always before the log drops events that a new leader needs.</summary>
-    public bool LagsTooFar(WebhookProgress written) => log.FirstAfter(written.Cursor) is { } first
-        && (log.CountAfter(written.Cursor) > MaxUnsavedEvents || log.NewestAt - first.At > MaxUnsavedAge);
+    public bool LagsTooFar(WebhookProgress written) => eventLog.FirstAfter(written.Cursor) is { } first
+        && (eventLog.CountAfter(written.Cursor) > MaxUnsavedEvents || eventLog.NewestAt - first.At > MaxUnsavedAge);
 
     private static WebhookStep Send(WebhookProgress progress, DeliveryReason reason, ClusterEvent item) =>
         new(progress, new WebhookSend(reason, item), null);
 
-    private static DateTimeOffset? RequeueAt(WebhookProgress progress, DateTimeOffset? probe) =>
-        progress.Deferred.Select(item => item.NextAttempt).Append(progress.Blocking?.NextAttempt).Append(probe).Min();
-
     /// <summary>A gap event tells the receiver that some events are no longer retained.</summary>
     private ClusterEvent GapEvent() => new()
     {
-        Cursor = log.LastDropped, At = log.LastDroppedAt, Type = EventMapper.Daemon, Action = "history",
+        Cursor = eventLog.LastDropped, At = eventLog.LastDroppedAt, Type = EventMapper.Daemon, Action = "history",
         Subject = "swarmnet",
     };
 
@@ -140,15 +151,15 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
     private ClusterEvent? ChooseProbe(WebhookProgress progress, int attempts)
     {
         // While objects are deferred, the receiver is known to accept other events, so one attempt suffices.
-        var needed = progress.Deferred.IsEmpty ? AttemptsBeforeProbe : 1;
+        var needed = progress.Deferred.IsEmpty ? FailuresBeforeFirstProbe : 1;
         if (progress.Blocking is not { } blocking || blocking.Attempts < needed
-            || progress.Deferred.Length >= MaxDeferred || log.Find(blocking.Cursor) is null)
+            || progress.Deferred.Length >= MaxDeferred || eventLog.Find(blocking.Cursor) is null)
             return null;
         var seenObjects = progress.Deferred.Select(item => item.Subject).Append(blocking.Subject)
             .ToHashSet(StringComparer.Ordinal);
         var candidates = new List<ClusterEvent>();
-        foreach (var item in log.After(blocking.Cursor))
-            if (!seenObjects.Contains(item.Subject) && matches(item) && seenObjects.Add(item.Subject))
+        foreach (var item in eventLog.After(blocking.Cursor))
+            if (!seenObjects.Contains(item.Subject) && matchesFilter(item) && seenObjects.Add(item.Subject))
                 candidates.Add(item);
         if (candidates.Count == 0)
             return null;
@@ -163,9 +174,9 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
     private WebhookProgress Defer(WebhookProgress progress, EventCursor accepted, DateTimeOffset now)
     {
         var (deferred, done) = (progress.Deferred.Add(progress.Blocking!), progress.Blocking!.Cursor);
-        foreach (var item in log.After(done).TakeWhile(item => !item.Cursor.IsAfter(accepted)))
+        foreach (var item in eventLog.After(done).TakeWhile(item => !item.Cursor.IsAfter(accepted)))
         {
-            if (item.Cursor != accepted && matches(item) && !IsDeferred(deferred, item))
+            if (item.Cursor != accepted && matchesFilter(item) && !IsDeferred(deferred, item))
             {
                 if (deferred.Length == MaxDeferred)
                     break;
@@ -179,8 +190,8 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
     /// <summary>Advances a deferred object to its next event, or removes it if none is left.</summary>
     private WebhookProgress AdvanceDeferred(WebhookProgress progress, WebhookDelivery first, DateTimeOffset now)
     {
-        var next = log.After(first.Cursor).TakeWhile(item => !item.Cursor.IsAfter(progress.Cursor))
-            .FirstOrDefault(item => item.Subject == first.Subject && matches(item));
+        var next = eventLog.After(first.Cursor).TakeWhile(item => !item.Cursor.IsAfter(progress.Cursor))
+            .FirstOrDefault(item => item.Subject == first.Subject && matchesFilter(item));
         return progress with
         {
             Deferred = next is null
@@ -192,7 +203,7 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
     private static WebhookProgress AddToHistory(WebhookProgress progress, WebhookDelivery delivery)
     {
         var past = progress.History.Add(delivery);
-        if (past.Count(item => item.Outcome == delivery.Outcome) > MaxHistory)
+        if (past.Count(item => item.Outcome == delivery.Outcome) > MaxHistoryPerOutcome)
             past = past.Remove(past.First(item => item.Outcome == delivery.Outcome));
         return progress with { History = past };
     }
@@ -233,20 +244,6 @@ internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches
     private static string NameOf(ClusterEvent item) => $"{item.Type}.{item.Action}";
 }
 
-internal enum DeliveryReason
-{
-    Next,
-
-    /// <summary>Tests whether the receiver accepts events other than the blocking one.</summary>
-    Probe,
-
-    /// <summary>Retries the oldest deferred event of an object.</summary>
-    Aside,
-
-    /// <summary>A user requested redelivery.</summary>
-    Again,
-}
-
 internal sealed record WebhookSend(DeliveryReason Reason, ClusterEvent Event);
 
 /// <param name="Progress">advanced past the events that need no delivery</param>
@@ -254,15 +251,13 @@ internal sealed record WebhookSend(DeliveryReason Reason, ClusterEvent Event);
 /// <param name="RequeueAt">when to plan again even without new events; null: never</param>
 internal sealed record WebhookStep(WebhookProgress Progress, WebhookSend? Send, DateTimeOffset? RequeueAt);
 
-/// <summary>Tracks the probes: attempts to deliver a later event while the blocking event keeps failing.</summary>
 /// <param name="Attempts">the number of failed probes</param>
 internal readonly record struct ProbeState(int Attempts, DateTimeOffset NextAttempt)
 {
     /// <summary>Shorter than an event's retry backoff, because all other events are waiting.</summary>
     private static readonly Backoff Delays = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
 
-    /// <summary>The receiver has just rejected the blocking event, so a probe may be sent. At any other time, an outage
-    /// may have ended unnoticed: the probe would succeed, and the backlog would arrive out of order.</summary>
+    /// <summary>The last attempt was a rejection of the blocking event.</summary>
     public bool FollowsRejection { get; init; }
 
     /// <summary>The receiver sent <c>Retry-After</c>, so the blocking event is not retried early.</summary>
@@ -297,7 +292,6 @@ internal sealed record WebhookResult(int Status, string Error)
 
     public bool IsAccepted => Error.Length == 0;
 
-    /// <summary>The minimum retry delay that the receiver requested.</summary>
     public TimeSpan RetryAfter { get; init; }
 
     /// <summary>The failure is known to concern the receiver and not the event, so no event may overtake it.</summary>

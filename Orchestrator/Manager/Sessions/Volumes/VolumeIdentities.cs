@@ -6,25 +6,25 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Sessions.Volumes;
 
-/// <summary>Signs and verifies the metadata (identity) that a node stores beside its copy of a volume. After a cluster
+/// <summary>Signs and verifies the metadata (identity) that a node keeps beside its copy of a volume. After a cluster
 /// restore, the managers use it to find the newest copy, which has the highest generation. The signature, an HMAC,
 /// prevents a compromised worker, or a host of another cluster, from claiming to have that copy. Pure.</summary>
 internal static class VolumeIdentities
 {
-    /// <summary>The identities that the node has yet to store.</summary>
+    /// <summary>The identities that the node has yet to write to its disk.</summary>
     /// <param name="reported">the description as the agent sent it</param>
     public static ImmutableArray<VolumeIdentityUpdate> UpdatesFor(
         StateSnapshot state, NodeId node, NodeDescription reported)
     {
         if (state.Format < Formats.DataSafety || !reported.Capabilities.HasFlag(AgentCapabilities.DataSafety))
             return []; // a manager or the agent is older than version 0.4, which added identities
-        var stored = (reported.Volumes?.Volumes ?? []).ToLookup(volume => volume.Name, volume => volume.Identity);
+        var onNode = (reported.Volumes?.Volumes ?? []).ToLookup(volume => volume.Name, volume => volume.Identity);
         return
         [
             .. from copy in state.VolumesOn(node)
-               where copy.RemovalId.Length == 0
+               where copy.RemovalId.Length == 0 // not being deleted
                let identity = Signed(state, VolumeIdentity.Of(copy))
-               where identity.MayOverwrite(stored[copy.EngineName].FirstOrDefault()) // by Docker volume name
+               where identity.MayOverwrite(onNode[copy.EngineName].FirstOrDefault()) // by Docker volume name
                where copy.Lock is not { IsLoading: true } // a restore that is loading a dump may still be rolled back
                select new VolumeIdentityUpdate
                {
@@ -32,13 +32,13 @@ internal static class VolumeIdentities
                    Identity = identity with
                    {
                        Successor = SuccessorOf(state, copy),
-                       RestoreId = state.Cluster?.Restores.LastOrDefault()?.Id,
+                       RestoreId = state.Cluster?.Restores.LastOrDefault()?.Id, // identifies the last cluster restore
                    },
                },
         ];
     }
 
-    /// <summary>Keeps only authentic identities that are newer than the state, to keep the Raft log small.</summary>
+    /// <summary>Prepares a report for the Raft log. To save space, it keeps only new, authentic identities.</summary>
     public static VolumeInventory ToStore(StateSnapshot state, NodeId node, VolumeInventory reported) => reported with
     {
         Volumes = [.. reported.Volumes.Select(item => item with { Identity = IdentityToStore(state, node, item) })],
@@ -52,21 +52,21 @@ internal static class VolumeIdentities
         if (identity.RestoreId is not null && state.Format < Formats.Version05)
             return null;
         var successor = UnrecordedSuccessorOf(state, identity);
-        var storedCopy = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{volume.Name}");
-        var isNewerThanState = storedCopy is null || storedCopy.Generation < identity.Generation
+        var copyInState = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{volume.Name}");
+        var isNewerThanState = copyInState is null || copyInState.Generation < identity.Generation
             || successor is not null; // the identity names a newer copy that the state lacks
         return isNewerThanState && IsAuthentic(state, identity) ? identity with { Successor = successor } : null;
     }
 
-    /// <summary>The copy that replaced a stale copy, as in a failover: the next newer usable copy.</summary>
+    /// <summary>For a stale copy (one that was replaced, as in a failover), the next newer usable copy.</summary>
     private static VolumeSuccessor? SuccessorOf(StateSnapshot state, Volume copy)
     {
         if (state.Format < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)
             return null;
         var successor = CopiesOf(state, copy.Name)
-            .Where(storedCopy => storedCopy is { IsActive: true, Lock: not { IsLoading: true } }
-                && storedCopy.Generation > copy.Generation)
-            .MinBy(storedCopy => storedCopy.Generation);
+            .Where(other => other is { IsActive: true, Lock: not { IsLoading: true } }
+                && other.Generation > copy.Generation)
+            .MinBy(other => other.Generation);
         return successor is null ? null : VolumeSuccessor.Of(Signed(state, VolumeIdentity.Of(successor)));
     }
 
@@ -75,7 +75,7 @@ internal static class VolumeIdentities
     {
         if (state.Format < Formats.Version05 || identity.Successor is not { } successor)
             return null;
-        var isKnown = CopiesOf(state, identity.Name).Any(storedCopy => storedCopy.Generation >= successor.Generation);
+        var isKnown = CopiesOf(state, identity.Name).Any(copy => copy.Generation >= successor.Generation);
         return !isKnown && IsAuthentic(state, successor.ToIdentity(identity.Name)) ? successor : null;
     }
 
@@ -88,6 +88,7 @@ internal static class VolumeIdentities
 
     private static VolumeIdentity Signed(StateSnapshot state, VolumeIdentity identity) => identity with
     {
+        // StoredDataId is the ID that the data had before a move or a restore.
         Signature = TagSignature.Sign(state.Cluster, string.Join(
             '\n', "volume identity", identity.Id, identity.Name, identity.StoredDataId, identity.Generation,
             identity.IsStale, identity.IsIncomplete, identity.IsPerNode, string.Join(' ', identity.Slots))),

@@ -8,11 +8,9 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 
-/// <summary>
-/// Implements Docker's remote network driver API in a helper process. Here "engine" means dockerd, and "daemon" the
-/// swarmnet daemon. The driver keeps no state. An <see cref="Attachment"/> holds a container's addresses on a network:
-/// the daemon passes it in the endpoint options, and it is then stored in the alias of the container's interface.
-/// </summary>
+/// <summary>Implements Docker's remote network driver API in a stateless helper process. Here "engine" means dockerd,
+/// and "daemon" the swarmnet daemon. An <see cref="Attachment"/> holds a container's addresses on a network. The daemon
+/// passes it in the endpoint options, and it is then stored in the alias of the container's interface.</summary>
 internal sealed class PluginCalls(
     Connector vethPairs, HelperFile<DnsTable> dnsTable, AttachSocketClient daemon, ContainerResolvers dnsRedirects,
     HelperLog log)
@@ -87,17 +85,17 @@ internal sealed class PluginCalls(
     private async Task<JsonObject> CreateEndpointAsync(JsonElement call, CancellationToken ct)
     {
         var endpoint = EndpointIdOf(call);
-        var requested = call.TryGetProperty("Interface", out var given) ? Text(given, "MacAddress") : "";
-        var chosen = requested.Length > 0 && PhysicalAddress.TryParse(requested, out var address) ? address : null;
+        var requestedMac = call.TryGetProperty("Interface", out var given) ? Text(given, "MacAddress") : "";
+        var engineMac = requestedMac.Length > 0 && PhysicalAddress.TryParse(requestedMac, out var mac) ? mac : null;
         var isTask = call.TryGetProperty("Options", out var options)
             && Text(options, LabelNames.AttachOption).Length > 0;
         var attachment = isTask
             ? ParseTaskAttachment(Text(options, LabelNames.AttachOption))
             : await daemon.JoinAsync(endpoint, Text(call, "NetworkID"), ct); // gets a standalone container's addresses
-        string mac;
+        string actualMac;
         try
         {
-            mac = await vethPairs.JoinAsync(endpoint, attachment, chosen, ct); // creates the interface
+            actualMac = await vethPairs.JoinAsync(endpoint, attachment, engineMac, ct); // creates the interface
         }
         catch (NetworkException) when (!isTask)
         {
@@ -110,8 +108,8 @@ internal sealed class PluginCalls(
             created["AddressIPv6"] = $"{attachment.Address6}/128";
 
         // The engine rejects a response that sets a value which it has already chosen.
-        if (chosen is null)
-            created["MacAddress"] = mac;
+        if (engineMac is null)
+            created["MacAddress"] = actualMac;
         return new JsonObject { ["Interface"] = created };
     }
 
@@ -120,8 +118,8 @@ internal sealed class PluginCalls(
     {
         var attachment = Attachment.Parse(text)
             ?? throw new PluginException($"invalid value for the option {LabelNames.AttachOption}: '{text}'");
-        var networksByActiveAddress = dnsTable.Current.Askers;
-        if (!networksByActiveAddress.ContainsKey(attachment.Address.ToString()))
+        var isAddressInUse = dnsTable.Current.Askers.ContainsKey(attachment.Address.ToString()); // by DNS client IP
+        if (!isAddressInUse)
             throw new PluginException(
                 $"the address {attachment.Address} no longer belongs to this container: its task has ended; swarmnet "
                 + "starts a new task if the service needs one");
@@ -133,10 +131,10 @@ internal sealed class PluginCalls(
         var endpoint = EndpointIdOf(call);
         if (await vethPairs.FindAsync(endpoint, ct) is not { } attachment)
             throw new NetworkException($"the container's interface {VethPair.OuterName(endpoint)} no longer exists");
-        var dnsEntry = DnsOrigin.Of(dnsTable.Current, attachment.Address, namespaceOf: _ => null);
-        var isStandaloneContainer = dnsEntry.Client is { IsGuest: true };
+        var containerDns = DnsOrigin.Of(dnsTable.Current, attachment.Address, namespaceOf: _ => null);
+        var isStandaloneContainer = containerDns.Client is { IsGuest: true };
         if (attachment.HasDefaultRoute && Text(call, "SandboxKey") is { Length: > 0 } sandbox)
-            await dnsRedirects.JoinAsync(endpoint, sandbox, attachment, dnsEntry.Client, ct);
+            await dnsRedirects.JoinAsync(endpoint, sandbox, attachment, containerDns.Client, ct);
 
         var response = new JsonObject
         {
@@ -147,7 +145,7 @@ internal sealed class PluginCalls(
         // The engine publishes ports only through the network that has the default route. If this driver returns no
         // gateway, the engine uses the container's bridge network, or adds docker_gwbridge as in Swarm mode.
         if (isStandaloneContainer)
-            response["DisableGatewayService"] = dnsEntry.IsInternal;
+            response["DisableGatewayService"] = containerDns.IsInternal;
         else if (!attachment.HasDefaultRoute)
             response["DisableGatewayService"] = true; // or the engine adds an interface to a bridge of its own
         else

@@ -10,10 +10,8 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// A pushed image cannot be pulled again, so it is protected from <c>docker image prune</c> by a pin (a container that
 /// never starts) or by an archive (a <c>docker save</c> file). A private image belongs to one namespace, and must not
 /// reuse another namespace's layers. <see cref="IImageStore"/> documents the public members and callbacks.</summary>
-/// <remarks>The <see cref="ImageRecord"/> of a pushed image has three names. <c>Pushed</c> is its reference,
-/// <c>app:1@sha256:…</c>. <c>Name</c> is its unique tag in the engine, <c>app:swarmnet-…</c>. <c>Tag</c> is the user's
-/// tag, <c>app:1</c>, which belongs to the latest push. <c>TaggedAt</c> is the time of that push, and is 0 for the
-/// other versions. <c>OwnsTag</c> means that swarmnet has also set the user's tag in this node's engine.</remarks>
+/// <remarks>A pushed image's record has a reference (<c>Pushed</c>, app:1@sha256:…), a unique name in the engine
+/// (<c>Name</c>, app:swarmnet-…), and the user's tag (<c>Tag</c>, app:1), which belongs to the latest push.</remarks>
 public sealed class ImageStore(EngineClient client, string recordsPath, TimeProvider time, ILogger log) : IImageStore
 {
     /// <summary>Finding shared layers takes one call for each image, so only the newest are examined.</summary>
@@ -84,7 +82,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     public async Task<bool> ImportAsync(
         ImageStreamRequest request, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
     {
-        if (request.PeerTag.Length > 0)
+        if (IsPeerCopy(request))
             return await ImportFromPeerAsync(request, transfer, hasSpace, ct);
         var image = request.Image;
         var (pushed, name) = (Parse(image), PushedReference.EngineNameOf(image));
@@ -125,8 +123,8 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         var name = PushedReference.EngineNameOf(request.Image);
         var stored = await FindOrRecoverAsync(name, ct) ?? await FindPeerCopyAsync(request.PeerTag, ct)
             ?? throw Rejected("the image was removed from the engine");
-        reserve(stored.Size);
-        var isPushed = request.PeerTag.Length == 0;
+        reserve(stored.Size); // lets the caller check the disk space for the scratch file
+        var isPushed = !IsPeerCopy(request);
         await _engine.SaveAsync(isPushed ? name : stored.ID, scratch, ct);
         bool IsRequested(ArchivedImage found) => isPushed
             ? found.Config.Digest == Parse(request.Image).Digest
@@ -138,7 +136,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
 
     public void Reject(ImageStreamRequest request)
     {
-        if (request.PeerTag.Length > 0)
+        if (IsPeerCopy(request))
         {
             Requests.Complete(request.PeerTag, request.Reason);
             return;
@@ -151,10 +149,9 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     public async Task UntagAsync(string tag, CancellationToken ct)
     {
         using var repositoryLock = await _tagLocks.EnterAsync(RepositoryOf(tag), ct);
-        if (await _engine.FindAsync(tag, ct) is { } tagged && OwnsTag(tag, tagged.ID))
+        if (await _engine.FindAsync(tag, ct) is { } tagged && IsTagSetBySwarmnet(tag, tagged.ID))
             await _engine.RemoveAsync(tag, ct);
-        _records.Update(all =>
-            all.Select(record => record.Tag == tag ? record with { TaggedAt = 0, OwnsTag = false } : record));
+        _records.Update(all => all.Select(record => record.Tag == tag ? WithoutUserTag(record) : record));
     }
 
     public async Task<ImageReply> PruneAsync(
@@ -165,8 +162,8 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         var used = await _engine.ListUsedAsync(ct);
         foreach (var unused in UnusedImages.Find(_records.Entries, listed, [.. needed, .. used]))
         {
-            if (unused.Records.Any(record => time.GetUtcNow() - record.ArrivedAt < minAge)
-                || !shouldRemove(unused.Records.Any(IsPushed)))
+            var isTooRecent = unused.Records.Any(record => time.GetUtcNow() - record.ArrivedAt < minAge);
+            if (isTooRecent || !shouldRemove(unused.Records.Any(IsPushed))) // the caller's policy depends on the origin
                 continue;
             try
             {
@@ -294,11 +291,10 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         var added = new ImageRecord(
             tag, stored.ID, time.GetUtcNow(), Blobs: blobs, CopyOf: PushedReference.EngineNameOf(request.Image));
         _records.Update(all => all.RemoveAll(record => record.Name == tag && record.Id == stored.ID).Add(added));
-        Requests.Complete(tag, "");
+        Requests.Complete(tag, ""); // tells the waiting tasks that the copy arrived without an error
         return true;
     }
 
-    /// <summary>Loads a pushed image, or only tags it if the engine has it under another name.</summary>
     private async Task<(bool IsLoaded, List<LayerBlob>? Blobs)> TagOrLoadAsync(
         string image, ImageTransfer header, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
     {
@@ -306,7 +302,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         if (await FindByDigestAsync(Parse(image), ct) is not { } same)
             return await LoadAsync(header with { VerifiesLayers = isPrivate }, transfer, name, hasSpace, ct);
         var blobs = _records.Entries.Find(record => record.Id == same.ID && record.Blobs is not null)?.Blobs?.ToList();
-        await _engine.TagAsync(same.ID, name, ct);
+        await _engine.TagAsync(same.ID, name, ct); // the engine already has the image under another name
         return (true, blobs);
     }
 
@@ -352,13 +348,13 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         return [];
     }
 
-    /// <summary>The latest push takes the user's tag. Any other push keeps the tag state of its old record.</summary>
+    /// <summary>The latest push takes the user's tag from all other versions. Any other push changes no tag.</summary>
     private async Task RecordPushAsync(ImageRecord added, CancellationToken ct)
     {
-        var tag = added.Tag;
+        var userTag = added.Tag;
         var known = _records.Entries.Find(record => record.Pushed == added.Pushed);
         var isLatestPush = added.TaggedAt > 0
-            && !_records.Entries.Any(record => record.Tag == tag && record.TaggedAt > added.TaggedAt);
+            && !_records.Entries.Any(record => record.Tag == userTag && record.TaggedAt > added.TaggedAt);
         added = isLatestPush
             ? added with { OwnsTag = await TrySetUserTagAsync(added, ct) }
             : added with
@@ -366,14 +362,16 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
                 TaggedAt = known?.TaggedAt ?? 0, Signature = known?.Signature ?? "", OwnsTag = known?.OwnsTag ?? false,
             };
         _records.Update(all => all.Where(record => record.Pushed != added.Pushed)
-            .Select(old => isLatestPush && old.Tag == tag ? old with { TaggedAt = 0, OwnsTag = false } : old)
-            .Append(added));
+            .Select(old => isLatestPush && old.Tag == userTag ? WithoutUserTag(old) : old).Append(added));
     }
+
+    /// <summary>TaggedAt is when a push took the user's tag. OwnsTag means swarmnet set it in the engine too.</summary>
+    private static ImageRecord WithoutUserTag(ImageRecord record) => record with { TaggedAt = 0, OwnsTag = false };
 
     /// <returns>false if a host image has that tag in the engine</returns>
     private async Task<bool> TrySetUserTagAsync(ImageRecord pushed, CancellationToken ct)
     {
-        if (await _engine.FindAsync(pushed.Tag, ct) is { } tagged && !OwnsTag(pushed.Tag, tagged.ID))
+        if (await _engine.FindAsync(pushed.Tag, ct) is { } tagged && !IsTagSetBySwarmnet(pushed.Tag, tagged.ID))
             return false;
         await _engine.TagAsync(pushed.Id, pushed.Tag, ct);
         return true;
@@ -453,8 +451,10 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         }
     }
 
-    private bool OwnsTag(string tag, string id) =>
+    private bool IsTagSetBySwarmnet(string tag, string id) =>
         _records.Entries.Any(record => record.OwnsTag && record.Tag == tag && record.Id == id);
+
+    private static bool IsPeerCopy(ImageStreamRequest request) => request.PeerTag.Length > 0;
 
     private static bool IsPushed(ImageRecord record) => record.Pushed.Length > 0;
 

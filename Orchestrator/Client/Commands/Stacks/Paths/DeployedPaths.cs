@@ -6,11 +6,11 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>Describes how a deployed stack mounts its project paths: mount sources that are relative to the Compose
-/// file, such as <c>./data</c>. Each is deployed as a volume, as an upload (a secret that contains the local files), or
-/// as a bind mount. <see cref="Bindings"/> records which node has each bind-mounted path. <see cref="PathNames"/>
-/// derives the volume or secret name from the path. Single files and empty folders have separate names.</summary>
+/// file, such as <c>./data</c>. Each is deployed as a bind mount, a volume, or an upload (a secret that contains the
+/// local files). <see cref="PathNames"/> names the volume or secret after the path: <c>STACK_path.data</c> in general,
+/// <c>STACK_file.data</c> for a single file's volume, and <c>STACK_empty.data</c> for an empty upload.</summary>
 internal sealed class DeployedPaths(
-    string stack, BoundPathsDto bindings, List<ServiceSpecDto> services, IEnumerable<string> volumes)
+    string stack, BoundPathsDto nodePins, List<ServiceSpecDto> services, IEnumerable<string> volumes)
 {
     private readonly HashSet<string> _mountSources =
         [.. services.SelectMany(spec => spec.Mounts()).Select(mount => mount.Source ?? "")];
@@ -25,7 +25,8 @@ internal sealed class DeployedPaths(
         select (spec, secret))
         .ToLookup(upload => upload.secret.SecretName, upload => (upload.spec.Name, upload.secret.File!));
 
-    public BoundPathsDto Bindings => bindings;
+    /// <summary>The nodes that services are pinned to, because those nodes have their bind-mounted paths.</summary>
+    public BoundPathsDto Bindings => nodePins;
 
     public bool HasUploadsOrVolumes => _uploadsBySecret.Count > 0 || MountedVolumePaths.Any();
 
@@ -38,13 +39,13 @@ internal sealed class DeployedPaths(
 
     public static async Task<DeployedPaths> ReadAsync(Invocation cli, string stack, CancellationToken ct)
     {
-        var bindings = await cli.Api.ListPathsAsync(ct);
+        var nodePins = await cli.Api.ListPathsAsync(ct);
         var services = await cli.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
         // A custom role may lack permission to list volumes. Then only the volumes that the services mount are known.
-        var volumes = bindings.AcceptsUploads
+        var volumes = nodePins.AcceptsUploads
             ? await OptionalCall.TryAsync(() => cli.Api.ListVolumesAsync(null, ct), e => e.Status == 403)
             : null;
-        return new(stack, bindings, [.. services.Select(item => item.Spec)], volumes?.Select(item => item.Name) ?? []);
+        return new(stack, nodePins, [.. services.Select(item => item.Spec)], volumes?.Select(item => item.Name) ?? []);
     }
 
     public static bool IsUpload(SecretReferenceDto secret) =>
@@ -101,13 +102,13 @@ internal sealed class DeployedPaths(
             from spec in services
             from mount in spec.Mounts()
             where mount is { Type: "bind", Source: not null }
-            let name = sources.Contains(mount.Source)
+            let relative = sources.Contains(mount.Source)
                 ? plan.ProjectPaths.GetValueOrDefault(mount.Source!)
                 : MatchBySuffix(plan, spec.Name, mount)
-            where name is not null
+            where relative is not null
             select new BoundPathDto
             {
-                Service = spec.Name!, Source = mount.Source!.TrimEnd('/'), Name = name, Writable = !mount.ReadOnly,
+                Service = spec.Name!, Source = mount.Source!.TrimEnd('/'), Name = relative, Writable = !mount.ReadOnly,
             };
     }
 
@@ -122,7 +123,8 @@ internal sealed class DeployedPaths(
         orderby candidate.HasSameTarget descending, suffix.Length descending
         select candidate.Path).FirstOrDefault();
 
-    /// <summary>A deployed mount may be a planned path, one of its parents, or one of its subfolders.</summary>
+    /// <summary>The project paths that a deployed mount may stand for: each planned path, its parents, and a subfolder.
+    /// For example, if <c>./app</c> is planned at /srv, a mount at /srv/logs may be <c>./app/logs</c>.</summary>
     private static IEnumerable<(string Path, bool HasSameTarget)> CandidatePaths(
         StackPlan plan, string? service, string deployedTarget)
     {
