@@ -95,8 +95,8 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
         return text.Length;
     }
 
-    /// <summary>Guesses that an object starts at a key if this key and the next two required keys all differ, and one
-    /// of them is <c>apiVersion</c>.</summary>
+    /// <summary>Guesses that an object starts here if this key and the next two occurrences of apiVersion, kind,
+    /// metadata or items are three different keys, and one of them is apiVersion.</summary>
     private bool StartsObject(int offset)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal) { KeyAtOffset().Match(text, offset).Value };
@@ -128,7 +128,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     private static partial Regex BraceOrLiteral();
 
     /// <summary>Matches each place where an object may start. The four lines of the pattern match:
-    /// (1) <c>---</c> or a required key (apiVersion, kind, metadata, items) at the start of a line.
+    /// (1) <c>---</c> or the key apiVersion, kind, metadata or items at the start of a line.
     /// (2) <c>80apiVersion: v1</c>: no space precedes the key's 10 letters, and a typical top-level key comes next.
     /// (3) <c>80kind: Pod</c>: the same rule for a key of 4 letters.
     /// (4) A brace that starts a line, except <c>{{</c>; or <c>80{"kind"</c>, unless that brace opens a nested value.
@@ -142,7 +142,9 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
         """, RegexOptions.Multiline | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex SeparatorKeyOrBrace();
 
-    /// <summary>A final <c>---</c> attached to a value, a separator, or the five dashes of a PEM footer.</summary>
+    /// <summary>Matches a <c>---</c> that is attached to a part's last line. The three lookarounds require that:
+    /// (1) only blank lines and comments follow; (2) it comes directly after a value (<c>80---</c>), a PEM footer's
+    /// five dashes, or another separator; (3) its line is not a comment.</summary>
     [GeneratedRegex(@"---(?=\n(?>\n|#.*)*\z)(?<=(?:[^-\s](?:-{5})?|(?:\A|\n)---)---)(?<!\n *#.*)")]
     private static partial Regex AttachedSeparator();
 

@@ -32,7 +32,7 @@ public sealed record ServiceExplanationDto
 
     public int UnreadyTasks { get; set; }
 
-    /// <summary>Nodes on which a routing mesh port does not reach the service; null if there are none.</summary>
+    /// <summary>Nodes whose routing mesh cannot serve a port, as in a port conflict; null if there are none.</summary>
     public IReadOnlyList<ClosedPortsDto>? Closed { get; set; }
 
     /// <summary>Null if it has none.</summary>
@@ -51,7 +51,6 @@ public sealed record FailingTaskDto
     [JsonPropertyName("TaskID")]
     public string? TaskId { get; set; }
 
-    /// <summary>Such as <c>web.2</c>.</summary>
     public string Name { get; set; } = "";
 
     /// <summary>The state of the slot's current task.</summary>
@@ -60,7 +59,7 @@ public sealed record FailingTaskDto
     /// <summary>The number of consecutive failures.</summary>
     public int Times { get; set; }
 
-    /// <summary>The time of the last failure, not of the first.</summary>
+    /// <summary>When the most recent failure occurred.</summary>
     public DateTimeOffset? Since { get; set; }
 
     public string? Node { get; set; }
@@ -178,7 +177,6 @@ public sealed record PlacementPlanDto
     /// <summary>The number of simulated tasks: all of them, up to a limit.</summary>
     public int Tasks { get; set; }
 
-    /// <summary>The number of simulated tasks that can be placed.</summary>
     public int Placed { get; set; }
 
     public IReadOnlyList<PlannedNodeDto> Nodes { get; set; } = [];
@@ -229,7 +227,7 @@ public sealed record PlacementDecisionDto
     /// <summary>The number of nodes in the cluster.</summary>
     public int Nodes { get; set; }
 
-    /// <summary>The number of eligible nodes.</summary>
+    /// <summary>The number of feasible nodes, which pass all filters.</summary>
     public int Fitting { get; set; }
 
     /// <summary>The number of best nodes that are tied, and so equally likely to be chosen.</summary>
@@ -256,7 +254,7 @@ public sealed record FilterRefusalsDto
 
     public string Summary { get; set; } = "";
 
-    /// <summary>Describes the requeue events: the changes that trigger another scheduling attempt.</summary>
+    /// <summary>Describes the events that trigger another scheduling attempt.</summary>
     public string Wakes { get; set; } = "";
 
     public IReadOnlyList<NodeVerdictDto> Shown { get; set; } = [];
@@ -280,7 +278,6 @@ public sealed record NodeVerdictDto
     /// <summary>What the task requires, and what the node has.</summary>
     public string? Detail { get; set; }
 
-    /// <summary>The change that would make the node eligible.</summary>
     public string? Remedy { get; set; }
 }
 

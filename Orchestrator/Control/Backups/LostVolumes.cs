@@ -7,10 +7,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Decides which volumes <c>node replace</c> restores from backups, in one namespace. Pure.</summary>
-/// <remarks>A <see cref="Volume"/> is one node's copy of a volume. Two kinds of the dead node's copies need a restore:
-/// 1. An active copy, which is one that tasks mount.
-/// 2. A copy whose restore from a database dump is unfinished. Only a running database can load a dump, so that restore
-///    has already switched the tasks to a new copy, and marked the dead node's copy as stale (replaced).</remarks>
+/// <remarks>A <see cref="Volume"/> is one node's copy of a volume. Tasks mount the active copy, and a copy that has
+/// been replaced is stale. The dead node's active copies need a restore. So does a stale copy whose replacement is
+/// still loading a database dump: the tasks switch copies first, because only a running database can load it.</remarks>
 public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 {
     private readonly BackupCatalog _catalog = new(state);
@@ -29,13 +28,13 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     /// because their database task may be waiting for a volume that is not restored yet.</summary>
     public IEnumerable<List<Volume>> RestoreGroups(DateTimeOffset now)
     {
-        var remaining = Copies.Where(copy => copy.IsActive || copy.Lock is { IsLoading: true })
-            .OrderBy(IsInDumpRestore).ToList();
-        while (remaining is [var first, ..])
+        var pending = Copies.Where(copy => copy.IsActive || copy.Lock is { IsLoading: true }) // loading a dump
+            .OrderBy(AwaitsDumpLoad).ToList();
+        while (pending is [var first, ..])
         {
-            var mountedBySameTasks = new MoveGroup(state, [first], now).Copies;
-            var group = remaining.FindAll(copy => mountedBySameTasks.Any(other => other.Key == copy.Key));
-            remaining.RemoveAll(group.Contains);
+            var mountedBySameTasks = new MoveGroup(state, [first], now).Copies; // such volumes can only move together
+            var group = pending.FindAll(copy => mountedBySameTasks.Any(other => other.Key == copy.Key));
+            pending.RemoveAll(group.Contains);
             yield return group;
         }
     }
@@ -46,15 +45,15 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         var arguments = EngineNames.Arguments(copy.Name);
         if (UnfinishedRestoreOf(state, copy.DisplayName) is not null)
             return null; // its restore has already begun
-        if (copy is { IsPerNode: true, Slots.IsEmpty: true }) // not the data of a particular replica
+        if (copy is { IsPerNode: true, Slots.IsEmpty: true }) // no slot (replica number) owns this copy
             return "each node has its own copy";
         var policy = _catalog.PolicyOf(copy.Namespace, copy.DisplayName);
+        // If each task has its own volume, the tasks may be a database cluster, whose members recover from each other.
         if (ReplicaVolumes.MayBeReplica(state, copy))
         {
-            // The volume may belong to a member of a database cluster, which can recover its data from the others.
             var text = $"it belongs to a replica. If the members replicate, {ReplicaVolumes.Advice(state, copy)}";
-            var mayBeIndependent = policy is not null && !copy.IsPerNode && !ReplicaVolumes.IsReplicated(state, copy);
-            return mayBeIndependent ? $"{text}; if they are independent: swarmnet volume restore {arguments}" : text;
+            var mayBeShard = policy is not null && !copy.IsPerNode && !ReplicaVolumes.IsReplicated(state, copy);
+            return mayBeShard ? $"{text}; if they are independent: swarmnet volume restore {arguments}" : text;
         }
         return policy is null ? $"it has no backup. To give up its data, {VolumeAdvice.StartEmpty(arguments)}" : null;
     }
@@ -73,21 +72,21 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         return (run, [Change.Create(run), Change.Update(lost)]);
     }
 
-    public IEnumerable<string> Warnings() => Copies.Where(WasReplaced).Select(copy =>
+    public IEnumerable<string> Warnings() => Copies.Where(WasResetOrFailedOver).Select(copy =>
         $"volume {copy.DisplayName} was reset or has failed over, and keeps its current data. To return to its "
         + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}");
 
     /// <summary>Whether a service is down until this copy from <see cref="RestoreGroups"/> is restored.</summary>
-    public bool IsNeeded(Volume copy) => IsInDumpRestore(copy) || _users.UsersOf(copy).Any(IsOfUnavailableService);
+    public bool IsNeeded(Volume copy) => AwaitsDumpLoad(copy) || _users.UsersOf(copy).Any(IsOfUnavailableService);
 
     public BackupRun? LastBackupOf(string volume) => LastBackupNamed(_catalog.BackupNameOf(ns, volume));
 
-    /// <summary>Among the copies to restore, only those of an unfinished dump restore are stale.</summary>
-    private static bool IsInDumpRestore(Volume copyToRestore) => copyToRestore.IsStale;
+    /// <summary>A stale copy is restored only if its replacement has not finished loading a dump.</summary>
+    private static bool AwaitsDumpLoad(Volume copyToRestore) => copyToRestore.IsStale;
 
-    /// <summary>The newest backup has this copy's data, but a reset or a failover gave the tasks other data. Copies
-    /// with the same lineage ID hold the same data.</summary>
-    private bool WasReplaced(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
+    /// <summary>The newest backup has this copy's data, but a reset or a failover gave the tasks other data. A lineage
+    /// ID identifies the data: copies and backups of the same data have the same ID.</summary>
+    private bool WasResetOrFailedOver(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
         && LastBackupNamed(copy.DisplayName)?.LineageId == copy.LineageId
         && CurrentCopies.Of(state, copy.Name).All(active => active.LineageId != copy.LineageId);
 

@@ -15,44 +15,48 @@ public sealed record RestoreOptions(
     bool HasSource, bool HasRepository, bool HasCommand, string? Node, Func<string, Node> FindNode,
     Action<int, string> RequireFormat);
 
-/// <summary>Decides how and on which node volume <c>name</c> is restored: from files, or by a command that loads a
-/// database dump. A slot template, such as <c>db-{{.Task.Slot}}</c>, names the volumes of all replicas. Pure.</summary>
-/// <remarks>The API calls the public methods in source order. It calls the two <c>With</c> methods only if the request
-/// has no command. It ends with <see cref="InTemporaryService"/> if a dump needs a cloned task to load it, and with
-/// <see cref="Place"/> otherwise. A copy is the Docker volume that holds the volume's data on one node.</remarks>
-public sealed class RestorePlanner(StateSnapshot state, string ns, string name, RestoreOptions options)
+/// <summary>Decides how and on which node a volume is restored, and records that in a BackupRun. Pure.</summary>
+/// <remarks>The source is the volume whose backup is read, and the target is the volume that gets the data. A copy
+/// (<see cref="Volume"/>) is the Docker volume that holds that data on one node. There are four kinds of restore:
+/// 1. Without a restore command, the backup's files are written to a node: <see cref="Place"/>.
+/// 2. With a command, a task that mounts the target loads a database dump: <see cref="PlaceDump"/>.
+/// 3. In a replicated database, one replica loads the dump for all of them: <see cref="PlaceReplicaDump"/>.
+/// 4. If no service mounts the target, a temporary service loads the dump: <see cref="InTemporaryService"/>.</remarks>
+/// <param name="target">a volume name, or a slot template for all replicas, such as <c>db-{{.Task.Slot}}</c></param>
+public sealed class RestorePlanner(StateSnapshot state, string ns, string target, RestoreOptions options)
 {
-    /// <summary>The limit on unfinished restores in each namespace.</summary>
-    private const int MaxRestores = 16;
+    private const int MaxRestores = 16; // unfinished restores in each namespace
 
-    private readonly Volume[] _copies = BackupCatalog.ActiveCopies(state, ns, name);
+    private readonly Volume[] _targetCopies = BackupCatalog.ActiveCopies(state, ns, target);
     private readonly BackupCatalog _catalog = new(state);
     private readonly VolumeUsers _users = new(state);
+
+    /// <summary>By default, a restore reads the target's own backup from the repository of its backup policy.</summary>
+    private bool RequestsOtherBackup => options.HasSource || options.HasRepository;
 
     public void RequireNoConflict()
     {
         // A consistency group counts as one restore, of the requested volume. Its other volumes cause no conflict.
         var unfinished = state.All(StoredKinds.BackupRuns).Values
             .Where(run => run is { IsRestore: true, IsFinished: false, IsFirstInGroup: true });
-        if (unfinished.Any(run => run.Volume == name))
-            throw StorageException.InUse($"volume {name} is already being restored");
+        if (unfinished.Any(run => run.Volume == target))
+            throw StorageException.InUse($"volume {target} is already being restored");
         if (unfinished.Count() >= MaxRestores)
             throw StorageException.Conflict($"{MaxRestores} restores are in progress: wait for one of them");
-        if (_copies.Length > 1)
-            throw StorageException.Conflict(RunTransitions.MultipleCopiesError(name));
+        if (_targetCopies.Length > 1)
+            throw StorageException.Conflict(RunTransitions.MultipleCopiesError(target));
     }
 
     /// <summary>The volume whose backup policy applies: the source, or the target if only that has one.</summary>
     public string PolicyVolume(string source) =>
-        _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, name) is not null ? name : source;
+        _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, target) is not null ? target : source;
 
-    /// <summary>If no service mounts the target, a temporary clone of the source's task must load the dump.</summary>
-    /// <returns>the task that writes to the source; null if no clone is needed or possible</returns>
+    /// <returns>the source's task, on which a temporary service is modeled; null if none is needed or exists</returns>
     public ServiceTask? TaskToCloneForRestore(string source)
     {
-        if (state.Format < Formats.Version05 || source == name || BackupPolicy.IsTemplate(name))
+        if (state.Format < Formats.Version05 || source == target || BackupPolicy.IsTemplate(target))
             return null;
-        var isMounted = new VolumeSiblings(state, ns).ServicesOf(name).Any();
+        var isMounted = new VolumeSiblings(state, ns).ServicesOf(target).Any();
         return isMounted ? null : TemporaryServices.SourceTaskOf(state, ns, source);
     }
 
@@ -62,22 +66,17 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     {
         if (state.Format < Formats.DataSafety)
             return run;
-        var siblings = new VolumeSiblings(state, ns).Transitive(name, _ => true);
+        var siblings = new VolumeSiblings(state, ns).Transitive(target, _ => true);
         return run with
         {
             SkipsSiblingVolumes = options.HasSource, ForbiddenVolumes = [.. siblings.Where(isForbidden)],
         };
     }
 
-    /// <summary>Uses the backup policy's restore command, which runs with the policy author's permissions.</summary>
+    /// <summary>For a request without a command, uses the backup policy's, with its author's permissions.</summary>
     public BackupRun WithPolicyCommand(BackupRun run, ServiceTask? taskToClone)
     {
-        // Prefer the target's policy if the request names no other backup, or if the target is a slot template,
-        // which always needs a restore command.
-        var prefersTarget = options is { HasSource: false, HasRepository: false } || BackupPolicy.IsTemplate(name);
-        var sourcePolicy = prefersTarget || taskToClone is not null ? _catalog.PolicyOf(ns, run.Source) : null;
-        var policy = prefersTarget ? _catalog.PolicyOf(ns, name) ?? sourcePolicy : sourcePolicy;
-        if (policy?.Settings is not { RestoreCommand.IsEmpty: false } stored)
+        if (PolicyForCommand(run.Source, taskToClone)?.Settings is not { RestoreCommand.IsEmpty: false } stored)
             return run;
         var settings = run.Settings with
         {
@@ -87,97 +86,103 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         return run with { Settings = settings };
     }
 
+    private BackupPolicy? PolicyForCommand(string source, ServiceTask? taskToClone)
+    {
+        // The target's command does not apply to another backup, except for a slot template, which always needs one.
+        if (RequestsOtherBackup && !BackupPolicy.IsTemplate(target))
+            return taskToClone is null ? null : _catalog.PolicyOf(ns, source); // a temporary service runs the command
+        var sourcePolicy = _catalog.PolicyOf(ns, source);
+        return _catalog.PolicyOf(ns, target) ?? sourcePolicy;
+    }
+
     public BackupRun InTemporaryService(BackupRun run, ServiceTask sourceTask)
     {
         // Prefer the source task's node: it has the image, and also the repository if that is a local folder.
         var sourceNode = options.Node is null && sourceTask.NodeId is { } id ? state.Node(id) : null;
-        var node = sourceNode is { IsReady: true, IsSchedulable: true } ? sourceNode : RequireTargetNode();
+        var node = sourceNode is { IsReady: true, IsSchedulable: true } ? sourceNode : ChooseNode();
         return run with { NodeId = node.Id, LoadsIntoNewVolume = true, UsesTemporaryService = true };
     }
 
     public BackupRun Place(BackupRun run)
     {
-        if (PlaceReplicaDump(run) is { } replicaRun)
-            return replicaRun;
+        var backupName = _catalog.BackupNameOf(ns, target); // a slot template if one replica's dump backs up all
+        var restoresFilesOfOneReplica = backupName != target && options is { HasSource: true, HasCommand: false };
+        if (BackupPolicy.IsTemplate(backupName) && !restoresFilesOfOneReplica)
+            return PlaceReplicaDump(run, backupName);
         var restoresFiles = run.Settings.Command.IsEmpty;
-        return restoresFiles ? run with { NodeId = RequireTargetNode().Id } : PlaceDump(run);
+        return restoresFiles ? run with { NodeId = ChooseNode().Id } : PlaceDump(run);
     }
 
     /// <summary>Loads a dump into one database replica, which replicates it to the others.</summary>
-    /// <returns>the run for the whole slot template; null if the request restores a single volume</returns>
-    private BackupRun? PlaceReplicaDump(BackupRun run)
+    private BackupRun PlaceReplicaDump(BackupRun run, string slotTemplate)
     {
-        var template = _catalog.BackupNameOf(ns, name); // a slot template if one replica's dump backs up all replicas
-        var namesOneReplica = template != name;
-        var isPlainRestoreOfReplica = namesOneReplica && options is { HasSource: true, HasCommand: false };
-        if (!BackupPolicy.IsTemplate(template) || isPlainRestoreOfReplica)
-            return null;
-        RequireDumpAndCommand(run, template, namesOneReplica);
+        var namesOneReplica = target != slotTemplate;
+        RequireDumpAndCommand(run, slotTemplate, namesOneReplica);
         options.RequireFormat(Formats.DataSafety, "restores into a slot template");
-        var runs = _catalog.Runs[BackupPolicy.KeyOf(ns, template)];
+        var runs = _catalog.Runs[BackupPolicy.KeyOf(ns, slotTemplate)];
         if (runs.Any(other => other is { IsRestore: true, IsFinished: false }))
-            throw StorageException.InUse($"volume {template} is already being restored");
+            throw StorageException.InUse($"volume {slotTemplate} is already being restored");
         run = run with
         {
-            Volume = template, Source = options.HasSource ? run.Source : template,
-            Replica = new() { Volume = namesOneReplica ? name : "" },
+            Volume = slotTemplate, Source = options.HasSource ? run.Source : slotTemplate,
+            Replica = new() { Volume = namesOneReplica ? target : "" },
             NodeId = options.Node is { Length: > 0 } node ? options.FindNode(node).Id : null,
         };
-        // A replica must be able to run the command. If the request names a replica, it must be that one.
-        var assigned = new ReplicaRun(state, run).Assign();
-        var copy = new ReplicaRun(state, assigned).RequireCopy();
-        if (namesOneReplica && copy.DisplayName != name)
-            throw WholeServiceError(template);
-        CommandTargets.Find(state, run, copy); // throws if no task can run it
+        // Fail early unless a replica can load the dump. This is a dry run: the choice is made when the restore starts.
+        var dryRun = new ReplicaRun(state, run).Assign();
+        var chosenCopy = new ReplicaRun(state, dryRun).RequireCopy();
+        if (namesOneReplica && chosenCopy.DisplayName != target)
+            throw WholeServiceError(slotTemplate);
+        CommandTargets.Find(state, run, chosenCopy); // throws if no task can run the command
         return run;
     }
 
-    private void RequireDumpAndCommand(BackupRun run, string template, bool namesOneReplica)
+    private void RequireDumpAndCommand(BackupRun run, string slotTemplate, bool namesOneReplica)
     {
-        var requestOrPolicyHasCommand = !run.Settings.Command.IsEmpty;
-        var isExplicitDump = requestOrPolicyHasCommand && (options.HasSource || options.HasRepository);
-        if (!isExplicitDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneReplica: true })
-            throw StorageException.Invalid(VolumeErrors.TemplateProblem(state, ns, template));
+        var hasCommand = !run.Settings.Command.IsEmpty; // from the request or from the policy
+        var isAssumedDump = hasCommand && RequestsOtherBackup; // the target's policy does not describe another backup
+        if (!isAssumedDump && _catalog.PolicyOf(ns, slotTemplate) is not { Settings.DumpsOneReplica: true })
+            throw StorageException.Invalid(VolumeErrors.TemplateProblem(state, ns, slotTemplate));
         if (namesOneReplica && !options.HasCommand) // the policy's command alone must not overwrite all replicas
-            throw WholeServiceError(template);
-        if (!requestOrPolicyHasCommand)
+            throw WholeServiceError(slotTemplate);
+        if (!hasCommand)
             throw StorageException.Invalid(
-                $"the backups of {template} are dumps: give the command that reads one (--command)");
+                $"the backups of {slotTemplate} are dumps: give the command that reads one (--command)");
     }
 
     /// <summary>A user who names one replica may not expect the others to lose their newer data.</summary>
     private StorageException WholeServiceError(string template) =>
-        StorageException.Conflict($"volume {name} is a replica, and a dump replaces the data of all members. To do "
+        StorageException.Conflict($"volume {target} is a replica, and a dump replaces the data of all members. To do "
             + $"that: swarmnet volume restore {BackupCatalog.Arguments(ns, template)}; to let only this member copy "
-            + $"the data from the others: swarmnet volume reset {BackupCatalog.Arguments(ns, name)}");
+            + $"the data from the others: swarmnet volume reset {BackupCatalog.Arguments(ns, target)}");
 
     /// <summary>Chooses the Docker volume that receives the dump. If the data is lost, or the request names a node and
-    /// no task is ready, that is a new, empty volume. Otherwise it is a clone of the current volume, so that a failure
-    /// can be undone. If cloning is not possible, the dump is loaded in place.</summary>
+    /// no task is ready, that is a new, empty volume. Otherwise it is a duplicate with the current volume's files,
+    /// so that a failure can be undone. If no duplicate is possible, the dump is loaded in place.</summary>
     private BackupRun PlaceDump(BackupRun run)
     {
-        if (_copies is [var copy] && (state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy)))
+        if (_targetCopies is [var copy] && (state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy)))
             return IntoEmptyVolume(run, copy);
         if (options.Node is not null)
-            return _copies is [var damaged] && !_users.UsersOf(damaged).Any(task => task.Status.IsServing)
+            return _targetCopies is [var damaged] && !_users.UsersOf(damaged).Any(task => task.Status.IsServing)
                 ? IntoEmptyVolume(run, damaged)
                 : throw StorageException.Invalid("a dump is restored on the volume's node, so --node does not apply");
-        var current = _copies.FirstOrDefault() ?? throw VolumeErrors.NotFound(name);
+        var current = _targetCopies.FirstOrDefault() ?? throw VolumeErrors.NotFound(target);
         if (!_users.UsersOf(current).Any(task => task.Status.State == TaskState.Running))
             throw StorageException.Conflict(
-                $"{CommandTargets.NoTaskMessage(name)}. {LoadReadiness.EmptyCopyAdvice(current)}");
-        return CanClone(current, CommandTargets.Find(state, run, current))
+                $"{CommandTargets.NoTaskMessage(target)}. {LoadReadiness.EmptyCopyAdvice(current)}");
+        return CanDuplicate(current, CommandTargets.Find(state, run, current))
             ? run with { NodeId = current.NodeId, LoadsIntoNewVolume = true, CopiesFiles = true }
             : run;
     }
 
     /// <summary>False for a database replica, which must stay connected to its peers to replicate the dump.</summary>
-    private bool CanClone(Volume copy, ServiceTask writer)
+    private bool CanDuplicate(Volume copy, ServiceTask writer)
     {
         var node = state.Node(copy.NodeId)!.Description;
         var isSupported =
             state.Format >= Formats.Version05 && node.Capabilities.HasFlag(AgentCapabilities.SafeRestores);
-        if (!isSupported || !copy.IsBound)
+        if (!isSupported || !copy.IsBound) // bound to one node, like a local PersistentVolume
             return false;
         if (node.Volumes?.Find(copy.EngineName) is { Fingerprint: not 0 })
             return false; // the volume has driver options
@@ -189,23 +194,23 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     {
         options.RequireFormat(Formats.DataSafety, "restores of a lost volume from a dump");
         if (ReplicaVolumes.IsReplicated(state, lost))
-            throw StorageException.Conflict($"volume {name} belongs to a member of replicated software, so a dump "
+            throw StorageException.Conflict($"volume {target} belongs to a member of replicated software, so a dump "
                 + $"could overwrite newer data. Instead, {ReplicaVolumes.Advice(state, lost)}");
         if (LoadReadiness.WriterOf(state, lost) is null)
-            throw StorageException.Conflict($"a dump is loaded by a task that writes to volume {name}, and there is "
+            throw StorageException.Conflict($"a dump is loaded by a task that writes to volume {target}, and there is "
                 + "none: deploy its service, or scale it up");
-        return run with { NodeId = RequireTargetNode().Id, LoadsIntoNewVolume = true };
+        return run with { NodeId = ChooseNode().Id, LoadsIntoNewVolume = true };
     }
 
-    private Node RequireTargetNode()
+    private Node ChooseNode()
     {
         if (options.Node is "")
             throw StorageException.Invalid("the node is empty");
-        var targets = new RestoreTargets(state, ns, name);
-        var target = options.Node is { } given ? options.FindNode(given) : targets.Default();
-        if (target is null)
-            throw StorageException.Invalid($"no node can take volume {name}: " + string.Join(
-                "; ", state.Nodes.Values.OrderBy(node => !node.IsReady).Take(3).Select(targets.ProblemOf)));
-        return targets.ProblemOf(target) is { } problem ? throw StorageException.Conflict(problem) : target;
+        var candidates = new RestoreTargets(state, ns, target);
+        var chosen = options.Node is { } given ? options.FindNode(given) : candidates.Default();
+        if (chosen is null)
+            throw StorageException.Invalid($"no node can take volume {target}: " + string.Join(
+                "; ", state.Nodes.Values.OrderBy(node => !node.IsReady).Take(3).Select(candidates.ProblemOf)));
+        return candidates.ProblemOf(chosen) is { } problem ? throw StorageException.Conflict(problem) : chosen;
     }
 }

@@ -33,18 +33,17 @@ internal static class DomainRollback
             : RestoreLabels(adjusted, earlierSpec, GatewayRules.DependsOnProxy);
     }
 
-    /// <summary>Restores ports and access rules, and adds the routes that the update removed to the current ones. The
-    /// source is the newest spec with the restored template, preferring one that has domains (host names).</summary>
     private static ServiceSpec RestoreRouting(StateSnapshot state, ServiceRevision revision, ServiceSpec spec)
     {
-        var earlierSpec = EffectiveSpecs.NewestSpecOf(state, revision.ServiceId, revision.Number);
-        spec = WithPorts(spec, earlierSpec);
+        // The earlier tasks' newest spec may have removed their domains, so this prefers one that still has them.
+        var routingSource = EffectiveSpecs.NewestSpecOf(state, revision.ServiceId, revision.Number);
+        spec = WithPorts(spec, routingSource);
         if (GatewayOptions.Domains.IsSet(spec) && state.Service(revision.ServiceId) is { } service)
         {
-            var withRemovedRoutes = EarlierPaths.WithRoutes(state, service, spec, earlierSpec);
-            spec = EarlierPaths.WithStripPrefixOf(withRemovedRoutes, earlierSpec);
+            var withRemovedRoutes = EarlierPaths.WithRoutes(state, service, spec, routingSource);
+            spec = EarlierPaths.WithStripPrefixOf(withRemovedRoutes, routingSource);
         }
-        return AccessRules.Restore(spec, earlierSpec);
+        return AccessRules.Restore(spec, routingSource);
     }
 
     /// <summary>Restores the ports on which the tasks receive mesh and gateway requests, and backend TLS.</summary>
@@ -70,36 +69,36 @@ internal static class DomainRollback
         static bool IsBackendTls(RouteOverride item) => item.Option == RouteOptions.BackendTls;
     }
 
-    /// <summary>Restores the port of each route (<c>HOST/PATH=PORT</c>). A new route gets the port of the earlier route
-    /// that <see cref="TargetPorts.EarlierRouteOf"/> matches to it, if any.</summary>
+    /// <summary>Restores the port of each route in the domain label, which is a list of <c>HOST/PATH=PORT</c>. A new
+    /// route gets the port of the earlier route that corresponds to it, if there is one.</summary>
     private static ServiceSpec WithRoutePorts(ServiceSpec spec, ServiceSpec earlierSpec)
     {
         var domains = GatewayOptions.Domains;
-        var nameOf = domains.Type.ItemKey!; // the HOST/PATH part of a route
-        var earlierByName = RouteTextsOf(earlierSpec).ToLookup(nameOf, StringComparer.Ordinal);
-        var routes = RouteTextsOf(spec);
+        var hostAndPathOf = domains.Type.ItemKey!;
+        var earlierEntries = EntriesOf(earlierSpec).ToLookup(hostAndPathOf, StringComparer.Ordinal);
+        var entries = EntriesOf(spec);
         var restored = Array.ConvertAll(
-            routes, item => earlierByName[nameOf(item)].FirstOrDefault() ?? WithEarlierPort(item));
-        if (restored.SequenceEqual(routes))
+            entries, entry => earlierEntries[hostAndPathOf(entry)].FirstOrDefault() ?? NewRouteWithEarlierPort(entry));
+        if (restored.SequenceEqual(entries))
             return spec;
-        return restored.SequenceEqual(RouteTextsOf(earlierSpec))
-            ? RestoreLabels(spec, earlierSpec, label => label == domains.Label)
+        return restored.SequenceEqual(EntriesOf(earlierSpec))
+            ? RestoreLabels(spec, earlierSpec, label => label == domains.Label) // keeps the label's exact text
             : spec with { Labels = spec.Labels.SetItem(domains.Label, string.Join(',', restored)) };
 
-        string[] RouteTextsOf(ServiceSpec owner) => OptionTypes.SplitItems(domains.TextIn(owner)!, allowsCommas: false);
+        string[] EntriesOf(ServiceSpec owner) => OptionTypes.SplitItems(domains.TextIn(owner)!, allowsCommas: false);
 
-        string WithEarlierPort(string item)
+        string NewRouteWithEarlierPort(string entry)
         {
-            var (name, currentRoutes) = (nameOf(item), domains.Of(spec));
-            if (currentRoutes.FirstOrDefault(route => GatewayOptions.NameOf(route) == name) is not { } added
-                || TargetPorts.EarlierRouteOf(added, currentRoutes, domains.Of(earlierSpec)) is not { } old
+            var (hostAndPath, routes) = (hostAndPathOf(entry), domains.Of(spec));
+            if (routes.FirstOrDefault(route => GatewayOptions.NameOf(route) == hostAndPath) is not { } added
+                || TargetPorts.EarlierRouteOf(added, routes, domains.Of(earlierSpec)) is not { } old
                 || old.Port == added.Port)
-                return item;
-            return old.Port > 0 ? $"{name}={old.Port}" : name;
+                return entry;
+            return old.Port > 0 ? $"{hostAndPath}={old.Port}" : hostAndPath;
         }
     }
 
-    /// <summary>The proxy options are valid, and do not add the ingress network to tasks that lacked it.</summary>
+    /// <summary>The options are valid, and no domain needs an ingress network that the earlier tasks lack.</summary>
     private static bool ProxyOptionsWork(StateSnapshot state, ServiceSpec spec, ServiceSpec earlierSpec) =>
         GatewayRules.Problem(spec) is null && RouteAdmission.NetworkProblem(state, spec) is null
         && (!GatewayOptions.JoinsIngressOnlyForDomain(spec) || GatewayOptions.JoinsIngressOnlyForDomain(earlierSpec));

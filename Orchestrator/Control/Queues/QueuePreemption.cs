@@ -6,8 +6,8 @@ namespace Orchestrator.Control.Queues;
 
 /// <summary>Reserves capacity for a group of identical pending tasks that fit on no node. As in Kueue, a queue is a
 /// namespace with a guaranteed amount and a fair share of the cluster, and reclaims capacity by preempting other
-/// queues' tasks. A task's nomination stores the node of its reservation, like <c>nominatedNodeName</c>.</summary>
-/// <param name="nodeReservations">reserves a node without preempting, until jobs end there (<c>IsHold</c>)</param>
+/// queues' tasks. A reservation is stored in the task's <c>Nomination</c>, like <c>nominatedNodeName</c>.</summary>
+/// <param name="nodeReservations">makes the reservations that preempt nothing, and wait for jobs to finish</param>
 internal sealed class QueuePreemption(
     StateSnapshot state, SchedulingCycle cycle, QueueShares shares, NodeReservations nodeReservations)
 {
@@ -32,8 +32,8 @@ internal sealed class QueuePreemption(
     public bool Resolve(PendingGroup pending, BlockedTasks blocked)
     {
         var (taskIndex, count) = (0, blocked.Tasks.Length);
-        // A task whose victims were preempted in an earlier cycle is always scheduled alone, as a group of one.
-        if (blocked.Tasks is [{ Nomination.IsHold: false }])
+        var hasPreemptedEarlier = blocked.Tasks is [{ Nomination.IsHold: false }]; // such a task is always alone here
+        if (hasPreemptedEarlier)
             return RenewNomination(pending, blocked);
         while (taskIndex < count && TryReclaim(pending, blocked, taskIndex))
             taskIndex++;
@@ -45,7 +45,7 @@ internal sealed class QueuePreemption(
         {
             var text = $"{cause}: {blocked.Reason}";
             foreach (var indexInCycle in blocked.Indexes.AsSpan(taskIndex))
-                cycle.Reject(indexInCycle, text);
+                cycle.Reject(indexInCycle, text); // sets the reason why the task stays pending
         }
         return taskIndex == count;
     }
@@ -55,7 +55,7 @@ internal sealed class QueuePreemption(
         if (nodeReservations.TryReserve(pending, blocked.Tasks[taskIndex]) is not { } reservation)
             return false;
         cycle.Nominate(blocked.Tasks[taskIndex].Id, reservation);
-        ChargeToQueue(pending, blocked, taskIndex,
+        ChargeAndKeepPending(pending, blocked, taskIndex,
             $"holding node {state.Node(reservation.Node)!.Description.Hostname} until enough of its jobs have ended");
         return true;
     }
@@ -73,7 +73,7 @@ internal sealed class QueuePreemption(
         ApplyPlan(pending, plan, task, reason: "");
         cycle.Nominate(task.Id, task.Nomination);
         _nodesWithVictims.Add(node.Index);
-        ChargeToQueue(pending, blocked, taskIndex: 0, task.Status.Error);
+        ChargeAndKeepPending(pending, blocked, taskIndex: 0, task.Status.Error);
         return true;
     }
 
@@ -90,7 +90,7 @@ internal sealed class QueuePreemption(
         // The victim's status must not name another namespace.
         var entitlement = minShare > 0 ? "fair share" : "guarantee";
         ApplyPlan(pending, plan, task, $"preempted: another queue reclaimed its {entitlement}");
-        ChargeToQueue(pending, blocked, taskIndex,
+        ChargeAndKeepPending(pending, blocked, taskIndex,
             $"queue {pending.Queue.Name} is reclaiming capacity: waiting for tasks "
             + $"on node {plan.Candidate.Node.Description.Hostname} to stop");
         return true;
@@ -123,8 +123,8 @@ internal sealed class QueuePreemption(
         if (old is not { NodeId: { } node, Eviction: null, Desired: > TaskState.Complete }
             || !old.Status.State.HoldsResources() || state.Node(node)?.IsSchedulable != true)
             return false;
-        var timeLeftToStop = -PlacedTask.Of(state, old).Overdue(state, cycle.Now); // negative once it is overdue
-        return !cycle.IsDue(cycle.Now + timeLeftToStop);
+        var stopDeadline = cycle.Now - PlacedTask.Of(state, old).Overdue(state, cycle.Now);
+        return !cycle.IsDue(stopDeadline); // IsDue also schedules another cycle for a future deadline
     }
 
     /// <returns>the number of tasks for which capacity was reserved</returns>
@@ -133,7 +133,7 @@ internal sealed class QueuePreemption(
         var (taskIndex, plannedBefore) = (firstTask, cycle.Preemptions.Planned.Count);
         foreach (var text in cycle.Preemptions.Preempt(pending.Preemptor, blocked.Tasks[firstTask..], blocked.Reason)
             .TakeWhile(text => text != blocked.Reason)) // an unchanged reason means that nothing was reserved
-            ChargeToQueue(pending, blocked, taskIndex++, text);
+            ChargeAndKeepPending(pending, blocked, taskIndex++, text);
         RecordPreemptions(plannedBefore);
         return taskIndex - firstTask;
     }
@@ -146,7 +146,6 @@ internal sealed class QueuePreemption(
         RecordPreemptions(plannedBefore);
     }
 
-    /// <summary>Nominates each new preemptor, and subtracts the victims from their queues' usage.</summary>
     private void RecordPreemptions(int plannedBefore)
     {
         foreach (var preemption in cycle.Preemptions.Planned.Skip(plannedBefore))
@@ -158,8 +157,8 @@ internal sealed class QueuePreemption(
         }
     }
 
-    /// <summary>Counts the task in its queue's usage. The task stays pending until its capacity is free.</summary>
-    private void ChargeToQueue(PendingGroup pending, BlockedTasks blocked, int taskIndex, string pendingReason)
+    /// <summary>Charges the task to its queue, but leaves it unscheduled until its capacity is free.</summary>
+    private void ChargeAndKeepPending(PendingGroup pending, BlockedTasks blocked, int taskIndex, string pendingReason)
     {
         pending.Queue.Admit(pending.Requested, 1);
         cycle.Reject(blocked.Indexes[taskIndex], pendingReason); // Indexes maps to the cycle's list of all tasks

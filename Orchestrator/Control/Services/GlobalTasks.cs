@@ -5,11 +5,11 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Keeps one task on each eligible node for global services and jobs. An unreachable node keeps its task,
-/// which cannot move elsewhere and may still be running.</summary>
-/// <remarks>A node is rejected if it is drained, or fails the spec's constraints, platforms or security restrictions.
-/// If a rejected node is not drained and runs a service's task, that task is "excluded": <see cref="StopExcluded"/>
-/// stops such tasks gradually. <see cref="Apply"/> stops all other tasks on rejected nodes.</remarks>
+/// <summary>Keeps one task on each eligible node for global services and jobs, like a DaemonSet. An unreachable node
+/// keeps its task, which cannot move elsewhere and may still be running.</summary>
+/// <remarks>A node is ineligible if it is drained, or fails the spec's constraints, platforms or security restrictions.
+/// A service's running task on an ineligible node that is not drained is called excluded, and
+/// <see cref="StopExcluded"/> stops it gradually. <see cref="Apply"/> stops other tasks on ineligible nodes.</remarks>
 internal static class GlobalTasks
 {
     /// <param name="run">the job's run number; 0 for a service</param>
@@ -17,21 +17,20 @@ internal static class GlobalTasks
     public static void Apply(TaskPlan plan, ServiceId service, ulong run, ulong revision)
     {
         var spec = plan.State.Revision(service, revision)!.Spec;
-        StopOnRemovedOrRejectedNodes(plan, run, spec);
+        StopOnRemovedOrIneligibleNodes(plan, run, spec);
         CreateMissing(plan, run, revision, spec);
     }
 
-    /// <summary>Whether the run's task has finished on every eligible node, with any outcome.</summary>
     public static bool HasRunFinished(TaskPlan plan, ServiceId service, JobRun run)
     {
         var spec = plan.State.Revision(service, run.Revision)!.Spec;
         var finishedNodes = plan.Active.Where(task => task.Run == run.Number && Restarts.IsFinal(plan.State, task))
-            .Select(task => task.PinnedNode)
+            .Select(task => task.PinnedNode) // a failed task counts too
             .Concat(plan.CompletedSlots.Where(done => done.Run == run.Number).Select(done => done.Node)).ToHashSet();
         var isRunning = plan.Active.Any(task => task.Run == run.Number && task.Status.State.HoldsResources()
             && !NodeEviction.IsNodeLost(plan.State, task));
         return !isRunning && finishedNodes.Count > 0
-            && plan.State.Nodes.Values.All(node => finishedNodes.Contains(node.Id) || !IsEligible(node, spec));
+            && plan.State.Nodes.Values.All(node => finishedNodes.Contains(node.Id) || !AcceptsNewTask(node, spec));
     }
 
     /// <summary>Stops excluded tasks. Call it after the rolling update step, so that the updated tasks receive traffic
@@ -62,15 +61,14 @@ internal static class GlobalTasks
         }
     }
 
-    /// <summary>How many more tasks may stop within the update's parallelism. It is 0 while the update replaces
-    /// other tasks, and while it waits for an eligible node.</summary>
+    /// <summary>How many more tasks may stop within the update's parallelism.</summary>
     private static int StopsAllowedByUpdate(
         TaskPlan plan, UpdateProgress progress, List<ServiceTask> excluded, bool hasEligibleNode)
     {
         var isUpdating = plan.Active.Except(excluded)
             .Any(task => progress.IsUpdating(task) && !WaitsForOldTask(task, progress));
-        // ReasonToBlockUpdate does not report a lack of eligible nodes if the old revision also matches no node.
-        if (isUpdating || (!hasEligibleNode && progress.Policy.FailureAction != FailureAction.Continue))
+        var awaitsEligibleNode = !hasEligibleNode && progress.Policy.FailureAction != FailureAction.Continue;
+        if (isUpdating || awaitsEligibleNode) // unlike ReasonToBlockUpdate, even if the old revision fits no node
             return 0;
         return progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(plan.State, task));
     }
@@ -88,11 +86,11 @@ internal static class GlobalTasks
         var isReplacingTasks = oldRevision != service.TemplateRevision && (status.IsInProgress || status.IsPaused);
         if (!isReplacingTasks || state.Revision(service.Id, oldRevision)?.Spec is not { } oldSpec)
             return null;
-        var excluded = state.Nodes.Values.FirstOrDefault(
-            node => !MeetsConstraints(node, service.Spec) && !IsRejected(node, oldSpec));
-        return excluded is null || HasEligibleNode(state, service.Id, service.Spec)
-            ? null
-            : $"no available node meets the new constraints: {NodeEligibility.RejectionOf(excluded, service.Spec)}";
+        var formerNode = state.Nodes.Values.FirstOrDefault(
+            node => !MeetsConstraints(node, service.Spec) && IsEligible(node, oldSpec));
+        if (formerNode is null || HasEligibleNode(state, service.Id, service.Spec))
+            return null;
+        return $"no available node meets the new constraints: {NodeEligibility.RejectionOf(formerNode, service.Spec)}";
     }
 
     /// <returns>why the task is excluded; null if it is not, which includes the tasks of jobs (Run above 0)</returns>
@@ -109,10 +107,10 @@ internal static class GlobalTasks
             .Where(task => task is { Desired: <= TaskState.Complete, Status.State: TaskState.Running })
             .Select(task => task.PinnedNode).ToHashSet();
         return state.Nodes.Values.Any(node => (node.IsSchedulable || (node.IsReady && running.Contains(node.Id)))
-            && !IsRejected(node, spec));
+            && IsEligible(node, spec));
     }
 
-    private static void StopOnRemovedOrRejectedNodes(TaskPlan plan, ulong run, ServiceSpec spec)
+    private static void StopOnRemovedOrIneligibleNodes(TaskPlan plan, ulong run, ServiceSpec spec)
     {
         foreach (var task in plan.Tasks)
         {
@@ -140,15 +138,15 @@ internal static class GlobalTasks
         var filledSlots = plan.Active.Select(task => task.SlotKey).Concat(plan.CompletedSlots).ToHashSet();
         var missing = from node in plan.State.Nodes.Values
                       let slot = new TaskSlot(run, 0, node.Id)
-                      where !filledSlots.Contains(slot) && IsEligible(node, spec)
+                      where !filledSlots.Contains(slot) && AcceptsNewTask(node, spec)
                       select slot;
         Replacement.FillSlots(plan, missing.Take(Scaling.MaxNewTasks), revision);
     }
 
-    private static bool IsEligible(Node node, ServiceSpec spec) => node.IsSchedulable && !IsRejected(node, spec);
+    private static bool AcceptsNewTask(Node node, ServiceSpec spec) => node.IsSchedulable && IsEligible(node, spec);
 
-    private static bool IsRejected(Node node, ServiceSpec spec) => NodeEligibility.RejectionOf(node, spec) is not null;
+    private static bool IsEligible(Node node, ServiceSpec spec) => NodeEligibility.RejectionOf(node, spec) is null;
 
-    /// <summary>Checks only the placement constraints and platforms, and ignores drains and security.</summary>
+    /// <summary>The part of eligibility that checks only the placement constraints and platforms.</summary>
     private static bool MeetsConstraints(Node node, ServiceSpec spec) => NodeEligibility.Allows(node, spec);
 }

@@ -5,16 +5,13 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>
-/// The state machine of a <see cref="Deployment"/>, which is one deploy or rollback of a stack. Pure.
-/// A deployment is Running until its services are ready, then Pruning while it deletes the objects that the stack no
-/// longer defines, and then Succeeded. It may instead end as Failed, or as Superseded by a newer one.
-/// As in Helm, each deployment is stored in a revision, which is a snapshot of the stack's objects. An external
-/// revision records drift: changes by other commands, such as <c>service update</c>.
-/// </summary>
-/// <remarks>Redeploying the same objects reuses their revision. <c>State</c> describes only the latest attempt.
-/// <c>WasReady</c> and <c>HasSucceeded</c> stay true once any attempt has succeeded, and <c>HasFailed</c> then stays
-/// false. Every state parameter is scoped to the stack's namespace.</remarks>
+/// <summary>The state machine of a <see cref="Deployment"/>, which is one deploy or rollback of a stack. A deployment
+/// is Running until its services are ready, then Pruning while it deletes the objects that the stack no longer defines,
+/// and then Succeeded. It may instead end as Failed, or as Superseded. Running and Pruning count as active.</summary>
+/// <remarks>As in Helm, a stack's history is a list of revisions. Each holds a snapshot of the stack's objects, and the
+/// deployment that rolls them out. An external revision records drift, such as a <c>service update</c>.
+/// Redeploying the same objects reuses their revision. A revision that was ready once never counts as failed.
+/// Pure: the methods return the writes to commit. Every state parameter is scoped to the stack's namespace.</remarks>
 public static class DeploymentLifecycle
 {
     /// <summary>Polling detects changes that trigger no reconciliation, such as the end of a restore.</summary>
@@ -46,8 +43,7 @@ public static class DeploymentLifecycle
     {
         var (state, objects) = (context.State, new StackObjects(context.State, stack));
         var history = new StackRevisions(state, stack);
-        // "swarmnet apply" keeps no history. While a revision is unfinished, a client is still sending its changes.
-        if (stack == StackLabels.Applied || history.Unfinished is not null)
+        if (stack == StackLabels.Applied || IsClientStillSending(history)) // "swarmnet apply" keeps no history
             return [];
         if (objects.Services.FirstOrDefault() is not { } anyService)
             return objects.All.Any() ? [] : [.. StackRetention.Delete(state, stack, history.All)];
@@ -61,18 +57,18 @@ public static class DeploymentLifecycle
     public static ImmutableArray<Change> SyncHistory(ReconcileContext context, string stack)
     {
         var history = new StackRevisions(context.State, stack);
-        var next = WithExternalRevision(context, history).ConvertAll(revision =>
+        var synced = WithExternalRevision(context, history).ConvertAll(revision =>
             revision.Deployment?.State == DeploymentState.Running
                 ? ApplyStatus(revision, DeploymentProgress.Of(context, revision))
                 : revision);
-        return [.. history.Store(next)]; // the changes that replace the stored history
+        return [.. history.Store(synced)]; // the writes that turn the stored history into this list
     }
 
     /// <summary>Simulates <see cref="SyncHistory"/>, because the history that the leader stores can lag.</summary>
     public static StateSnapshot WithSyncedHistory(ReconcileContext context, string stack)
     {
         var state = context.State;
-        if (state.Format < Formats.Version05 || new StackRevisions(state, stack).Unfinished is not null)
+        if (state.Format < Formats.Version05 || IsClientStillSending(new StackRevisions(state, stack)))
             return state;
         return StateStore.After(state, new() { Changes = SyncHistory(context, stack) }, out _)!.In(state.Scope!);
     }
@@ -83,20 +79,22 @@ public static class DeploymentLifecycle
     public static (ulong Number, ImmutableArray<Change> Changes) Start(ReconcileContext context, StackRevision incoming)
     {
         var history = new StackRevisions(context.State, incoming.Stack);
-        var requested = incoming.Deployment!;
-        incoming = history.Record(incoming with { Number = StackRevisions.NumberAfter(history.All) }); // adds objects
-        var earlier = history.All.ToList();
-        if (history.Newest is { } newest && IsRedeployment(newest, incoming, context.State))
+        var snapshot = history.Record(incoming with { Number = StackRevisions.NumberAfter(history.All) });
+        if (history.Newest is not { } newest || !IsRedeployment(newest, snapshot, context.State))
+            return Append(history.All, snapshot);
+        // A redeployment replaces the newest revision instead of adding one.
+        var redeployed = MergeIntoNewest(newest, snapshot);
+        if (IsRedundant(context, newest, redeployed))
+            return (newest.Number, []);
+        return Append(history.All.SkipLast(1), redeployed);
+
+        (ulong, ImmutableArray<Change>) Append(IEnumerable<StackRevision> earlier, StackRevision added)
         {
-            earlier.RemoveAt(earlier.Count - 1); // the merged revision replaces the newest
-            incoming = MergeIntoNewest(newest, incoming);
-            if (IsRedundant(context, newest, incoming))
-                return (newest.Number, []);
+            if (added.Deployment!.Services.IsEmpty) // no service to wait for
+                added = ApplyStatus(added, RolloutStatus.Ready);
+            var kept = earlier.Select(old => ConflictsWith(old, incoming) ? Superseded(old, added.Number) : old);
+            return (added.Number, [.. history.Store([.. kept, added])]);
         }
-        if (incoming.Deployment!.Services.IsEmpty) // no service to wait for
-            incoming = ApplyStatus(incoming, RolloutStatus.Ready);
-        earlier = earlier.ConvertAll(old => ConflictsWith(old, requested) ? Superseded(old, incoming.Number) : old);
-        return (incoming.Number, [.. history.Store([.. earlier, incoming])]);
     }
 
     /// <summary>Adds a deployment that waits for the services that changed since the last success.</summary>
@@ -111,9 +109,12 @@ public static class DeploymentLifecycle
         return current with { Deployment = deployment };
     }
 
-    private static bool ConflictsWith(StackRevision revision, Deployment deployment) =>
+    /// <summary>Some clients send changes one by one. Their revision gets no deployment until the last one.</summary>
+    private static bool IsClientStillSending(StackRevisions history) => history.Unfinished is not null;
+
+    private static bool ConflictsWith(StackRevision revision, StackRevision incoming) =>
         revision.Deployment is { IsActive: true } earlier
-        && (!earlier.Removals.IsEmpty || earlier.Services.Intersect(deployment.Services).Any());
+        && (!earlier.Removals.IsEmpty || earlier.Services.Intersect(incoming.Deployment!.Services).Any());
 
     private static Decision NextStep(ReconcileContext context, StackRevisions history, StackRevision revision)
     {
@@ -125,8 +126,8 @@ public static class DeploymentLifecycle
         if (deployment.State == DeploymentState.Pruning)
             return new(Pruning.Next(context, revision), null);
         var status = DeploymentProgress.Of(context, revision);
-        // Replaced: another command changed or removed a service. Once that drift has a revision, it takes over.
-        if (status.Stage == RolloutStage.Replaced && history.Newest != revision && !history.HasExternalChanges)
+        var isOvertakenByDrift = status.Stage == RolloutStage.Replaced; // another command changed or removed a service
+        if (isOvertakenByDrift && history.Newest != revision && !history.HasExternalChanges) // the drift is recorded
             return Updated(Superseded(revision, history.Newest!.Number));
         var next = ApplyStatus(revision, status);
         return ReferenceEquals(next, revision)
@@ -191,22 +192,22 @@ public static class DeploymentLifecycle
         };
     }
 
-    /// <summary>Whether storing the redeployment would not change the outcome that is already recorded.</summary>
     private static bool IsRedundant(ReconcileContext context, StackRevision newest, StackRevision merged)
     {
+        // After a success, it is redundant if it prunes nothing, has the same builds, and its services are ready.
         if (newest.Deployment is { State: DeploymentState.Succeeded, Warnings.IsEmpty: true })
             return merged.Deployment!.Removals.IsEmpty && newest.BuiltImages.SequenceEqual(merged.BuiltImages)
                 && DeploymentProgress.Of(context, merged).Stage == RolloutStage.Ready;
-        // Otherwise, only a merge that changed nothing is redundant.
+        // Otherwise both revisions must be equal. IsRedeployment has already compared the specs of their services.
         return Canonical.Same(newest with { Services = [] }, merged with { Services = [] })
-            && newest.Services.Select(WithoutSpec).SequenceEqual(merged.Services.Select(WithoutSpec));
+            && newest.Services.Select(FieldsExceptSpec).SequenceEqual(merged.Services.Select(FieldsExceptSpec));
     }
 
-    private static (ulong, string, string?) WithoutSpec(RecordedService service) =>
+    private static (ulong, string, string?) FieldsExceptSpec(RecordedService service) =>
         (service.Revision, service.RegistryAuth, service.RolledBackImage);
 
-    /// <summary>Returns the finished revisions, plus an external revision if the stack has drifted. It replaces the
-    /// previous external revision if that one is still rolling out the same task templates.</summary>
+    /// <summary>Returns the history, with a new external revision at its end if the stack has drifted. That revision
+    /// replaces the previous external one if the latter is still rolling out the same task templates.</summary>
     private static List<StackRevision> WithExternalRevision(ReconcileContext context, StackRevisions history)
     {
         var revisions = history.WithCurrentState(context.Now); // appends a revision for any unrecorded changes

@@ -9,14 +9,15 @@ namespace Orchestrator.Control.Stacks;
 /// created by those versions keep running without that host access until a node allows it. Pure.</summary>
 public static class IgnoredHostAccess
 {
-    /// <inheritdoc cref="Cluster.HostAccessIgnoredUntil"/>
+    /// <summary>The cutoff: services created up to this time may be from version 0.1 or 0.2; null if none is.</summary>
     public static DateTimeOffset? Until(StateSnapshot state)
     {
-        if (state.Format >= Formats.DataSafety) // the state format of version 0.4 stores the cutoff time
+        if (state.Format >= Formats.DataSafety) // this is the state format of version 0.4, which stores the cutoff
             return state.Cluster?.HostAccessIgnoredUntil;
-        // In a cluster that started on 0.1 or 0.2, any service may be that old. The upgrade to 0.3 added this label.
+        // Only a label that the upgrade from 0.2 adds, for another purpose, shows that a cluster started before 0.3.
+        // Any service of such a cluster may be that old, so the cutoff is the creation of the newest one.
         var wasUpgraded = state.Cluster?.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label) == true;
-        return !SupportsHostAccess(state) || wasUpgraded
+        return !IsVersion03OrLater(state) || wasUpgraded
             ? state.AllNamespaces.Services.Values.Max(service => (DateTimeOffset?)service.Meta.CreatedAt)
             : null;
     }
@@ -27,10 +28,10 @@ public static class IgnoredHostAccess
     {
         if (Until(state) is not { } until || service.Meta.CreatedAt > until)
             return AgentCapabilities.None;
-        var isAllowed = SupportsHostAccess(state) && state.Nodes.Values.Any(node =>
+        var isAllowed = IsVersion03OrLater(state) && state.Nodes.Values.Any(node =>
             node.Description.Capabilities.HasFlag(requested) && NodeEligibility.Allows(node, service.Spec));
         return isAllowed ? AgentCapabilities.None : requested & ~HostAccessSetting.RequiredBy(service.Spec.Labels);
     }
 
-    private static bool SupportsHostAccess(StateSnapshot state) => state.Format >= Formats.Teams; // version 0.3
+    private static bool IsVersion03OrLater(StateSnapshot state) => state.Format >= Formats.Teams;
 }

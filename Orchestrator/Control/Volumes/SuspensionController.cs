@@ -4,8 +4,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Keeps tasks suspended while a backup, restore or move has locked their volume, and then resumes them. A
-/// <see cref="Suspension"/> is a lease: the node resumes the task unless it is renewed. Keys are node IDs.
-/// <see cref="StopPermit"/> makes all changes to a task's suspension or eviction, and returns the task.</summary>
+/// <see cref="Suspension"/> is a lease: the node resumes the task unless it is renewed. Keys are node IDs.</summary>
 public sealed class SuspensionController : IController
 {
     private static readonly TimeSpan RenewalInterval = Suspensions.Lease / 6;
@@ -42,33 +41,32 @@ public sealed class SuspensionController : IController
             suspended.Length > 0 ? context.Now + RenewalInterval : null);
     }
 
-    /// <returns>null if the task is unchanged</returns>
+    /// <returns>the evicted, renewed or resumed task for the caller to store; null if it is unchanged</returns>
     private static ServiceTask? RenewOrResume(StateSnapshot state, ServiceTask task, DateTimeOffset now)
     {
         var (suspension, node) = (task.Suspension!, state.Node(task.NodeId!.Value));
-        var volumes = Suspensions.CopiesOf(state, task); // the suspension's volumes that are still active on the node
-        // The task cannot resume if one of its volumes was replaced, or if the agent was downgraded.
-        if (volumes.Length < suspension.Volumes.Length || !Suspensions.AreSupportedBy(node))
+        var volumesLeft = Suspensions.CopiesOf(state, task);
+        // The task cannot resume if one of its volumes was replaced or removed, or if the agent was downgraded.
+        if (volumesLeft.Length < suspension.Volumes.Length || !Suspensions.AreSupportedBy(node))
             return StopPermit.Unconditional(state, StopCause.VolumeCutover, now).Evict(task, suspension.Reason);
-        var locks = volumes.Select(volume => volume.Lock).OfType<VolumeLock>().Where(item => item.StopsTasks).ToArray();
+        var locks = volumesLeft.Select(copy => copy.Lock).OfType<VolumeLock>().Where(item => item.StopsTasks).ToArray();
         if (locks.Length > 0)
             return WithRenewedLease(task, locks.Min(item => item.MaxDowntime), now);
         // Resume only after the node has begun the suspension. Until then, the task looks ready but may be stopping.
-        if (suspension.PhaseIn(task.Status) is null && !node!.IsDown) // the node has reported no phase yet
-            return null;
-        return StopPermit.Resume(task, now);
+        var hasNodeBegun = suspension.PhaseIn(task.Status) is not null;
+        return hasNodeBegun || node!.IsDown ? StopPermit.Resume(task, now) : null;
     }
 
     /// <returns>the task with a longer lease; null if no renewal is due, or the downtime limit allows none</returns>
     private static ServiceTask? WithRenewedLease(ServiceTask task, TimeSpan? maxDowntime, DateTimeOffset now)
     {
         var suspension = task.Suspension!;
-        var currentDuration = suspension.Limit; // all durations count from the start of the suspension
-        var newDuration = now - suspension.At + Suspensions.Lease;
-        if (newDuration < currentDuration + RenewalInterval)
+        var currentLease = suspension.Limit; // a lease is a duration from the start of the suspension
+        var newLease = now - suspension.At + Suspensions.Lease;
+        if (newLease < currentLease + RenewalInterval)
             return null;
-        if (maxDowntime < newDuration)
-            newDuration = maxDowntime.Value;
-        return newDuration > currentDuration ? StopPermit.ExtendSuspension(task, newDuration) : null;
+        if (maxDowntime < newLease)
+            newLease = maxDowntime.Value;
+        return newLease > currentLease ? StopPermit.ExtendSuspension(task, newLease) : null;
     }
 }

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>Delays a task's start while a predecessor may still write to its mount sources (volumes or host paths).
 /// A predecessor is an earlier task of the same slot (replica), or a task that writes to an overlapping source and
-/// belongs to a removed slot, a removed service or an exclusive one-off job (<c>exec --new</c>).</summary>
+/// belongs to a removed slot, a removed service, or an <c>exec --new</c> job that needs the data to itself.</summary>
 public sealed class WriterGate
 {
     private readonly StateSnapshot _state;
@@ -50,7 +50,7 @@ public sealed class WriterGate
     }
 
     /// <returns>a predecessor that may still write; null if there is none</returns>
-    /// <remarks>A task on a lost node counts only if it must never run twice and may not have stopped yet.</remarks>
+    /// <remarks>A task on a lost node counts only if it must never run twice and is not known to be dead.</remarks>
     public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _liveBySlot[task.SlotKey]
         .Where(old => old.Id != task.Id && old.Id != awaited?.Id).Concat(ConflictingWriters(task))
         .FirstOrDefault(old => !NodeEviction.IsNodeLost(_state, old) || NodeEviction.MayStillRun(_state, old));
@@ -60,23 +60,22 @@ public sealed class WriterGate
         from writers in _otherWriters
         where MountSources.Overlap(source, writers.Key)
         from old in writers
-        where Conflicts(task, old, isShared: _sourcesInUse.Contains(source) || _sourcesInUse.Contains(writers.Key))
+        where MustWait(task, old, _sourcesInUse.Contains(source) || _sourcesInUse.Contains(writers.Key))
         select old;
 
-    /// <summary>Whether the task must wait for the old writer. One hung Docker engine must not block a service on all
-    /// nodes, so a shared source blocks the task only if another service's writer is on the task's node.</summary>
-    /// <param name="isShared">whether running tasks of the service already write to the source</param>
-    private static bool Conflicts(ServiceTask task, ServiceTask old, bool isShared)
+    /// <summary>If running tasks of the service already write to the source, the task waits only for another service's
+    /// writer on its own node. Otherwise one hung Docker engine would block the service on all nodes.</summary>
+    private static bool MustWait(ServiceTask task, ServiceTask old, bool serviceAlreadyWrites)
     {
         if (old.ServiceId == task.ServiceId)
-            return !isShared;
+            return !serviceAlreadyWrites;
         var isSameNode = (old.NodeId ?? old.PinnedNode) == task.NodeId;
         var areBothGlobal = old.PinnedNode is not null && task.PinnedNode is not null; // each node has its own writer
-        return isSameNode || (!isShared && !areBothGlobal);
+        var waitsAcrossNodes = !serviceAlreadyWrites && !areBothGlobal;
+        return isSameNode || waitsAcrossNodes;
     }
 
-    /// <summary>The task is allowed to start and has not ended. This includes a removed service's pending task, because
-    /// it may still be scheduled.</summary>
+    /// <summary>The task runs or is allowed to start. A removed service's pending task may still start.</summary>
     public static bool MayRun(ServiceTask task) => task.MayStart && !task.Status.State.IsTerminal();
 
     /// <summary>The possible predecessors that do not belong to one of the service's active slots.</summary>

@@ -16,8 +16,8 @@ public sealed class Dispatcher
     private readonly DispatchingContext _context;
     private readonly SessionsContext _shared; // the state that all sessions share
     private readonly LivenessLoop _liveness;
-    private readonly DataPathMonitor _dataPaths;
-    private readonly AssignmentPacer _rateLimiter;
+    private readonly DataPathMonitor _dataPathMonitor; // probes whether down nodes still respond on the overlay
+    private readonly AssignmentPacer _assignmentPacer; // rate-limits task assignments during a large scale-up
     private readonly ILogger _logger;
     private readonly Signal _routesChanged;
     private readonly Signal _cutoverInProgress; // a domain is moving from one service to another
@@ -27,25 +27,25 @@ public sealed class Dispatcher
     {
         _context = context;
         _logger = logger;
-        _rateLimiter = new AssignmentPacer(context.Time);
+        _assignmentPacer = new AssignmentPacer(context.Time);
         _routesChanged = new Signal(context.Time);
         _cutoverInProgress = new Signal(context.Time);
         var sessions = new SessionTable(context.Time);
-        var statusBatcher = new StatusIntake(context, logger);
-        _shared = new SessionsContext(context, sessions, statusBatcher, new NodeWriter(context));
+        _shared = new SessionsContext(context, sessions, new StatusIntake(context, logger), new NodeWriter(context));
         StandaloneAddresses = new StandaloneAddresses(context, logger);
         Clones = new CloneGuard(_shared);
         _liveness = new LivenessLoop(context, sessions, _shared.Nodes, logger)
         {
             AfterCheck = ct => Task.WhenAll(StandaloneAddresses.ReleaseLostAsync(ct), Clones.ClearExpiredAsync(ct)),
         };
-        _dataPaths = new DataPathMonitor(context, _shared.Nodes);
+        _dataPathMonitor = new DataPathMonitor(context, _shared.Nodes);
         Enrollment = new Admission(context, _shared.Nodes, logger);
         Logs = new LogBroker(context, sessions);
     }
 
     public LogBroker Logs { get; }
 
+    /// <summary>Handles node joins, certificate renewals and leaves.</summary>
     internal Admission Enrollment { get; }
 
     /// <summary>Allocates the IP addresses of containers that are started with <c>docker run</c>.</summary>
@@ -71,8 +71,8 @@ public sealed class Dispatcher
         [
             WatchAsync(first, stop.Token), BroadcastAsync(first.Routes, stop.Token),
             _shared.DelayedStops.RunAsync(stop.Token), _shared.StatusWriter.RunAsync(stop.Token),
-            _liveness.RunAsync(stop.Token), ExpireCutoversAsync(stop.Token), _dataPaths.RunAsync(stop.Token),
-            _shared.Usage.RunAsync(stop.Token), _rateLimiter.RunAsync(_shared.Sessions, stop.Token),
+            _liveness.RunAsync(stop.Token), ExpireCutoversAsync(stop.Token), _dataPathMonitor.RunAsync(stop.Token),
+            _shared.Usage.RunAsync(stop.Token), _assignmentPacer.RunAsync(_shared.Sessions, stop.Token),
         ];
         try
         {
@@ -90,15 +90,14 @@ public sealed class Dispatcher
     /// <summary>Sends the changed <see cref="DispatchingContext.ManagerAddresses"/> to the agents.</summary>
     public void ManagersChanged() => _shared.Sessions.Wake(_shared.Sessions.Nodes);
 
-    /// <param name="address">IP address the agent connects from</param>
     /// <returns>true if all messages were sent, false if the streams were abandoned</returns>
-    internal async Task<bool> ServeAsync(NodeId node, string address, DuplexStreams streams, CancellationToken ct)
+    internal async Task<bool> ServeAsync(NodeId node, string agentIp, DuplexStreams streams, CancellationToken ct)
     {
-        var session = _shared.Sessions.Open(node, address);
+        var session = _shared.Sessions.Open(node, agentIp);
         DispatcherInstruments.Sessions.Add(1);
         try
         {
-            return await new SessionRunner(session, _shared, _logger).RunAsync(streams, address, ct);
+            return await new SessionRunner(session, _shared, _logger).RunAsync(streams, agentIp, ct);
         }
         finally
         {
@@ -133,10 +132,10 @@ public sealed class Dispatcher
             if (!ReferenceEquals(before.State.Nodes, change.Snapshot.Nodes))
             {
                 _liveness.NodesChanged();
-                _dataPaths.NodesChanged();
+                _dataPathMonitor.NodesChanged();
             }
             await _shared.Sessions.WakeInBatchesAsync(
-                AffectedNodes.Of(before.State, change, _rateLimiter.Add) ?? _shared.Sessions.Nodes);
+                AffectedNodes.Of(before.State, change, _assignmentPacer.Add) ?? _shared.Sessions.Nodes);
             before = next;
         }
     }

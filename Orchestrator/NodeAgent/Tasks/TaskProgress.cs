@@ -44,7 +44,7 @@ public static class TaskProgress
             : new(task with { DrainingSince = report.DrainingSince }, InspectResult.Unknown);
     }
 
-    /// <summary>Applies a probe result. Results are ignored while the task is being stopped as unhealthy.</summary>
+    /// <summary>Applies a readiness, liveness or role probe, unless the task is being stopped as unhealthy.</summary>
     internal static TaskAndContainer ApplyProbe(TaskAndContainer prior, ProbeChange change)
     {
         if (prior.Task.Unhealthy)
@@ -66,25 +66,26 @@ public static class TaskProgress
         _ => prior,
     };
 
-    /// <param name="result">the container that the call returned. <see cref="Step.Probe"/> returns it only if a port is
-    /// listening, and <see cref="Step.Drain"/> only if connections remain. Both are stored as <c>IsActive</c>.</param>
     public static TaskAndContainer ApplySuccess(TaskAndContainer prior, Step.Call call, ContainerObservation? result) =>
         call switch
         {
             ScanPorts scan => PortDetector.WithScanResult(prior, scan, result?.Listening ?? []),
-            Step.Probe probe when prior.Observed is InspectResult.Present present =>
-                prior with { Observed = present with { ProbedAt = probe.At, IsActive = result is not null } },
-            Step.Probe => prior,
-            Step.Drain drain => AfterDrainCheck(prior, drain, result),
-            _ => AfterContainerCall(WithNotice(WithoutBackoff(prior.Task, call), call, result), call, result),
+            Step.Probe portCheck => AfterPortCheck(prior, portCheck.At, isListening: result is not null),
+            Step.Drain drain => AfterDrainCheck(prior, drain, inUse: result), // null if no connection remains
+            _ => AfterContainerCall(WithMessage(WithoutBackoff(prior.Task, call), call, result), call, result),
         };
 
+    private static TaskAndContainer AfterPortCheck(TaskAndContainer prior, DateTimeOffset at, bool isListening) =>
+        prior.Observed is InspectResult.Present present
+            ? prior with { Observed = present with { ProbedAt = at, IsActive = isListening } }
+            : prior;
+
     private static TaskAndContainer AfterDrainCheck(
-        TaskAndContainer prior, Step.Drain drain, ContainerObservation? result) => prior with
+        TaskAndContainer prior, Step.Drain drain, ContainerObservation? inUse) => prior with
     {
         Task = prior.Task with { DrainingSince = prior.Task.DrainingSince ?? drain.At },
         Observed = prior.Observed is InspectResult.Present present
-            ? present with { ProbedAt = drain.At, IsActive = result is not null, Requests = result?.Requests ?? [] }
+            ? present with { ProbedAt = drain.At, IsActive = inUse is not null, Requests = inUse?.Requests ?? [] }
             : prior.Observed,
     };
 
@@ -99,7 +100,7 @@ public static class TaskProgress
 
     /// <summary>Stores the call's message for the user. A start returns one only if files that the client uploaded
     /// could not be copied into a volume.</summary>
-    private static TaskRecord WithNotice(TaskRecord task, Step.Call call, ContainerObservation? result) => call switch
+    private static TaskRecord WithMessage(TaskRecord task, Step.Call call, ContainerObservation? result) => call switch
     {
         Step.Prepare => task.AfterPreparation(result?.Notice ?? ""),
         Step.Start or StartPodContainer when result is { Notice.Length: > 0 } =>

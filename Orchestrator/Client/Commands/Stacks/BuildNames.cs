@@ -7,11 +7,9 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>
-/// Decides which built images get a private name, which other namespaces can neither run nor replace. In the namespace
-/// <c>blue</c>, <c>shop/web:2</c> becomes <c>swarmnet-ns_blue_shop__web:2</c>. Built images are pushed to the cluster's
-/// nodes, not to a registry.
-/// </summary>
+/// <summary>Decides which built images get a private name, which other namespaces can neither run nor replace. In the
+/// namespace <c>blue</c>, <c>shop/web:2</c> becomes <c>swarmnet-ns_blue_shop__web:2</c>. Built images are pushed to the
+/// cluster's nodes, not to a registry.</summary>
 internal static class BuildNames
 {
     /// <returns>the private name of each such image, keyed by the image's name in the Compose file</returns>
@@ -41,25 +39,26 @@ internal static class BuildNames
 
         bool BecomesPrivate(string image)
         {
-            var buildsPrivately = BuildsPrivately(caller, defaultNames.Contains(ImageName.NamesOf(image)[^1]));
+            var nameAndTag = ImageName.NamesOf(image)[^1];
+            var buildsPrivately = BuildsPrivately(caller, hasDefaultName: defaultNames.Contains(nameAndTag));
             if (builtNow.Contains(image))
                 return buildsPrivately;
-            // This deployment does not build the image, so the pushed one may be another stack's build. Use it only if
-            // the Compose file has a build section for the image, and the stack does not already run the original name.
-            return (buildsPrivately || caller.Namespace != TargetNamespaces.Default)
-                && plan.BuildableImages.Contains(image) && !IsDeployed(image);
+            // An earlier push may be another stack's build. Use it only if the Compose file has a build section for the
+            // image, and the stack does not run the original name. In the default namespace, only a deployer uses it.
+            var mayUseEarlierPush = buildsPrivately || caller.Namespace != TargetNamespaces.Default;
+            return mayUseEarlierPush && plan.BuildableImages.Contains(image) && !IsDeployed(image);
         }
     }
 
-    /// <summary>A deployer has only the "create built-image" permission, and always builds under a private name. An
-    /// administrator also has "create image", and does so only for the default name (<c>STACK_SERVICE:latest</c>)
-    /// outside the default namespace. Scripts and other stacks refer to the other builds by original name.</summary>
+    /// <summary>A deployer always builds privately. An administrator builds privately only outside the default
+    /// namespace, and only an image with the default name (<c>STACK_SERVICE:latest</c>). An administrator's other
+    /// builds keep their original names, because scripts and other stacks refer to them.</summary>
     private static bool BuildsPrivately(IdentityDto caller, bool hasDefaultName)
     {
         if (!caller.Permissions.Contains("create built-image"))
             return false;
-        return !caller.Permissions.Contains("create image")
-            || (hasDefaultName && caller.Namespace != TargetNamespaces.Default);
+        var isDeployer = !caller.Permissions.Contains("create image"); // an administrator has both permissions
+        return isDeployer || (hasDefaultName && caller.Namespace != TargetNamespaces.Default);
     }
 
     private static IEnumerable<string> ImagesOf(ServiceSpecDto spec) =>

@@ -2,11 +2,10 @@ using Orchestrator.Control.Scheduling.Loads;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>Decides whether the usage strategy moves a running task, like Kubernetes' descheduler. To ignore spikes, a
-/// low estimate for the source is compared with a high estimate for the target. The scheduler always ranks a move's
+/// <summary>Decides whether load-aware scheduling moves a running task, like Kubernetes' descheduler. To ignore spikes,
+/// a low estimate for the source is compared with a high estimate for the target. The scheduler always ranks a move's
 /// target above its source, so it has no reason to move the task back.</summary>
-/// <remarks>A score is a node's load in millionths. Both nodes are passed without the moving task, so the source's
-/// score before the move is found by adding <see cref="Freed"/> back, and its task count by adding 1.</remarks>
+/// <remarks>A score is a node's load in millionths. Both nodes are passed without the moving task.</remarks>
 /// <param name="Freed">the usage on the source of the task and the tasks that move with it</param>
 /// <param name="Added">their expected usage on the target</param>
 internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
@@ -26,10 +25,11 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
     /// <returns>the reason for a move that lowers the higher of the two loads, or null</returns>
     public string? ReasonToOffload(Candidate source, Candidate target)
     {
-        var (before, after) = (source.Load!.LowScoreWith(Freed), source.Load.LowScoreWith(default));
+        var sourceBefore = source.Load!.LowScoreWith(Freed); // adds the task back
+        var sourceAfter = source.Load.LowScoreWith(added: default);
         var targetAfter = target.Load!.HighScoreWith(Added);
-        return HasUsableLoad(target) && before - targetAfter >= Margin
-            ? $"the load of {Name(source)} is {Percent(before)}%; after the move, {Percent(after)}%, "
+        return HasUsableLoad(target) && sourceBefore - targetAfter >= Margin
+            ? $"the load of {Name(source)} is {Percent(sourceBefore)}%; after the move, {Percent(sourceAfter)}%, "
                 + $"and {Percent(targetAfter)}% on {Name(target)}"
             : null;
     }
@@ -38,9 +38,11 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
     public string? ReasonToSpread(TaskGroupContext group, Candidate source, Candidate target)
     {
         var (onSource, onTarget) = (group.ActiveTasksOn(source), group.ActiveTasksOn(target));
-        var isTargetLessLoaded = onSource > onTarget && HasUsableLoad(source) && HasUsableLoad(target)
-            && group.RankOf(source).CachedRank.LoadScore - group.RankOf(target).CachedRank.LoadScore >= Margin;
-        return isTargetLessLoaded
+        if (onSource <= onTarget || !HasUsableLoad(source) || !HasUsableLoad(target))
+            return null;
+        // The scheduler ranks a node by its load with the task, plus any penalty for the service's replicas there.
+        var rankingGap = group.RankOf(source).CachedRank.LoadScore - group.RankOf(target).CachedRank.LoadScore;
+        return rankingGap >= Margin
             && target.Load!.HighScoreWith(Added) < Math.Max(HighLoad, source.Load!.LowScoreWith(Freed))
             ? $"{onSource + 1} of its tasks on {Name(source)}, {onTarget} on {Name(target)}"
             : null;

@@ -14,13 +14,14 @@ namespace Orchestrator.Manager.Api.Images;
 /// <remarks>The state is filtered to the namespace <c>state.Scope</c>, or not filtered if that is null.</remarks>
 internal static class GeneratedTags
 {
-    /// <summary>Resolves a name to the first of these that applies: (1) the private image that
-    /// <see cref="PrivateBuildFor"/> selects; (2) the image that this namespace has deployed, if another namespace has
-    /// since pushed under the same shared tag; (3) the latest push. Null if the name was not pushed.</summary>
+    /// <summary>Resolves a name to the first of these that applies, or to null if the name was not pushed:
+    /// 1. This namespace's private image, if <see cref="PrivateBuildFor"/> prefers it to the shared one.
+    /// 2. The image that this namespace runs, if only another namespace has deployed the latest push of the tag.
+    /// 3. The latest push of the tag.</summary>
     public static RegistryImage? Find(StateSnapshot state, ImageName name)
     {
-        if (PrivateBuildFor(state, name) is { } build)
-            return ImageCatalog.Find(state, build);
+        if (PrivateBuildFor(state, name) is { } privateImage)
+            return ImageCatalog.Find(state, privateImage);
         var latest = ImageCatalog.Find(state, name);
         if (latest is null || name.Digest.Length > 0 || state.Scope is null)
             return latest;
@@ -28,7 +29,7 @@ internal static class GeneratedTags
         var deployedImage = state.Services.Values.Where(service => IsSharedTagOf(service.Spec, tag))
             .SelectMany(service => BuiltImages.Uses(service.Spec, tag))
             .FirstOrDefault(used => PushedReference.IsPushed(used.Text));
-        if (deployedImage is null || !IsBuildOfOtherNamespace(state, tag, latest.Digest))
+        if (deployedImage is null || !IsDeployedOnlyElsewhere(state, tag, latest.Digest))
             return latest;
         return ImageCatalog.Find(state, deployedImage) ?? latest with { Digest = deployedImage.Digest };
     }
@@ -38,29 +39,28 @@ internal static class GeneratedTags
     /// <exception cref="ApiException">an untrusted build would get the service's host or API access</exception>
     public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
     {
-        var builds = new Dictionary<string, string>(StringComparer.Ordinal);
+        var replacements = new Dictionary<string, string>(StringComparer.Ordinal);
         var newImages = spec.Template.AllImages().Where(image => stored?.Template.AllImages().Contains(image) != true);
         foreach (var image in newImages)
         {
-            if (!ImageName.TryParse(image, out var name) || PrivateBuildFor(state, name) is not { } build)
+            if (!ImageName.TryParse(image, out var name) || PrivateBuildFor(state, name) is not { } privateImage)
                 continue;
-            if (HasHostOrApiAccess(state, spec) && !IsFromTrustedAuthor(state, build))
+            if (HasHostOrApiAccess(state, spec) && !IsFromTrustedAuthor(state, privateImage))
                 throw ApiException.Conflict($"image {name.WithoutDigest.Text} is a build of this namespace, which "
                     + "no user with host permissions has deployed. To give it this service's access, specify it as "
-                    + build.WithoutDigest.Text);
-            builds[image] = build.Text;
+                    + privateImage.WithoutDigest.Text);
+            replacements[image] = privateImage.Text;
         }
-        if (builds.Count > 0)
-            spec = spec with
-            {
-                Template = spec.Template.MapContainers(
-                    container => container with { Image = builds.GetValueOrDefault(container.Image, container.Image) }),
-            };
+        if (replacements.Count > 0)
+            spec = spec with { Template = spec.Template.MapContainers(WithPrivateImage) };
         return ImageCatalog.Pin(state, spec, stored);
+
+        ContainerSpec WithPrivateImage(ContainerSpec container) =>
+            container with { Image = replacements.GetValueOrDefault(container.Image, container.Image) };
     }
 
     /// <summary>Resolves a shared tag to this namespace's private image. If an image was also pushed under the shared
-    /// tag, the private one wins only if it is newer, or if another namespace built the shared one.</summary>
+    /// tag, the private one wins only if it is newer, or if only other namespaces ran the shared one.</summary>
     /// <returns>the private tag with its digest; null if there is no private image, or if the shared one wins</returns>
     public static ImageName? PrivateBuildFor(StateSnapshot state, ImageName name)
     {
@@ -73,7 +73,7 @@ internal static class GeneratedTags
         if (name.Digest.Length > 0)
             return null; // the digest names the shared image
         var isOwnNewer = own.Image.TaggedAt > shared.Image.TaggedAt;
-        return isOwnNewer || IsBuildOfOtherNamespace(state, shared.Tag, shared.Name.Digest) ? own.Name : null;
+        return isOwnNewer || IsDeployedOnlyElsewhere(state, shared.Tag, shared.Name.Digest) ? own.Name : null;
     }
 
     /// <summary>Makes a shared tag private. Requires an underscore, so it shadows no official Docker image.</summary>
@@ -81,8 +81,7 @@ internal static class GeneratedTags
     /// <returns>null unless the name has the form of a shared tag, <c>STACK_SERVICE:latest</c></returns>
     public static ImageName? PrivateNameOf(string ns, ImageName name)
     {
-        var looksGenerated = name.Name.Contains('_', StringComparison.Ordinal) && name.Tag is "" or "latest";
-        if (!looksGenerated)
+        if (!name.Name.Contains('_', StringComparison.Ordinal) || name.Tag is not ("" or "latest"))
             return null;
         var tag = PushedReference.TagOf(name);
         if (tag.Contains('/', StringComparison.Ordinal) || PrivateImages.OwnerOf(tag) is not null)
@@ -96,7 +95,7 @@ internal static class GeneratedTags
         spec.Labels.ContainsKey(StackLabels.Namespace) // Docker's label for the name of the stack
         && tag.Equals($"{spec.Name}:latest", StringComparison.OrdinalIgnoreCase);
 
-    private static bool IsBuildOfOtherNamespace(StateSnapshot state, string tag, string digest) =>
+    private static bool IsDeployedOnlyElsewhere(StateSnapshot state, string tag, string digest) =>
         !WasDeployedIn(state, tag, digest) && WasDeployedIn(state.AllNamespaces, tag, digest);
 
     private static bool WasDeployedIn(StateSnapshot state, string tag, string digest) =>
@@ -109,7 +108,7 @@ internal static class GeneratedTags
         || !Dependencies.Of(spec).IsEmpty;
 
     /// <summary>Any deployer can push a build. It is trusted once a user who may mount host paths deploys it.</summary>
-    private static bool IsFromTrustedAuthor(StateSnapshot state, ImageName build) => state.Revisions.Values.Any(
+    private static bool IsFromTrustedAuthor(StateSnapshot state, ImageName privateImage) => state.Revisions.Values.Any(
         revision => !revision.Spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes)
-            && revision.Spec.Template.AllImages().Contains(build.Text));
+            && revision.Spec.Template.AllImages().Contains(privateImage.Text));
 }

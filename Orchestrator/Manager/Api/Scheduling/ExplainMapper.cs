@@ -29,7 +29,7 @@ internal static class ExplainMapper
             [.. unready.Take(MaxFailing)],
             task => new UnreadyTaskDto { Name = state.NameOf(task), Err = task.Status.Error }),
         UnreadyTasks = unready.Count,
-        // The nodes on which a published port does not reach the service, as when another process has bound it.
+        // The nodes on which a published port does not reach the service, for example because of a port conflict.
         Closed = Wire.ListOrNull(
             [.. ClosedPorts.Of(state, service).Take(Explanation.MaxRejectedShown)],
             item => new ClosedPortsDto { NodeId = item.Node.Id.Value, Name = NameOf(item.Node), Why = item.Reason }),
@@ -56,9 +56,9 @@ internal static class ExplainMapper
         State = slot.Newest.Status.State.Name(),
         Times = slot.Failures,
         Since = slot.Failed?.Status.Timestamp,
-        Node = slot.Failed?.NodeId is { } id ? state.Node(id) is { } node ? NameOf(node) : id.Value : null,
+        Node = slot.Failed?.NodeId is { } id ? (state.Node(id) is { } node ? NameOf(node) : id.Value) : null,
         Err = Wire.OrNull(slot.Failed?.Status.Error ?? ""),
-        Again = slot.RetryAt,
+        Again = slot.RetryAt, // the end of the restart backoff
     };
 
     public static NodeExplanationDto ToDto(NodeExplanation explanation)
@@ -132,7 +132,7 @@ internal static class ExplainMapper
         Name = pending.Tasks.Revision.Spec.Name,
         Tasks = pending.Tasks.Count,
         Since = pending.Tasks.Since,
-        Verdict = ToDto(pending.Verdict),
+        Verdict = ToDto(pending.Verdict), // whether the node passes the scheduler's filters for these tasks
     };
 
     private static FilterRefusalsDto ToDto(FilterRejections rejections) => new()

@@ -13,8 +13,10 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>The routing data that the nodes receive for one service and its tasks, like a Kubernetes Service with its
-/// EndpointSlice. Ready tasks on live nodes get the traffic. If there are none, <see cref="IsLastResort"/> chooses the
-/// tasks. A planned outage is the downtime that an update, drain, move or backup causes. Pure.</summary>
+/// EndpointSlice. A planned outage is the downtime that an update, drain, move or backup causes. Pure.</summary>
+/// <remarks><c>stored</c> is the service in the cluster state. <c>effective</c> is that service plus the paths and
+/// access rules of earlier revisions whose tasks still get requests. Both are null once the service is removed.
+/// <c>before</c> holds the same service's routes from the previous state, whose unchanged records are reused.</remarks>
 internal sealed record ServiceRoutes
 {
     public static ServiceRoutes None { get; } = new();
@@ -30,39 +32,37 @@ internal sealed record ServiceRoutes
 
     public ImmutableArray<ServedCertificate> Certificates { get; private init; } = [];
 
-    /// <summary>Keys of the hosts and secrets that the routes use. If one changes, the routes are rebuilt.</summary>
+    /// <summary>Watch keys: the routes are rebuilt when one of these host names or secrets changes.</summary>
     public ImmutableArray<string> IndexPrefixes { get; private init; } = [];
 
     /// <summary>Sent to all nodes, because each forwards the traffic for its published ports and domains.</summary>
     private bool IsClusterWide { get; init; }
 
-    /// <param name="before">the routes of an earlier state, whose unchanged records are reused</param>
     /// <returns>null if there is nothing to send</returns>
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
     {
-        var stored = state.Service(id); // null once the service is removed
-        // The stored service, plus the paths and access rules of earlier revisions whose tasks still get requests.
+        var stored = state.Service(id);
         var effective = stored is null ? null : EffectiveSpecs.Of(state, stored);
-        var routed = stored is null ? ToRemovedService(state, id) : ToRoutedService(state, stored, effective!);
-        if (routed is null && state.TasksOf(id).IsEmpty)
+        var routedService = stored is null ? ToRemovedService(state, id) : ToRoutedService(state, stored, effective!);
+        if (routedService is null && state.TasksOf(id).IsEmpty)
             return null;
-        var hasDomain = routed?.Http is { Routes.IsEmpty: false };
-        var isClusterWide = hasDomain || HasClusterWideTraffic(state, stored, effective, routed);
+        var hasDomain = routedService?.Http is { Routes.IsEmpty: false };
+        var isClusterWide = hasDomain || HasClusterWideTraffic(state, stored, effective, routedService);
         var noneIsReady = !state.TasksOf(id).Values.Any(task => IsReadyOnLiveNode(state, task));
-        if (routed is not null && effective is not null && noneIsReady)
-            routed = WithoutReadyTask(state, effective, routed);
+        if (routedService is not null && effective is not null && noneIsReady)
+            routedService = WithoutReadyTask(state, effective, routedService);
         var (tasks, networks, tasksNeedAllNodes) = RoutedTasksOf(state, id, stored, effective, noneIsReady);
-        networks.UnionWith(routed?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
-        if (routed is null && tasks.Count == 0)
+        networks.UnionWith(routedService?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
+        if (routedService is null && tasks.Count == 0)
             return null;
         var next = new ServiceRoutes
         {
-            Service = before?.Service is { } old && routed is not null && Canonical.Same(old, routed) ? old : routed,
+            Service = ReuseUnchanged(before?.Service, routedService),
             Tasks = ReuseUnchanged(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
             Networks = [.. networks.Select(network => new NetworkId(network))],
             IsClusterWide = isClusterWide || tasksNeedAllNodes,
             Certificates = hasDomain ? ServedCertificates.Of(state, effective!) : [],
-            IndexPrefixes = effective is null ? [] : GatewayRoutes.IndexPrefixesOf(effective, routed?.Http),
+            IndexPrefixes = effective is null ? [] : GatewayRoutes.IndexPrefixesOf(effective, routedService?.Http),
         };
         return before is not null && next.IsSameAs(before) ? before : next;
     }
@@ -79,40 +79,34 @@ internal sealed record ServiceRoutes
     {
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var needAllNodes = false;
-        // During an update, a fallback is an old task that keeps running. A new task within minReadySeconds gets
-        // requests only through the proxies, which can retry them on a fallback.
         var fallbacks = stored is null ? [] : FallbackTasks.Fallbacks(state, stored);
         var awaitingMinReady = stored is null ? [] : FallbackTasks.AwaitingMinReady(state, stored);
         foreach (var task in state.TasksOf(id).Values)
         {
-            if (ToRoutedTask(state, task, effective, noneIsReady) is not { } routed)
+            if (ToRoutedTask(state, task, effective, noneIsReady, fallbacks, awaitingMinReady) is not { } routedTask)
                 continue;
-            if (fallbacks.Contains(task.Id))
-                routed = routed with { IsFallback = true };
-            else if (routed.IsReady && !noneIsReady && awaitingMinReady.Contains(task.Id))
-                routed = routed with { IsReady = false, AwaitsMinReady = true };
-            tasks.Add(task.IsIsolated ? Isolated(routed) : SlotPorts.Restrict(routed, effective));
-            networks.UnionWith(routed.Addresses.Select(address => address.Network.Value));
+            tasks.Add(task.IsIsolated ? Isolated(routedTask) : SlotPorts.Restrict(routedTask, effective));
+            networks.UnionWith(routedTask.Addresses.Select(address => address.Network.Value));
             needAllNodes |= NeedsAllNodes(state.SpecOf(task), isRemoved: effective is null);
         }
         return (tasks, networks, needAllNodes);
     }
 
-    /// <summary>Like <see cref="Of"/>, but avoids downtime while a domain moves from one service to another. Until
-    /// the domain has a new owner, the service keeps its old domains. After that, the ID is the new owner's.</summary>
+    /// <summary>Replaces <see cref="Of"/> for the services between which a domain is moving, to avoid downtime. While
+    /// the domain has no owner, these services keep serving their old domains. Once it has a new owner, this is called
+    /// only for that service, and the proxies queue its HTTP requests until one of its tasks is listening.</summary>
     public static ServiceRoutes DuringCutover(
         DomainCutover cutover, StateSnapshot state, ServiceId id, ServiceRoutes before)
     {
         var next = Of(state, id, before) ?? None;
         if (!cutover.HasNewOwner)
             next = next.WithDomainsOf(before, state);
-        else if (next.Service is { Http: { } http } routed) // proxies hold requests while the new owner starts
+        else if (next.Service is { Http: { } http } newOwner)
         {
-            var holdPolicy = ActivationOptions.HoldPolicyOf(state.Service(id)!.Spec, isInterrupted: true);
-            next = next with { Service = routed with { Http = http with { Hold = holdPolicy } } };
+            var queuePolicy = ActivationOptions.HoldPolicyOf(state.Service(id)!.Spec, isInterrupted: true);
+            next = next with { Service = newOwner with { Http = http with { Hold = queuePolicy } } };
         }
-        if (before.Service is { } old && next.Service is { } updated && Canonical.Same(old, updated))
-            next = next with { Service = old };
+        next = next with { Service = ReuseUnchanged(before.Service, next.Service) };
         return next.IsSameAs(before) ? before : next;
     }
 
@@ -122,9 +116,9 @@ internal sealed record ServiceRoutes
     /// <summary>Whether every node needs the routes, because of a current or former published port, a former domain, or
     /// the service's role as a forward-auth server.</summary>
     private static bool HasClusterWideTraffic(
-        StateSnapshot state, Service? stored, Service? effective, RoutedService? routed) =>
+        StateSnapshot state, Service? stored, Service? effective, RoutedService? routedService) =>
         effective is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
-        || WorkloadPorts.MayHaveConnections(state, effective) || routed?.Http is { IsAuthServer: true };
+        || WorkloadPorts.MayHaveConnections(state, effective) || routedService?.Http is { IsAuthServer: true };
 
     private static bool NeedsAllNodes(ServiceSpec taskSpec, bool isRemoved) =>
         taskSpec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
@@ -134,8 +128,10 @@ internal sealed record ServiceRoutes
     private ServiceRoutes WithDomainsOf(ServiceRoutes before, StateSnapshot state)
     {
         // A removed service keeps no addresses or ports, because another service may already have them.
-        var routed = Service ?? (before.Service is { } removed ? removed with { Endpoints = [], Ports = [] } : null);
-        if (routed is null)
+        var routedService = Service;
+        if (routedService is null && before.Service is { } removed)
+            routedService = removed with { Endpoints = [], Ports = [] };
+        if (routedService is null)
             return this;
         var current = Service?.Http ?? new HttpService();
         var http = before.Service?.Http is { Routes.IsEmpty: false } earlier
@@ -146,7 +142,7 @@ internal sealed record ServiceRoutes
             : current with { Routes = [] };
         return this with
         {
-            Service = routed with { Http = http },
+            Service = routedService with { Http = http },
             Tasks =
                 http.Routes.IsEmpty ? Tasks : ReuseUnchanged(before.Tasks, [.. Tasks.Values.Select(WithPreviousPort)]),
             IsClusterWide = true,
@@ -159,23 +155,24 @@ internal sealed record ServiceRoutes
             if (!before.Tasks.TryGetValue(task.Id.Value, out var known))
                 return task;
             // The tasks of a removed service serve its domains until the cutover ends.
-            var isRetained = state.Service(routed.Id) is null && known.IsReady && state.Task(task.Id)!.Status.IsServing;
+            var isRemoved = state.Service(routedService.Id) is null;
+            var staysReady = isRemoved && known.IsReady && state.Task(task.Id)!.Status.IsServing;
             return task with
             {
-                HttpPort = known.HttpPort > 0 ? known.HttpPort : task.HttpPort, IsReady = task.IsReady || isRetained,
+                HttpPort = known.HttpPort > 0 ? known.HttpPort : task.HttpPort, IsReady = task.IsReady || staysReady,
             };
         }
     }
 
-    /// <summary>Adjusts a service that has no ready task. During a planned outage, new connections are held for
-    /// the new task. Otherwise DNS returns the task that is starting.</summary>
+    /// <summary>Adjusts a service that has no ready task. During a planned outage, the nodes queue new TCP connections
+    /// for the new task. Otherwise DNS returns the task that is starting.</summary>
     private static RoutedService WithoutReadyTask(StateSnapshot state, Service service, RoutedService routed)
     {
         var starting = SingleReplicas.StartingTaskOf(state, service);
         // A database cluster's member is exempt: its peers may have to reach it before it can become healthy.
-        var holdsConnections = PlannedOutages.QueuesConnections(state, service)
+        var queuesConnections = PlannedOutages.QueuesConnections(state, service)
             && (starting is null || DatabasePeers.OthersOf(state, service).IsEmpty);
-        return holdsConnections ? routed with { HoldsConnections = true } : routed with { Starting = starting };
+        return queuesConnections ? routed with { HoldsConnections = true } : routed with { Starting = starting };
     }
 
     /// <summary>After a domain's removal, nodes still need the task routes, or they reset in-flight requests.</summary>
@@ -184,7 +181,11 @@ internal sealed record ServiceRoutes
         && GatewayOptions.Domains.IsSet(previous.Spec);
 
     /// <param name="noneIsReady">no task on a live node is ready, so tasks on down nodes may get the traffic</param>
-    private static RoutedTask? ToRoutedTask(StateSnapshot state, ServiceTask task, Service? effective, bool noneIsReady)
+    /// <param name="fallbacks">old tasks that keep running during an update; the proxies use them last</param>
+    /// <param name="awaitingMinReady">new tasks within minReadySeconds; only proxies, which can retry, use them</param>
+    private static RoutedTask? ToRoutedTask(
+        StateSnapshot state, ServiceTask task, Service? effective, bool noneIsReady, HashSet<TaskId> fallbacks,
+        HashSet<TaskId> awaitingMinReady)
     {
         if (task.Addresses.IsEmpty || !task.Status.State.HoldsResources())
             return null;
@@ -193,6 +194,9 @@ internal sealed record ServiceRoutes
         if (!RouteChanges.IsReachable(node) && !StaysRoutedOnDownNode(state, task, node, noneIsReady))
             return null;
         var spec = state.SpecOf(task);
+        var getsTraffic = noneIsReady ? IsLastResort(state, task, effective) : IsReadyOnLiveNode(state, task);
+        var isFallback = fallbacks.Contains(task.Id);
+        var isProxiedOnly = getsTraffic && !noneIsReady && !isFallback && awaitingMinReady.Contains(task.Id);
         return new RoutedTask
         {
             Id = task.Id,
@@ -203,16 +207,18 @@ internal sealed record ServiceRoutes
             Addresses = WorkloadPorts.ReachableAddresses(state, task, effective, DefaultRouteFirst(state, task)),
             Aliases = TaskAliases.Of(task, spec, node),
             Subdomain = IdentityOptions.Subdomain.Of(spec),
-            IsDesired = ShouldRun(task),
+            IsDesired = ShouldRun(task), // DNS lists it if the service publishes addresses that are not ready
             Revision = task.Revision,
             HttpPort = effective is null ? 0 : TargetPorts.Of(state, effective, task),
             Targets = effective is null ? [] : TargetPorts.RouteOverridesOf(state, effective, task),
             Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
             HasEngineNetwork = spec.Template.Networks.Any(
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-            IsReady = noneIsReady ? IsLastResort(state, task, effective) : IsReadyOnLiveNode(state, task),
-            IsSuspended = MayResume(task) && !IsReady(task) && !task.Status.AwaitsLongRequest,
-            IsTakingOver = noneIsReady && IsTakingOver(task),
+            IsReady = getsTraffic && !isProxiedOnly, // the nodes send new connections to the task
+            IsFallback = isFallback,
+            AwaitsMinReady = isProxiedOnly,
+            IsSuspended = MayResume(task) && !IsReady(task) && !task.Status.AwaitsLongRequest, // the proxies skip it
+            IsTakingOver = noneIsReady && IsTakingOver(task), // the nodes may use it while the managers are unreachable
             Ports = effective is null || effective.TemplateRevision == task.Revision
                 ? []
                 : TargetOverrides(WorkloadPorts.Of(state, task, effective), effective.IngressPorts),
@@ -301,7 +307,7 @@ internal sealed record ServiceRoutes
             Namespace = service.Namespace,
             Endpoints = [.. networks.Select(network => EndpointOf(service, network))],
             Ports = service.IngressPorts,
-            BySource = ServiceOptions.BalanceBySource.Of(service.Spec),
+            BySource = ServiceOptions.BalanceBySource.Of(service.Spec), // session affinity by client IP
             Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
             PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),
             IsSingle = SingleReplicas.IsSingle(state, service),
@@ -324,6 +330,9 @@ internal sealed record ServiceRoutes
             PrimaryAddress = service.PrimaryAddresses.FirstOrDefault(known => known.Network == network.Id),
         };
     }
+
+    private static RoutedService? ReuseUnchanged(RoutedService? before, RoutedService? next) =>
+        before is not null && next is not null && Canonical.Same(before, next) ? before : next;
 
     private static SortedMap<RoutedTask> ReuseUnchanged(SortedMap<RoutedTask> before, List<RoutedTask> tasks)
     {

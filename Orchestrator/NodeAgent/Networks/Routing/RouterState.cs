@@ -71,8 +71,9 @@ internal sealed record RouterState(
     {
         foreach (var service in view.Services.Values)
             AddService(service, ready[service.Id], view, overlays, mesh);
-        foreach (var route in PrimaryRoutes.Of(view).Where(route => overlays.ContainsKey(route.Network)))
-            AddVip(route.Address, route.Target is null ? "" : Dnat("", IpKeyword(route.Address), $"{route.Target}"));
+        // The virtual IP of primary.SERVICE leads to the primary replica of a database.
+        foreach (var vip in PrimaryRoutes.Of(view).Where(vip => overlays.ContainsKey(vip.Network)))
+            AddVip(vip.Address, vip.Target is null ? "" : Dnat("", IpKeyword(vip.Address), $"{vip.Target}"));
         AddSynDrops(view);
         if (!view.Names.IsEmpty) // Kubernetes Services, which have their own virtual IPs
             AddKubernetesVips(view, overlays, mesh);
@@ -110,7 +111,6 @@ internal sealed record RouterState(
         foreach (var text in network.ExtraSubnets.Prepend(network.Subnet).Append(network.Subnet6))
             if (!network.Ingress && IPNetwork.TryParse(text, out var subnet))
                 rules.Add($"{IpKeyword(subnet.BaseAddress)} daddr {subnet} accept");
-
         // Other destinations are external, even if another network uses that address. This isolates the networks
         // without shadowing external addresses. The packet mark 0x20000 routes a packet out through the host.
         rules.Add(network.Internal
@@ -129,7 +129,6 @@ internal sealed record RouterState(
             var isIpv4 = Family(address) == 4;
             var hop = isIpv4 ? OverlayAddresses.NextHop4(task.Node) : OverlayAddresses.NextHop6(task.Node);
             var route = $"{address}/{(isIpv4 ? 32 : 128)} via {hop} dev vx0";
-
             // The delete names the next hop, because a local interface may have the address by then.
             Routes[$"route {address}"] = new KernelEntry($"route replace {route} onlink", $"route del {route}", hop);
         }
@@ -170,18 +169,19 @@ internal sealed record RouterState(
     }
 
     /// <summary>Drops SYNs while a planned replacement starts, so that clients retransmit them and reach the new task.
-    /// The service's own tasks are refused instead: a task that looks for its peers would wait for itself.</summary>
+    /// The service's own tasks are exempt, because a task that looks for its peers would wait for itself. Their packets
+    /// are accepted without DNAT, so a later fixed chain refuses them.</summary>
     private void AddSynDrops(NetworkView view)
     {
         ILookup<ServiceId, RoutedTask>? tasks = null;
         foreach (var service in view.Services.Values.Where(service => service.HoldsConnections)) // no task is ready yet
         {
             tasks ??= view.Tasks.Values.Where(task => task.Node == view.Self).ToLookup(task => task.Service);
-            var own = string.Concat(tasks[service.Id].SelectMany(task => task.Addresses).SelectMany(IpsOf)
+            var exemptOwnTasks = string.Concat(tasks[service.Id].SelectMany(task => task.Addresses).SelectMany(IpsOf)
                 .Select(address => $"{IpKeyword(address)} saddr {address} accept\n"));
             var addresses = service.Endpoints.SelectMany(at => new[] { Ip(at.Address), Ip(at.Address6) });
             foreach (var chain in addresses.OfType<IPAddress>().Select(VipChain).Where(Chains.ContainsKey))
-                Chains[chain] = $"{Chains[chain].TrimEnd()}\n{own}meta l4proto tcp drop".TrimStart();
+                Chains[chain] = $"{Chains[chain].TrimEnd()}\n{exemptOwnTasks}meta l4proto tcp drop".TrimStart();
         }
     }
 
@@ -197,13 +197,13 @@ internal sealed record RouterState(
     private void AddKubernetesVips(NetworkView view, Dictionary<NetworkId, RoutedNetwork> overlays, MeshRedirect mesh)
     {
         var backends = new NameBackends(view);
-        foreach (var name in view.Names.Values)
-            if (name.Address is { } vip && overlays.TryGetValue(vip.Network, out var network))
-                foreach (var address in IpsOf(vip).Where(address => Family(address) == 4 || !network.HidesIpv6))
-                {
-                    var seed = $"{view.Self} {VipChain(address)}";
-                    AddVip(address, NameChain.Of(name, address, backends, mesh, seed));
-                }
+        foreach (var kubeService in view.Names.Values)
+        {
+            if (kubeService.Address is not { } vip || !overlays.TryGetValue(vip.Network, out var network))
+                continue;
+            foreach (var ip in IpsOf(vip).Where(ip => Family(ip) == 4 || !network.HidesIpv6)) // if DNS returns the IP
+                AddVip(ip, NameChain.Of(kubeService, ip, backends, mesh, $"{view.Self} {VipChain(ip)}"));
+        }
     }
 
     /// <summary>Skips a port that a service publishes: a duplicate map key would fail the whole ruleset.</summary>
@@ -244,7 +244,6 @@ internal sealed record RouterState(
                 AddRedirects(former, ready[former.Key].Where(task => task.Node == view.Self), view.Self);
     }
 
-    /// <summary>Maps the former ingress addresses, of removed or unready local tasks, to their services.</summary>
     private static Dictionary<IPAddress, ServiceId> FormerIngressIps(NetworkView view)
     {
         var former = new Dictionary<IPAddress, ServiceId>();
@@ -276,7 +275,7 @@ internal sealed record RouterState(
         }
     }
 
-    /// <summary>The host forwards a host-mode port to the router, whose "here" map sends it to the task.</summary>
+    /// <summary>Sends a host-mode port, which the host forwards to the router, on to the local task.</summary>
     private void AddHostPort(LocalPort port)
     {
         foreach (var (routerIp, taskIp) in port.Mappings())

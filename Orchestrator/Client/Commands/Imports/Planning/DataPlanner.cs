@@ -6,8 +6,7 @@ internal sealed record VolumeBinding(string Name, string NodeId, string Host);
 
 /// <summary>Plans an import from Docker Swarm to swarmnet so that each replica (slot) stays on the node that has its
 /// data. Each node can have its own copy of a local volume, so the planner must choose which copy to use.</summary>
-/// <remarks>A local variable "node" holds a Swarm node ID, and "host" the host name of a swarmnet node. "Old" types and
-/// members describe Swarm, and "new" ones swarmnet. A service that has left Swarm is already imported.</remarks>
+/// <remarks>"Old" types and members describe Swarm. A service that has left Swarm is already imported.</remarks>
 internal sealed class DataPlanner
 {
     private readonly ImportState _state;
@@ -59,8 +58,8 @@ internal sealed class DataPlanner
             return [];
         var saved = service.Record; // the checkpoint of an earlier import
         var slotNodes = service.Slots.Select(slot => saved?.SlotNodes.ElementAtOrDefault(slot - 1) ?? "").ToArray();
-        // During and after a cutover, only the saved nodes count, unless the cutover is being rolled back (Returning).
-        if (saved is { Phase: not CutoverPhase.Returning })
+        var isRollingBack = saved is { Phase: CutoverPhase.Returning };
+        if (saved is not null && !isRollingBack) // during and after a cutover, only the saved nodes count
             return slotNodes;
         AssignRunningTasks(service, slotNodes, hasDataPerSlot: storages.Exists(storage => storage.IsPerSlot));
         if (storages.TrueForAll(storage => storage.Kind == StorageKind.HostPath)) // FindCopies locates volumes instead
@@ -97,18 +96,18 @@ internal sealed class DataPlanner
         if (uses.Count == 0)
             return;
         var replicated = uses.FindAll(use => !use.Service.IsGlobal);
-        var nodes = ChooseNodes(name, replicated);
-        foreach (var node in nodes.Where(_state.IsReachable))
-            if (!Swarmnet.HostsWith(name).Contains(_state.HostOf(node)))
-                Block(subject, $"it does not exist on node {Swarm.NodeName(node)}");
+        var usedNodes = ChooseNodes(name, replicated);
+        foreach (var swarmNode in usedNodes.Where(_state.IsReachable))
+            if (!Swarmnet.HostsWith(name).Contains(_state.HostOf(swarmNode)))
+                Block(subject, $"it does not exist on node {Swarm.NodeName(swarmNode)}");
         var hasSingleReplicaUser = replicated.Exists(use => use.Service.Replicas is not > 1);
-        if (nodes is [var only])
+        if (usedNodes is [var only])
             Bind(name, only, replicated);
-        else if (nodes.Count > 1 && hasSingleReplicaUser)
+        else if (usedNodes.Count > 1 && hasSingleReplicaUser)
             Block(subject, $"{ImportState.Join(replicated.Select(use => use.Service.Name))} use different copies, on "
-                + $"{NodeNames(nodes)}, but swarmnet keeps one copy of such a volume: give each copy its own name");
-        if (nodes.Count > 1 || uses.Exists(use => use.Service.IsGlobal))
-            CheckPerNodeCopies(name, nodes);
+                + $"{NodeNames(usedNodes)}, but swarmnet keeps one copy of such a volume: give each copy its own name");
+        if (usedNodes.Count > 1 || uses.Exists(use => use.Service.IsGlobal))
+            CheckPerNodeCopies(name, usedNodes);
         WarnOfOtherWriters(name);
     }
 
@@ -116,29 +115,28 @@ internal sealed class DataPlanner
     /// tasks. Without either, all nodes are searched for the volume.</summary>
     private List<string> ChooseNodes(string name, List<VolumeUse> uses)
     {
-        var nodes = uses.Select(NodeOf).Where(node => node.Length > 0).Distinct().ToList();
+        var swarmNodes = uses.Select(NodeOf).Where(id => id.Length > 0).Distinct().ToList();
         if (_state.VolumeChoices.TryGetValue(name, out var choice))
-            return ApplyUserChoice(name, choice, nodes);
-        if (nodes.Count == 0 && uses.Count > 0)
+            return ApplyUserChoice(name, choice, swarmNodes);
+        if (swarmNodes.Count == 0 && uses.Count > 0)
             return FindCopies(name);
-        if (nodes is [var usedNode] && uses.Find(use => NodeOf(use).Length == 0) is { } withoutTask)
+        if (swarmNodes is [var usedNode] && uses.Find(use => NodeOf(use).Length == 0) is { } withoutTask)
             CheckReplicaWithoutTask(name, withoutTask, usedNode);
-        return nodes;
+        return swarmNodes;
     }
 
-    private List<string> ApplyUserChoice(string name, string choice, List<string> nodes)
+    private List<string> ApplyUserChoice(string name, string choice, List<string> swarmNodes)
     {
         var chosen = Swarm.Nodes.Where(node => NameSearch.NameOf(node) == choice || node.Id == choice)
             .MinBy(node => node.Status.State == "down"); // a host that rejoined is also listed under its old, down node
-        if (chosen is not null && nodes.TrueForAll(node => node == chosen.Id))
+        if (chosen is not null && swarmNodes.TrueForAll(id => id == chosen.Id))
             return [chosen.Id];
         Block($"volume {name}", chosen is null
             ? $"--volume names {choice}, which is not a node of the old swarm"
-            : $"--volume names {choice}, but Swarm uses the copy on {NodeNames(nodes)}");
-        return nodes;
+            : $"--volume names {choice}, but Swarm uses the copy on {NodeNames(swarmNodes)}");
+        return swarmNodes;
     }
 
-    /// <summary>Blocks the import if a replica without a task may have its own data in an unused copy.</summary>
     private void CheckReplicaWithoutTask(string name, VolumeUse replica, string usedNode)
     {
         var otherHosts = Swarmnet.HostsWith(name).Where(host => host != _state.HostOf(usedNode)).ToList();
@@ -177,27 +175,26 @@ internal sealed class DataPlanner
         return copies;
     }
 
-    private void Bind(string name, string node, List<VolumeUse> uses)
+    private void Bind(string name, string swarmNode, List<VolumeUse> uses)
     {
         var subject = $"volume {name}";
         foreach (var use in uses)
-            if (NodeOf(use).Length == 0 || NodeOf(use) == node)
-                _slotNodes[use.Service][use.Slot - 1] = node;
+            if (NodeOf(use).Length == 0 || NodeOf(use) == swarmNode)
+                _slotNodes[use.Service][use.Slot - 1] = swarmNode;
             else
-                Block(subject, $"it is on {Swarm.NodeName(node)}, but other data of {use.Service.Name} is on "
+                Block(subject, $"it is on {Swarm.NodeName(swarmNode)}, but other data of {use.Service.Name} is on "
                     + Swarm.NodeName(NodeOf(use)));
-        if (_state.NewNode(node) is not { Description.Hostname: { } host } target)
+        if (_state.NewNode(swarmNode) is not { Description.Hostname: { } host } swarmnetNode)
             return; // CheckService reports the missing node
-        CheckUnusedInSwarmnet(name, target.Id);
+        CheckUnusedInSwarmnet(name, swarmnetNode.Id);
         var otherHosts = Swarmnet.HostsWith(name).Where(other => other != host).ToList();
         if (otherHosts.Count > 0)
             Findings.Add(new(subject, $"the data on {host} is used, and the other copies, on "
                 + $"{ImportState.Join(otherHosts)}, are left alone"));
-        Bindings.Add(new(name, target.Id, host));
+        Bindings.Add(new(name, swarmnetNode.Id, host));
     }
 
-    /// <summary>Blocks the import if the volume is busy, or is used on another node or by a service that was not
-    /// imported. <c>UsedBy</c> holds task names of the form <c>SERVICE.SLOT</c>.</summary>
+    /// <remarks><c>UsedBy</c> holds task names of the form <c>SERVICE.SLOT</c>.</remarks>
     private void CheckUnusedInSwarmnet(string name, string targetId)
     {
         var imported = Swarm.Services.Where(old => old.HasLeftSwarm).Select(old => old.Name).ToHashSet();
@@ -209,37 +206,36 @@ internal sealed class DataPlanner
                     $"swarmnet already uses it on {copy.Node}, for {string.Join(", ", copy.UsedBy)}");
     }
 
-    /// <summary>Blocks the import if swarmnet already tracks the volume and might not mount a node's copy.</summary>
-    private void CheckPerNodeCopies(string name, List<string> nodes)
+    /// <summary>Lets each node keep its own copy, unless swarmnet already has a conflicting record of one.</summary>
+    private void CheckPerNodeCopies(string name, List<string> swarmNodes)
     {
-        var hosts = nodes.Select(_state.HostOf).ToList();
+        var plannedHosts = swarmNodes.Select(_state.HostOf).ToList();
         if (Swarmnet.VolumeRecordsOf(name).FirstOrDefault(Conflicts) is { } other)
             Block($"volume {name}", $"each node has its own copy, but swarmnet has another record of it on "
                 + $"{other.Node}, so tasks might not get those copies: see swarmnet volume ls");
         else
             Findings.Add(new($"volume {name}", "each node keeps its own copy"));
 
-        bool Conflicts(VolumeCopyDto copy) => !NewCluster.IsActive(copy) || copy.EngineName != name || !FitsHosts(copy);
+        bool Conflicts(VolumeCopyDto copy) => !NewCluster.IsActive(copy) || copy.EngineName != name || MovesTasks(copy);
 
-        // swarmnet runs the replicas listed in Slots next to their copy, so that copy must be on a planned host.
-        // Unless a copy is per node, swarmnet runs all tasks next to it, so its host must be the only planned one.
-        bool FitsHosts(VolumeCopyDto copy) => copy.PerNode
-            ? copy.Slots.Count == 0 || hosts.Contains(copy.Node)
-            : nodes.Count == 1 && hosts.Contains(copy.Node);
+        // swarmnet pins tasks to a copy's host (Node): the replicas in Slots for a per-node copy, and otherwise all.
+        bool MovesTasks(VolumeCopyDto copy) => copy.PerNode
+            ? copy.Slots.Count > 0 && !plannedHosts.Contains(copy.Node)
+            : swarmNodes.Count != 1 || !plannedHosts.Contains(copy.Node);
     }
 
     private void CheckService(OldService service)
     {
         var subject = $"service {service.Name}";
         var storages = TaskStorage.Of(service, Swarmnet).DistinctBy(storage => storage.Mount).ToList();
-        foreach (var storage in storages.Where(storage => storage.Kind == StorageKind.Renamed)) // has a template
-            Block(subject, $"the mount source {storage.Mount.Source} may get another value in swarmnet, where ids "
+        foreach (var templated in storages.Where(storage => storage.Kind == StorageKind.Renamed))
+            Block(subject, $"the mount source {templated.Mount.Source} may get another value in swarmnet, where ids "
                 + "differ: use a fixed name, or one with .Service.Name, .Task.Slot or .Node.Hostname");
         if (!storages.Exists(storage => storage.IsOnHost))
             return;
         var runningNodes = Swarm.RunningOf(service).Select(task => task.NodeId!);
-        foreach (var node in _slotNodes[service].Concat(runningNodes).Where(node => node.Length > 0).Distinct())
-            if (NodeProblem(service, node, storages.Exists(storage => storage.IsPerHostname)) is { } problem)
+        foreach (var swarmNode in _slotNodes[service].Concat(runningNodes).Where(id => id.Length > 0).Distinct())
+            if (NodeProblem(service, swarmNode, storages.Exists(storage => storage.IsPerHostname)) is { } problem)
                 Block(subject, problem);
         foreach (var storage in storages.Where(storage => storage.Kind == StorageKind.HostPath && !service.IsGlobal))
             if (storage.IsPerSlot && HostsOf(service).Count > 1)
@@ -251,17 +247,17 @@ internal sealed class DataPlanner
     }
 
     /// <returns>why swarmnet might not find the service's data on that node; null if it will</returns>
-    private string? NodeProblem(OldService service, string node, bool mountsByHostname)
+    private string? NodeProblem(OldService service, string swarmNode, bool mountsByHostname)
     {
-        if (!_state.IsReachable(node))
-            return $"its data is on {Swarm.NodeName(node)}, which " + (_state.HostOf(node) is null
+        if (!_state.IsReachable(swarmNode))
+            return $"its data is on {Swarm.NodeName(swarmNode)}, which " + (_state.HostOf(swarmNode) is null
                 ? "is not a swarmnet node: join that host"
                 : "swarmnet cannot reach through Docker: see swarmnet node ls");
-        if (Swarm.RunningOf(service).Any(task => task.NodeId == node && LacksContainer(task)))
-            return $"swarmnet's node {_state.HostOf(node)} does not have its container, so it may be "
+        if (Swarm.RunningOf(service).Any(task => task.NodeId == swarmNode && LacksContainer(task)))
+            return $"swarmnet's node {_state.HostOf(swarmNode)} does not have its container, so it may be "
                 + "another host with the same name, or the task has just ended";
-        if (mountsByHostname && _state.HostOf(node) != Swarm.NodeName(node))
-            return $"a mount uses the host name, and {Swarm.NodeName(node)} is {_state.HostOf(node)} "
+        if (mountsByHostname && _state.HostOf(swarmNode) != Swarm.NodeName(swarmNode))
+            return $"a mount uses the host name, and {Swarm.NodeName(swarmNode)} is {_state.HostOf(swarmNode)} "
                 + "in swarmnet";
         return null;
     }
@@ -271,7 +267,7 @@ internal sealed class DataPlanner
 
     private string NodeOf(VolumeUse use) => _slotNodes[use.Service][use.Slot - 1];
 
-    private string NodeNames(IEnumerable<string> nodes) => ImportState.Join(nodes.Select(Swarm.NodeName));
+    private string NodeNames(IEnumerable<string> swarmNodes) => ImportState.Join(swarmNodes.Select(Swarm.NodeName));
 
     private void Block(string subject, string text) => Findings.Add(ImportFinding.Blocker(subject, text));
 
