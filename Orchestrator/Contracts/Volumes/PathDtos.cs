@@ -2,8 +2,8 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Pins a stack's services to the nodes that have their bind mount sources ("bound paths"), like node
-/// affinity. It is sent before the services are deployed. The project folder contains the Compose file.</summary>
+/// <summary>Asks the managers to pin a stack's services to the nodes that have their bind mount sources, like node
+/// affinity. The client sends it before the services. The project folder contains the Compose file.</summary>
 public sealed record PathBindRequestDto
 {
     /// <summary>All services of the stack, as they will be sent.</summary>
@@ -12,7 +12,8 @@ public sealed record PathBindRequestDto
     /// <summary>Sources given relative to the project folder: maps each absolute path to the relative one.</summary>
     public IReadOnlyDictionary<string, string>? Paths { get; set; }
 
-    /// <summary>Sources given as absolute paths, with the hosts that have content. Pins only new services.</summary>
+    /// <summary>Maps each source that was given as an absolute path to the host names of the nodes where it has
+    /// content. These sources pin only new services, as an existing service may have data on several nodes.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>>? AbsolutePaths { get; set; }
 
     /// <summary>The project folder is on the host of the manager that receives the request.</summary>
@@ -22,7 +23,7 @@ public sealed record PathBindRequestDto
     public string? Hostname { get; set; }
 }
 
-/// <summary>The bound paths of a namespace, of a node, or of one <see cref="PathBindRequestDto"/>.</summary>
+/// <summary>The host paths that pin services to nodes, for a namespace, a node or one request.</summary>
 public sealed record BoundPathsDto
 {
     /// <summary>The paths of each service are ordered newest first.</summary>
@@ -30,11 +31,11 @@ public sealed record BoundPathsDto
 
     public IReadOnlyList<string> Warnings { get; set; } = [];
 
-    /// <summary>Set only when listing a namespace: all managers support project files uploaded as secrets.</summary>
+    /// <summary>Set only when listing a namespace: all managers accept file uploads in place of bind mounts.</summary>
     public bool AcceptsUploads { get; set; }
 
-    /// <summary>Set only when listing a namespace: removed services that wrote to host paths without being pinned. They
-    /// may have left data on the nodes, so the client keeps their bind mounts instead of uploading files.</summary>
+    /// <summary>Set only when listing a namespace: the names of removed, unpinned services with writable bind mounts.
+    /// If one is deployed again, the client keeps its bind mounts, because its data may still be on a node.</summary>
     public IReadOnlyList<string> RemovedWriters { get; set; } = [];
 }
 

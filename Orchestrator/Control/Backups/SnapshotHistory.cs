@@ -4,10 +4,10 @@ namespace Orchestrator.Control.Backups;
 
 public sealed record VolumeSnapshots(string Volume, BackupRepository Repository, ResticResult Result);
 
-/// <summary>Decides which restic snapshots are valid, for restore and retention. Sibling volumes form a consistency
-/// group: their tasks are stopped once, and all of them are backed up during that stop. Pure.</summary>
-/// <remarks>A snapshot is invalid if one of its volumes was replaced, as by a reset, or had lost all its files.
-/// <see cref="SnapshotAcceptance"/> tracks whether a user has since accepted that data as intended.</remarks>
+/// <summary>Decides which restic snapshots are valid, for restore and retention. Volumes that are backed up together,
+/// during one stop of their tasks, form a consistency group and are each other's siblings. Pure.</summary>
+/// <remarks>A snapshot is invalid if a volume of its group had lost all its files or was replaced, for example by an
+/// empty one. <see cref="SnapshotAcceptance"/> detects this, unless a user has confirmed the change.</remarks>
 public sealed class SnapshotHistory
 {
     private readonly Dictionary<string, VolumeSnapshots> _listings = new(StringComparer.Ordinal);

@@ -5,15 +5,13 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>
-/// Moves an HTTP route between services of a stack without downtime. A route's name is its host and path, and its owner
-/// is the service whose spec has it. Pure. The steps are:
+/// <summary>Moves an HTTP route between services of a stack without downtime. A route's name is its host and path, and
+/// its owner is the service whose spec has it. Pure. The steps are:
 /// 1. <see cref="Begin"/>: a deployment marks the route as pending for its new owner, and as former for its old owner.
-/// 2. <see cref="EffectiveSpec"/>: the gateway keeps sending the route's requests to the old owner.
-/// 3. <see cref="Decide"/>: once the new owner is ready, both marks are cleared, which cuts the traffic over.
-/// </summary>
-/// <remarks>A new route also waits if it takes requests from another service's shorter path or wildcard host, as
-/// <c>example.com/api</c> does from <c>example.com</c>. The broader route is said to cover the new one.</remarks>
+/// 2. <see cref="EffectiveSpec"/>: the old owner still serves the route, so the gateway sends it the requests.
+/// 3. <see cref="Decide"/>: once the new owner is ready, both marks are cleared, which cuts the traffic over.</summary>
+/// <remarks>A new <c>example.com/api</c> is also pending if another service's broader route, such as <c>example.com</c>
+/// or a wildcard, gets those requests now. That service records the new route in <c>FormerRoutes.Covered</c>.</remarks>
 public static class RouteCutovers
 {
     /// <summary>Frees the routes of a service that is to be pruned, so that another service can use them.</summary>
@@ -31,38 +29,59 @@ public static class RouteCutovers
         StateSnapshot before, StateSnapshot after, string stack, IReadOnlyCollection<string> requested)
     {
         var services = new StackObjects(after, stack).Services.ToList();
-        var stackRoutes = services.SelectMany(service => NamesOf(service.Spec)).ToHashSet(StringComparer.Ordinal);
         // Compare with what is served now, not with the old specs: an earlier cutover may be unfinished.
-        var asServed = services.Select(service => before.Service(service.Id)).OfType<Service>()
+        var oldServices = services.Select(service => before.Service(service.Id)).OfType<Service>()
             .ToDictionary(old => old.Id, old => old with { Spec = EffectiveSpec(before, old) });
-        var servedBy = ServicesByRoute(asServed.Values);
+        var servedBy = ServicesByRoute(oldServices.Values);
+
+        // First find the routes that each service gains from another one.
         var pendingByOwner = services.ToDictionary(owner => owner.Id, owner => GatewayOptions.RoutesOf(owner.Spec)
             .Where(route => NeedsCutover(before, after, servedBy, route, owner.Id)).ToList());
-        var coveredByService = CoveredRoutes(pendingByOwner.Values.SelectMany(routes => routes), servedBy);
+
+        // Then record what each service loses: whole routes, or the part of a broader route that a new one takes.
+        var newRouteNames = services.SelectMany(service => NamesOf(service.Spec)).ToHashSet(StringComparer.Ordinal);
+        var lostParts = CoveredRoutes(pendingByOwner.Values.SelectMany(routes => routes), servedBy);
         foreach (var service in services)
         {
             var pending = pendingByOwner[service.Id].Select(GatewayOptions.NameOf).ToImmutableArray();
             var isPruned = !GatewayOptions.Domains.IsSet(service.Spec) && !requested.Contains(service.Spec.Name);
-            var former = asServed.TryGetValue(service.Id, out var old)
-                ? FormerRoutesOf(before, old, service.Spec, stackRoutes, [.. coveredByService[service.Id]], isPruned)
+            var former = oldServices.TryGetValue(service.Id, out var old)
+                ? FormerRoutesOf(before, old, service.Spec, newRouteNames, [.. lostParts[service.Id]], isPruned)
                 : null;
             if (!pending.SequenceEqual(service.PendingRoutes) || former is not null || service.FormerRoutes is not null)
                 yield return Change.Update(service with { PendingRoutes = pending, FormerRoutes = former });
         }
     }
 
-    /// <summary>The routes that the old owner serves until the cutover: those that move within the stack, or all of its
-    /// removed routes if the service is pruned.</summary>
-    /// <returns>null if the service keeps no route and covers no pending route</returns>
-    private static FormerRoutes? FormerRoutesOf(StateSnapshot before, Service old, ServiceSpec next,
-        HashSet<string> stackRoutes, ImmutableArray<string> covered, bool isPruned)
+    /// <summary>Whether another service gets the route's requests now, and can keep them until the cutover.</summary>
+    /// <param name="servedBy">by route name: the stack's services that serve it before the deployment</param>
+    private static bool NeedsCutover(
+        StateSnapshot before, StateSnapshot after, ILookup<string, ServiceId> servedBy, HttpRoute route,
+        ServiceId newOwner)
     {
-        var removed = GatewayOptions.RoutesOf(old.Spec).ExceptBy(NamesOf(next), GatewayOptions.NameOf);
-        var kept = removed.Where(route => isPruned || stackRoutes.Contains(GatewayOptions.NameOf(route))).ToList();
+        var currentRoute = MatchingNames(route) // the gateway uses the first of these that is served
+            .FirstOrDefault(name => servedBy.Contains(name) || IsServedOutsideStack(name));
+        if (currentRoute is null || servedBy[currentRoute].Contains(newOwner))
+            return false; // no service gets these requests, or the new owner gets them already
+        var isSameRoute = currentRoute == GatewayOptions.NameOf(route);
+        // Only this stack's services keep serving a route that they lose. A broader route must outlast the deployment.
+        return isSameRoute ? servedBy.Contains(currentRoute) : OwnerOf(after, currentRoute) is not null;
+
+        // Another stack's service is ignored while it has pending routes, as this route may be one of them.
+        bool IsServedOutsideStack(string name) => OwnerOf(before, name) is { PendingRoutes.IsEmpty: true };
+    }
+
+    /// <summary>The routes that the old owner serves until the cutover: those that move within the stack, or all of its
+    /// removed routes if the service is pruned. Null if there are none, and <c>covered</c> is empty too.</summary>
+    private static FormerRoutes? FormerRoutesOf(StateSnapshot before, Service old, ServiceSpec newSpec,
+        HashSet<string> newRouteNames, ImmutableArray<string> covered, bool isPruned)
+    {
+        var removed = GatewayOptions.RoutesOf(old.Spec).ExceptBy(NamesOf(newSpec), GatewayOptions.NameOf);
+        var kept = removed.Where(route => isPruned || newRouteNames.Contains(GatewayOptions.NameOf(route))).ToList();
         if (kept.Count == 0 && covered.IsEmpty)
             return null;
         // A route with port 0 uses an inferred port. If the new spec has no such route, inference ends: store the port.
-        var port = TargetPorts.IsNeeded(next) ? 0 : InferredPortOf(before, old);
+        var port = TargetPorts.IsNeeded(newSpec) ? 0 : InferredPortOf(before, old);
         return new FormerRoutes
         {
             Routes = [.. kept.Select(r => r is { Port: 0, RedirectTo: "" } ? r with { Port = port } : r)],
@@ -74,31 +93,14 @@ public static class RouteCutovers
         .SelectMany(service => NamesOf(service.Spec), (service, name) => (name, service.Id))
         .ToLookup(pair => pair.name, pair => pair.Id, StringComparer.Ordinal);
 
-    /// <summary>By service: the names of the pending routes that one of its routes covers.</summary>
+    /// <summary>By service: the names of the pending routes whose requests it gets through a broader route.</summary>
     private static ILookup<ServiceId, string> CoveredRoutes(
         IEnumerable<HttpRoute> pending, ILookup<string, ServiceId> servedBy) => (
         from route in pending
-        let covering = MatchingNames(route).FirstOrDefault(servedBy.Contains)
-        where covering is not null && covering != GatewayOptions.NameOf(route)
-        from server in servedBy[covering]
-        select (server, route)).ToLookup(pair => pair.server, pair => GatewayOptions.NameOf(pair.route));
-
-    /// <summary>Whether another service gets the route's requests now, and can keep them until the cutover.</summary>
-    /// <param name="servedBy">by route name: the stack's services that serve it before the deployment</param>
-    private static bool NeedsCutover(
-        StateSnapshot before, StateSnapshot after, ILookup<string, ServiceId> servedBy, HttpRoute route,
-        ServiceId newOwner)
-    {
-        // The requests go to the most specific matching route that is served now. Outside this stack, a route counts as
-        // served if its owner waits for no cutover at all.
-        var current = MatchingNames(route).FirstOrDefault(
-            name => servedBy.Contains(name) || OwnerOf(before, name) is { PendingRoutes.IsEmpty: true });
-        if (current is null || servedBy[current].Contains(newOwner))
-            return false;
-        if (current == GatewayOptions.NameOf(route))
-            return servedBy.Contains(current); // only this stack's services keep serving a route that they lose
-        return OwnerOf(after, current) is not null; // a covering route serves nothing once the deployment removes it
-    }
+        let currentRoute = MatchingNames(route).FirstOrDefault(servedBy.Contains)
+        where currentRoute is not null && currentRoute != GatewayOptions.NameOf(route)
+        from service in servedBy[currentRoute]
+        select (service, route)).ToLookup(pair => pair.service, pair => GatewayOptions.NameOf(pair.route));
 
     /// <summary>Whether a route takes requests from another service's shorter path or wildcard host. Outside a
     /// deployment, as with <c>docker stack deploy</c>, it does so before its own tasks are ready.</summary>
@@ -116,15 +118,15 @@ public static class RouteCutovers
         if (service is { PendingRoutes.IsEmpty: true, FormerRoutes: null })
             return spec;
         var former = ServedFormerRoutes(state, service).ToList();
-        var routes = GatewayOptions.RoutesOf(spec).ExceptBy(service.PendingRoutes, GatewayOptions.NameOf).ToList();
+        var ownRoutes = GatewayOptions.RoutesOf(spec).ExceptBy(service.PendingRoutes, GatewayOptions.NameOf).ToList();
         if (former.Count == 0 && !CoversPendingRoute(state, service))
-            return WithRoutes(spec, routes);
+            return WithRoutes(spec, ownRoutes); // the service has no traffic left to hand over
         var labels = spec.Labels.RemoveRange(ProxyLabelsOf(spec).Keys).SetItems(service.FormerRoutes!.Labels);
-        var withOldOptions = spec with { Labels = labels };
-        // A service that still has domains uses its new options, but removed access rules apply until the cutover.
-        return GatewayOptions.Domains.IsSet(spec)
-            ? AccessRules.KeepRemoved(WithRoutes(spec, [.. routes, .. former]), withOldOptions)
-            : WithRoutes(withOldOptions, former);
+        var withOldProxyOptions = spec with { Labels = labels };
+        if (!GatewayOptions.Domains.IsSet(spec)) // it serves only former routes, so their old options apply in full
+            return WithRoutes(withOldProxyOptions, former);
+        // The new options apply, but the access rules that they remove still protect the traffic until the cutover.
+        return AccessRules.KeepRemoved(WithRoutes(spec, [.. ownRoutes, .. former]), withOldProxyOptions);
     }
 
     /// <summary>The stack's next step: clears the pending routes of one ready service, or its former routes.</summary>
@@ -160,7 +162,7 @@ public static class RouteCutovers
         return deadline > now ? new(RolloutStage.Pending, reason, deadline) : new(RolloutStage.Failed, reason);
     }
 
-    /// <summary>The names of the routes that could receive this route's requests, in the gateway's order.</summary>
+    /// <summary>The names of the routes that could receive this route's requests, most specific first.</summary>
     public static IEnumerable<string> MatchingNames(HttpRoute route)
     {
         List<string> hosts = [route.Host];
@@ -182,31 +184,30 @@ public static class RouteCutovers
     private static bool AllTasksListen(ServiceRollout rollout) => rollout.Tasks
         .TrueForAll(task => !task.Status.IsServing || task.Status.Detected is { Listening.IsEmpty: false });
 
-    /// <summary>The former routes that the service still serves. A route with a new owner is served until the cutover.
-    /// An unowned route is served only by a service that has no domains left, such as one awaiting pruning.</summary>
     private static IEnumerable<HttpRoute> ServedFormerRoutes(StateSnapshot state, Service service) =>
         (service.FormerRoutes?.Routes ?? []).Where(route =>
             RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is { } owner
+                // A route with a new owner is served until the cutover.
                 ? owner.Id != service.Id && owner.PendingRoutes.Contains(GatewayOptions.NameOf(route))
+                // An unowned route is served only by a service that has no domains left, such as one awaiting pruning.
                 : !GatewayOptions.Domains.IsSet(service.Spec));
 
     private static bool CoversPendingRoute(StateSnapshot state, Service service) =>
         (service.FormerRoutes?.Covered ?? []).Any(name => OwnerOf(state, name)?.PendingRoutes.Contains(name) == true);
 
-    /// <summary>Clears the former routes, or restores them if the new owner was removed before the cutover.</summary>
-    /// <returns>no changes while a cutover is pending</returns>
+    /// <summary>Clears the former routes once no cutover is pending. If the service still serves all of them then, no
+    /// other service has taken any, as when the new owner was removed. They return to its spec, if valid.</summary>
     private static ImmutableArray<Change> ClearOrRestoreFormer(ReconcileContext context, Service service)
     {
         var (state, former) = (context.State, service.FormerRoutes!);
         var stillServed = ServedFormerRoutes(state, service).ToList();
         var awaitsOwner = stillServed.Exists(route => RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is not null);
         if (awaitsOwner || CoversPendingRoute(state, service))
-            return [];
+            return []; // a cutover is pending
         var cleared = service with { FormerRoutes = null };
         var restored = cleared with { Spec = EffectiveSpec(state, service) };
-        // Any route that is still served has no owner, or the method would have returned above.
-        var areAllUnowned = !former.Routes.IsEmpty && stillServed.Count == former.Routes.Length;
-        return areAllUnowned && RouteAdmission.Check(state, restored) is null
+        var servesAll = !former.Routes.IsEmpty && stillServed.Count == former.Routes.Length;
+        return servesAll && RouteAdmission.Check(state, restored) is null
             ? [.. Revisions.AddNext(state, service, restored, UpdateState.Updating, Revisions.InProgress, context.Now)]
             : [Change.Update(cleared)];
     }

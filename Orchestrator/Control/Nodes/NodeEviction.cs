@@ -17,7 +17,7 @@ public static class NodeEviction
     {
         if (MayStillRun(plan.State, task)) // its replacement would be a second instance
             return false;
-        if (task.PinnedNode is null && IsDueForRescheduling(plan, task)) // a movable task on a lost node
+        if (task.PinnedNode is null && IsNodeLost(plan.State, task) && IsDueForRescheduling(plan, task))
             return true;
         // A drain evicts the task unless one of three rules delays that. They follow below, in this order.
         return IsDrained(plan.State, task)
@@ -38,11 +38,9 @@ public static class NodeEviction
         return isUnfenced && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task));
     }
 
-    /// <summary>The node is removed, or has been down for longer than the rescheduling delay.</summary>
+    /// <summary>The lost node is removed, or has been down for longer than the rescheduling delay.</summary>
     private static bool IsDueForRescheduling(TaskPlan plan, ServiceTask task)
     {
-        if (!IsNodeLost(plan.State, task))
-            return false;
         if (plan.State.Node(task.NodeId!.Value) is not { } node
             || plan.State.Service(task.ServiceId) is not { } service)
             return true;
@@ -75,8 +73,8 @@ public static class NodeEviction
         return eviction.IsGraceful && !plan.IsDue(deadline);
     }
 
-    /// <summary>Rule 3: a protected task stays until its disruption budget allows the stop. Its local data cannot move,
-    /// so it would be down for the whole drain. Only a drain deadline set by the user overrides this.</summary>
+    /// <summary>Rule 3: a task that must stay available but has immovable data would be down for the whole drain. So it
+    /// is protected: it stays until its disruption budget allows the stop, or a user-set deadline passes.</summary>
     internal static bool WaitsForBudget(TaskPlan plan, ServiceTask task)
     {
         var state = plan.State;
@@ -99,18 +97,16 @@ public static class NodeEviction
             return true; // the task or a dependent task is restoring a database dump
         ServiceTask[] stoppedTogether = [.. DisruptionCheck.WithDependents(state, [task])];
         var mustStayAvailable = stoppedTogether.Any(t => DisruptionCheck.HasBudget(state, t) || IsDatabaseReplica(t));
-        return mustStayAvailable && stoppedTogether.Any(HasImmovableData);
+        return mustStayAvailable && stoppedTogether.Any(t => VolumeFailover.IsPinnedByData(state, t));
 
         bool IsDatabaseReplica(ServiceTask member) =>
             state.Service(member.ServiceId) is { } service && !DatabasePeers.OthersOf(state, service).IsEmpty;
-
-        bool HasImmovableData(ServiceTask member) => VolumeFailover.IsPinnedByData(state, member);
     }
 
-    /// <summary>Whether the task depends on a protected task, so that the two stop together. A global service's task
-    /// does not count as a dependency of other kinds of tasks, because it stops after them (rule 1).</summary>
+    /// <summary>Whether the task depends on a protected task that has not been told to stop yet.</summary>
     private static bool HasProtectedDependency(StateSnapshot state, ServiceTask task) =>
         DisruptionCheck.WithDependencies(state, task).Skip(1) // the first is the task itself
+            // By rule 1, a global task waits for the non-global tasks. So those must not wait for it in turn.
             .Where(dependency => IsOfGlobalService(task) || !IsOfGlobalService(dependency))
             .Any(dependency => !ReservationTable.IsStopping(dependency) && IsProtectedFromDrain(state, dependency));
 
@@ -120,7 +116,7 @@ public static class NodeEviction
 
     private static bool IsOfGlobalService(ServiceTask task) => task.PinnedNode is not null && !IsOfJob(task);
 
-    private static bool IsOfJob(ServiceTask task) => task.Run != 0;
+    private static bool IsOfJob(ServiceTask task) => task.Run != 0; // only jobs have run numbers, starting at 1
 
     /// <summary>A global task's node accepts no new tasks: it is paused, full, unreachable or removed.</summary>
     public static bool IsNodeBlocked(StateSnapshot state, ServiceTask task) =>

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Volumes;
 /// is active while tasks may mount it, and stale once another copy has replaced it.</remarks>
 public static class CurrentCopies
 {
-    /// <summary>The current copies: the active bound copy, or else the active per-node copies. May be empty.</summary>
+    /// <summary>The copies that hold the current data: the bound copy, or else all active ones. May be empty.</summary>
     public static Volume[] Of(StateSnapshot state, string name)
     {
         var active = CopiesOf(state, name).Where(copy => copy.IsActive).ToArray();
@@ -24,7 +24,8 @@ public static class CurrentCopies
         // After a cluster restore, the state may lack copies until the nodes have reported their volumes.
         if (PendingReports.IsReportPending(state.Node(node)))
             return resolved with { Rejection = PendingReports.WaitMessage(state.Node(node)!) };
-        var waitReason = new PendingReports(state, now: default).ReasonToWait(name, failsOver: false); // null if none
+        // Not null while another node may still report a newer copy. Unlike a task, "docker run" has no failover.
+        var waitReason = new PendingReports(state, now: default).ReasonToWait(name, failsOver: false);
         if (Array.Find(copies, copy => copy.IsActive && copy.NodeId == node) is { } own)
             return resolved with { EngineName = own.EngineName, Rejection = waitReason ?? RejectionFor(state, own) };
         return resolved with { Rejection = RejectionWithoutCopy(state, node, name, copies, waitReason) };
@@ -34,23 +35,23 @@ public static class CurrentCopies
     private static string RejectionWithoutCopy(
         StateSnapshot state, NodeId node, string name, Volume[] copies, string? waitReason)
     {
-        var wouldMountStaleCopy = copies.Any(copy => copy.NodeId == node && copy.EngineName == name);
+        var hasInactiveCopy = copies.Any(copy => copy.NodeId == node && copy.EngineName == name); // Docker would use it
         var dockerVolume = state.Node(node)?.Description.Volumes?.Find(name);
-        if (!wouldMountStaleCopy && dockerVolume is { Id.Length: 0, Identity: null }) // it has no swarmnet metadata
+        var isUnmanaged = dockerVolume is { Id.Length: 0, Identity: null }; // no swarmnet ID label, no metadata file
+        if (isUnmanaged && !hasInactiveCopy)
             return ""; // the user created this volume directly in Docker, so it is not one of the copies
         if (copies.Length == 0)
             return waitReason ?? ""; // Docker would create it empty, but a node yet to report may have the data
         return Of(state, name) switch
         {
-            [{ IsPerNode: true }, ..] when !wouldMountStaleCopy => "", // each node may have its own copy
+            [{ IsPerNode: true }, ..] when !hasInactiveCopy => "", // each node may have its own copy
             [var first, ..] => $"the current copy of volume {name} is on node {first.Hostname}",
             _ => $"volume {name} has no current copy: start its service, or return to a stale copy with "
                 + $"swarmnet volume reset --node {copies[0].Hostname} {EngineNames.Arguments(name)}",
         };
     }
 
-    /// <returns>a warning if the node lacks the <c>DataSafety</c> capability of version 0.4, so that <c>docker run</c>
-    /// would mount a stale copy; otherwise null</returns>
+    /// <returns>a warning if the node predates version 0.4, and so would mount a stale copy; otherwise null</returns>
     public static string? OlderNodeWarning(Node? node, string name) =>
         node?.Description is { RunsContainers: true } host && !host.Capabilities.HasFlag(AgentCapabilities.DataSafety)
             ? $"node {host.Hostname} runs an older version of swarmnet, so docker run -v {name} there will not mount "
@@ -63,10 +64,10 @@ public static class CurrentCopies
             return $"{VolumeLocks.ReasonOf(copy)}: try again when that has finished";
         var inventory = state.Node(copy.NodeId)?.Description.Volumes;
         var reference = VolumeReference.To(copy);
-        if (reference.IsSuperseded(inventory?.Find(copy.EngineName)))
+        if (reference.IsSuperseded(inventory?.Find(copy.EngineName))) // the node knows that the copy was replaced
             return $"volume {copy.Name} has a newer copy: {reference.SupersededAdvice(copy.Hostname)}";
         // The engine would silently recreate a deleted volume without its data.
-        return IsDeleted(state, copy)
+        return WasDeletedInDocker(state, copy)
             ? $"volume {copy.Name} is missing: {VolumeAdvice.Lost(EngineNames.Arguments(copy.Name))}"
             : "";
     }
@@ -74,10 +75,10 @@ public static class CurrentCopies
     /// <summary>Omits the copies that were deleted through Docker and that no service needs.</summary>
     private static IEnumerable<Volume> CopiesOf(StateSnapshot state, string name) =>
         state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value)
-            .Where(copy => !IsDeleted(state, copy) || new InUse(state).Volumes.ServicesOf(copy).Any());
+            .Where(copy => !WasDeletedInDocker(state, copy) || new InUse(state).Volumes.ServicesOf(copy).Any());
 
     /// <summary>Whether swarmnet has created and labeled the Docker volume, but the node no longer has it.</summary>
-    private static bool IsDeleted(StateSnapshot state, Volume copy) =>
+    private static bool WasDeletedInDocker(StateSnapshot state, Volume copy) =>
         copy.IsLabelled && new VolumeUsers(state).IsMissing(copy)
         && state.Node(copy.NodeId)!.Description.Volumes?.Find(copy.EngineName) is null;
 }

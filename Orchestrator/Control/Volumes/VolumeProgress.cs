@@ -8,7 +8,6 @@ namespace Orchestrator.Control.Volumes;
 /// transaction that stores the statuses, as an ended task may be deleted before a controller sees it. Pure.</summary>
 public static class VolumeProgress
 {
-    /// <param name="reported">tasks with their new statuses</param>
     public static IEnumerable<Change> After(StateSnapshot state, IEnumerable<ServiceTask> reported, DateTimeOffset now)
     {
         if (state.Format < Formats.Volumes)
@@ -18,7 +17,8 @@ public static class VolumeProgress
         foreach (var task in reported)
             foreach (var mount in VolumeMounts.Of(state, task))
                 ApplyStatus(state, volumes, task, mount, neverCreated);
-        // A backup, restore or move locks a volume and stops its tasks. The lock is broken if one of them resumes.
+        // A backup, restore or move locks a volume and suspends its tasks. If a node resumes one of them early, the
+        // data may have changed, so the lock is marked as broken.
         var resumed = reported.Where(Suspensions.HasResumed);
         foreach (var copy in resumed.SelectMany(task => Suspensions.CopiesOf(state, task)))
             if (volumes.ActiveOn(copy.Name, copy.NodeId) is { Lock: { StopsTasks: true, IsBroken: false } held } locked)
@@ -45,7 +45,8 @@ public static class VolumeProgress
             CompleteFailover(state, volumes, copy, replica);
         if (copy.IsCreated || DumpLoads.IsLoading(copy) || !IsRejectedOrShutDown(task))
             return; // the Docker volume exists, a database dump is being loaded into it, or the task may yet create it
-        // Delete the record if all its tasks ended without creating it. Otherwise a wrong image would pin the service.
+        // Delete the record if all its tasks ended without creating the volume, as after a failed image pull.
+        // The record would otherwise pin the service to this node, although the node has no data.
         neverCreated.Add(task.Id);
         if (VolumeMounts.TasksOn(state, copy).All(t => neverCreated.Contains(t.Id) || IsRejectedOrShutDown(t)))
             volumes.Delete(copy);
@@ -63,12 +64,12 @@ public static class VolumeProgress
     {
         if (volumes.OfSlot(target.Name, replica) is { } source)
         {
-            // A volume has either one bound copy, which all its tasks mount, or independent per-node copies. When the
-            // last replica of an existing service leaves a bound copy, it becomes stale and the target becomes bound.
+            // A volume has either one bound copy, which all its tasks mount, or independent per-node copies.
+            // Once no replica of an existing service remains on a bound source, the target takes over that role.
             var remaining = source.Slots.Remove(replica);
             var isReplaced = source.IsBound && !remaining.Any(other => HasService(state.In(source.Namespace), other));
             volumes.Put(source with { Slots = isReplaced ? [] : remaining, IsStale = isReplaced });
-            target = target with { IsPerNode = target.IsPerNode && !isReplaced };
+            target = target with { IsPerNode = target.IsPerNode && !isReplaced }; // false makes it the bound copy
         }
         volumes.Put(target with { Slots = target.Slots.Add(replica) });
     }

@@ -21,7 +21,8 @@ internal static class IdleProgram
         var program = PauseProgram.For(RuntimeInformation.OSArchitecture)
             ?? throw new RuntimeException(RuntimeFailure.Rejected, $"{OneOffLabels.Feature} needs x86-64 or arm64");
         var programFolder = files.PrepareProgram(task, ProgramPath, program);
-        // The program is stored as a config. It is mounted as an upload instead, and must not be listed twice.
+        // A folder's Files are its Secrets, Configs and Uploads, and the program is this folder's only config.
+        // Only Uploads may lie outside their folder, so the program is moved there to join the client's files.
         var folder = mounted ?? programFolder with { Configs = [] };
         folder = folder with { Uploads = [.. mounted?.Uploads ?? [], .. programFolder.Files] };
         return (container with { Command = [ProgramPath], Args = [] }, folder.DetectNoExec()); // detects a noexec mount

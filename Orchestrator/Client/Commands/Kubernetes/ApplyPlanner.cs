@@ -8,16 +8,15 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>Computes the changes of an <c>apply</c> or <c>delete</c> in one namespace. It translates the stored
 /// Kubernetes objects into the stack "applied" twice: as they are before the command, and after it. Pure.</summary>
-/// <remarks>A target is an object that the command applies or deletes. Targets are sent in full. Any other object gets
-/// a three-way merge: the difference between the two translations is applied to its live spec.
-/// An origin is the <c>Kind/name</c> of the object from which a service, secret or config was translated.
-/// Secrets and configs are both called files. <c>ServiceNames</c> and <c>Names</c> are Kubernetes Services.</remarks>
+/// <remarks>The objects that the command names are sent in full. Any other object gets a three-way merge: the
+/// difference between the two translations is applied to its live spec. Each translated service, secret and config has
+/// an origin label with the <c>Kind/name</c> of its Kubernetes object.</remarks>
 internal sealed class ApplyPlanner
 {
     private readonly StackState _live;
     private readonly AppliedPlan _before;
     private readonly AppliedPlan _after;
-    private readonly HashSet<string> _targets;
+    private readonly HashSet<string> _inCommand; // the origins of the objects that the command applies or deletes
     private readonly IReadOnlyCollection<string> _deletedOrigins;
     private readonly Func<Manifest?, AppliedPlan> _translateAfterWithout;
 
@@ -26,14 +25,14 @@ internal sealed class ApplyPlanner
         string ns, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deletedOrigins)
     {
         (_live, _deletedOrigins) = (state, deletedOrigins);
-        _targets = [.. given.Select(obj => KubeName.Of(obj).Origin), .. deletedOrigins];
+        _inCommand = [.. given.Select(obj => KubeName.Of(obj).Origin), .. deletedOrigins];
         var stored = StoredObject.In(state); // the manifests of earlier commands
         var external = ExistingObjects.In(ns, state, StackNames.Applied); // usable objects from outside this stack
         _before = AppliedPlan.Of(ns, stored, incoming: [], maySkip: _ => true, external, state.Gateway);
         // A stored workload is orphaned if another command has removed its service. It must not be created again.
         Orphaned = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
             .Select(service => StackNames.OriginOf(service.Spec.Labels)).OfType<string>().ToImmutableHashSet();
-        var kept = stored.Where(obj => !_targets.Contains(obj.Origin) && !Orphaned.Contains(obj.Origin));
+        var kept = stored.Where(obj => !_inCommand.Contains(obj.Origin) && !Orphaned.Contains(obj.Origin));
         // An object that was already invalid is skipped. An object that this command makes invalid is an error.
         _translateAfterWithout = omitted => AppliedPlan.Of(
             ns, kept, incoming: [.. given.Where(obj => obj != omitted)], maySkip: _before.Invalid.ContainsKey,
@@ -46,8 +45,8 @@ internal sealed class ApplyPlanner
 
     public StackPlan Plan { get; }
 
-    /// <summary>The quota update, in which -1 removes a limit; null unless a ResourceQuota is a target.</summary>
-    public QuotaDto? Quota => !_targets.Any(origin => KubeName.OfOrigin(origin)?.Kind == KubeKind.ResourceQuota)
+    /// <summary>The quota update, in which -1 removes a limit; null unless the command names a ResourceQuota.</summary>
+    public QuotaDto? Quota => !_inCommand.Any(origin => KubeName.OfOrigin(origin)?.Kind == KubeKind.ResourceQuota)
         ? null
         : new QuotaDto
         {
@@ -72,9 +71,9 @@ internal sealed class ApplyPlanner
             yield return new(error.Location, $"ignored until it is applied again or deleted: {error.Text}", false);
     }
 
-    /// <summary>Workloads that are not targets, but would lose a volume or host path that they mount now.</summary>
+    /// <summary>Workloads outside the command that would lose a volume or host path that they mount now.</summary>
     public IEnumerable<ServiceSpecDto> StorageChanges => Plan.Services.Select(service => service.Spec)
-        .Where(spec => !IsTarget(spec.Labels)
+        .Where(spec => !InCommand(spec.Labels)
             && MountSourcesOf(LiveService(spec.Name)!.Spec).Except(MountSourcesOf(spec)).Any());
 
     /// <summary>Invalid stored NetworkPolicies, without which a workload would accept every caller.</summary>
@@ -106,24 +105,24 @@ internal sealed class ApplyPlanner
         return changes with
         {
             Removed = changes.Removed.RemoveAll(
-                service => !IsTarget(service.Spec.Labels) && ServiceBefore(service.Spec.Name) is null),
+                service => !InCommand(service.Spec.Labels) && ServiceBefore(service.Spec.Name) is null),
             RemovedNames = changes.RemovedNames.RemoveAll(
-                service => !IsTarget(service.Spec.Labels) && KubeServiceBefore(service.Spec.Name) is null),
-            RemovedBackups = changes.RemovedBackups.RemoveAll(policy =>
-                !_before.Stack.Backups.Any(old => old.Policy.Volume == policy.Volume && _targets.Contains(old.Origin))),
-            RemovedSecrets = FilesToRemove(changes.RemovedSecrets, state.Secrets),
-            RemovedConfigs = FilesToRemove(changes.RemovedConfigs, state.Configs),
+                kubeService => !InCommand(kubeService.Spec.Labels) && KubeServiceBefore(kubeService.Spec.Name) is null),
+            RemovedBackups = changes.RemovedBackups.RemoveAll(policy => !_before.Stack.Backups.Any(
+                old => old.Policy.Volume == policy.Volume && _inCommand.Contains(old.Origin))),
+            RemovedSecrets = SecretsOrConfigsToRemove(changes.RemovedSecrets, state.Secrets),
+            RemovedConfigs = SecretsOrConfigsToRemove(changes.RemovedConfigs, state.Configs),
         };
     }
 
-    /// <summary>Limits pruning to the files of targets, because the translation may omit the files of other Secrets and
-    /// ConfigMaps. All files of a deleted object are removed, even if a workload still refers to its keys.</summary>
-    private ImmutableArray<TaskFileDto> FilesToRemove(
+    /// <summary>Prunes only the Secrets and ConfigMaps that the command names, as the translation may omit others.
+    /// A deleted object is removed completely, even if a workload still refers to its keys.</summary>
+    private ImmutableArray<TaskFileDto> SecretsOrConfigsToRemove(
         ImmutableArray<TaskFileDto> pruned, IReadOnlyList<TaskFileDto> existing) =>
-        [.. pruned.Where(file => IsTarget(file.Spec.Labels)).Union(existing.Where(BelongsToDeletedObject))];
+        [.. pruned.Where(item => InCommand(item.Spec.Labels)).Union(existing.Where(BelongsToDeletedObject))];
 
-    private bool BelongsToDeletedObject(TaskFileDto file) => StackNames.Of(file.Spec.Labels) == StackNames.Applied
-        && _deletedOrigins.Contains(StackNames.OriginOf(file.Spec.Labels));
+    private bool BelongsToDeletedObject(TaskFileDto item) => StackNames.Of(item.Spec.Labels) == StackNames.Applied
+        && _deletedOrigins.Contains(StackNames.OriginOf(item.Spec.Labels));
 
     private static IEnumerable<string?> MountSourcesOf(ServiceSpecDto spec) => spec.Mounts()
         .Where(mount => mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver)
@@ -137,47 +136,47 @@ internal sealed class ApplyPlanner
         {
             Services = services,
             ServiceNames = kubeServices,
-            Backups = _after.Stack.Backups.RemoveAll(backup => !_targets.Contains(backup.Origin)),
+            Backups = _after.Stack.Backups.RemoveAll(backup => !_inCommand.Contains(backup.Origin)),
             Networks = services.IsEmpty && kubeServices.IsEmpty ? [] : _after.Stack.Networks,
-            Secrets = FilesToSend(
+            Secrets = SecretsOrConfigsToSend(
                 _after.Stack.Secrets, services, spec => spec.SecretNames(), SpecContainers.UsesSecret),
-            Configs = FilesToSend( // a config is also in use as the gateway's error or maintenance page
+            Configs = SecretsOrConfigsToSend( // a config is also in use as the gateway's error or maintenance page
                 _after.Stack.Configs, services, spec => spec.ConfigNames(), SpecContainers.UsesGatewayPage),
         };
     }
 
     private PlannedService? ToSendOrNull(PlannedService service)
     {
-        if (IsTarget(service.Spec.Labels))
+        if (InCommand(service.Spec.Labels))
             return service;
         var before = ServiceBefore(service.Spec.Name);
         // Never create a service from a stored object alone: a user with fewer permissions may have written it.
         return before is not null && LiveService(service.Spec.Name) is { } live ? Merge(service, before, live) : null;
     }
 
-    /// <summary>Merges the change between the translations into the live spec; null if nothing changes.</summary>
-    private PlannedService? Merge(PlannedService service, PlannedService before, ServiceDto live)
+    /// <summary>Applies the change between the two translations to the live spec; null if nothing changes.</summary>
+    private PlannedService? Merge(PlannedService after, PlannedService before, ServiceDto live)
     {
         // A job keeps its template, because a new one would run it again.
-        var after = IsOneTimeJob(live) ? service.Spec with { TaskTemplate = before.Spec.TaskTemplate } : service.Spec;
-        // A mode without a replica count makes the diff keep the live count, but raise it to the autoscaler's minimum.
-        var raisesMinReplicas = after.Mode is { Replicated.Replicas: null }
-            && service.MinReplicas > (before.MinReplicas ?? 0);
+        var newSpec = IsOneTimeJob(live) ? after.Spec with { TaskTemplate = before.Spec.TaskTemplate } : after.Spec;
         // If the command applies the autoscaler, compare it with the live service instead of the stored autoscaler.
-        var baseline = HasTargetAutoscaler(after) ? WithAutoscalingOf(live.Spec, before.Spec) : before.Spec;
-        if (!raisesMinReplicas && SpecMerge.AreSame(baseline, after))
+        var oldSpec = AppliesAutoscalerOf(newSpec) ? WithAutoscalingOf(live.Spec, before.Spec) : before.Spec;
+        // To enforce a higher MinReplicas, the spec must be sent without a replica count.
+        var raisesMinReplicas = newSpec.Mode is { Replicated.Replicas: null }
+            && after.MinReplicas > (before.MinReplicas ?? 0);
+        if (!raisesMinReplicas && SpecMerge.AreSame(oldSpec, newSpec))
             return null;
-        var merged = SpecMerge.ApplyChanges(live.Spec, baseline, after);
-        return service with { Spec = raisesMinReplicas ? merged with { Mode = after.Mode } : merged };
+        var merged = SpecMerge.ApplyChanges(live.Spec, oldSpec, newSpec);
+        return after with { Spec = raisesMinReplicas ? merged with { Mode = newSpec.Mode } : merged };
     }
 
     private static bool IsOneTimeJob(ServiceDto service) =>
         service.Spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null }
         && new KubeWorkload(service).Name.Kind != KubeKind.CronJob;
 
-    private bool HasTargetAutoscaler(ServiceSpecDto spec) =>
+    private bool AppliesAutoscalerOf(ServiceSpecDto spec) =>
         spec.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler) is { } autoscaler
-        && _targets.Contains(new KubeName(KubeKind.Autoscaler, autoscaler).Origin);
+        && _inCommand.Contains(new KubeName(KubeKind.Autoscaler, autoscaler).Origin);
 
     private static ServiceSpecDto WithAutoscalingOf(ServiceSpecDto source, ServiceSpecDto spec) => spec with
     {
@@ -188,34 +187,34 @@ internal sealed class ApplyPlanner
     private static bool IsAutoscaleLabel(string label) => label == ManifestLabels.Autoscaler
         || label == AutoscaleOptions.Policy.Label || label == AutoscaleOptions.Query.Label;
 
-    /// <summary>A Kubernetes Service is sent if it is a target, is new, or has changed and still exists.</summary>
-    private bool ShouldSend(ServiceNameSpecDto spec) => IsTarget(spec.Labels)
+    /// <summary>Sends a Kubernetes Service that is in the command, is new, or has changed and still exists.</summary>
+    private bool ShouldSend(ServiceNameSpecDto spec) => InCommand(spec.Labels)
         || KubeServiceBefore(spec.Name) is not { } before
         || (!ServiceNameRules.AreSame(before, spec) && _live.Names.Any(live => live.Spec.Name == spec.Name));
 
-    /// <summary>Files of targets are sent in full. Other files that the services use are only referenced.</summary>
-    private ImmutableArray<PlannedFile> FilesToSend(
+    /// <summary>Sends the data of the objects that the command names. Others in use are only referenced.</summary>
+    private ImmutableArray<PlannedFile> SecretsOrConfigsToSend(
         ImmutableArray<PlannedFile> planned, ImmutableArray<PlannedService> services,
-        Func<ServiceSpecDto, IEnumerable<string>> mountedFilesOf, Func<ServiceSpecDto, string, bool> usesFile)
+        Func<ServiceSpecDto, IEnumerable<string>> mountedNamesOf, Func<ServiceSpecDto, string, bool> uses)
     {
-        // A spec that was merged with the live service may refer to files that are in neither translation.
+        // A spec that was merged with the live service may mount secrets or configs that are in neither translation.
         var references = services.SelectMany(
-            service => mountedFilesOf(service.Spec),
+            service => mountedNamesOf(service.Spec),
             (service, name) => new PlannedFile(name, Request: null, service.Location)).ToList();
-        var names = references.Select(file => file.Name).ToHashSet(StringComparer.Ordinal);
-        var needed = planned.Where(file => IsTarget(file.Request?.Labels) || IsInUse(file.Name))
-            .Select(file => IsTarget(file.Request?.Labels) ? file : file with { Request = null });
-        return [.. needed.UnionBy(references, file => file.Name)];
+        var mountedNames = references.Select(item => item.Name).ToHashSet(StringComparer.Ordinal);
+        var needed = planned.Where(item => InCommand(item.Request?.Labels) || IsInUse(item.Name))
+            .Select(item => InCommand(item.Request?.Labels) ? item : item with { Request = null });
+        return [.. needed.UnionBy(references, item => item.Name)];
 
-        bool IsInUse(string file) => names.Contains(file) || services.Any(service => usesFile(service.Spec, file));
+        bool IsInUse(string name) => mountedNames.Contains(name) || services.Any(service => uses(service.Spec, name));
     }
 
     /// <returns>the new limit; -1 if the command removes the limit; null if neither translation has one</returns>
     private long? LimitUpdate(Func<QuotaDto, long?> limitOf) =>
         limitOf(_after.Quota ?? new()) ?? (limitOf(_before.Quota ?? new()) is null ? null : -1);
 
-    private bool IsTarget(IReadOnlyDictionary<string, string>? labels) =>
-        StackNames.OriginOf(labels) is { } origin && _targets.Contains(origin);
+    private bool InCommand(IReadOnlyDictionary<string, string>? labels) =>
+        StackNames.OriginOf(labels) is { } origin && _inCommand.Contains(origin);
 
     private PlannedService? ServiceBefore(string? name) =>
         _before.Stack.Services.FirstOrDefault(service => service.Spec.Name == name);

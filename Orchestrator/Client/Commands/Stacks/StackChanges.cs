@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>The diff between a deployed stack and its desired state, the <see cref="StackPlan"/>. The lists of secrets,
 /// configs, services and Kubernetes Services also include the objects that do not change. The <c>Current</c> of a
-/// change is null if its object does not exist yet. Types with "File" in their name are secrets or configs.</summary>
+/// change is null if its object does not exist yet.</summary>
 internal sealed record StackChanges
 {
     /// <summary>The networks to create. Existing networks cannot be changed.</summary>
@@ -20,7 +20,7 @@ internal sealed record StackChanges
 
     public ImmutableArray<ServiceChange> Services { get; init; } = [];
 
-    /// <summary>The Kubernetes Services, which the API calls service names.</summary>
+    /// <summary>The Kubernetes Services.</summary>
     public ImmutableArray<ServiceNameChange> Names { get; init; } = [];
 
     /// <summary>Only the backup policies that change.</summary>
@@ -31,7 +31,6 @@ internal sealed record StackChanges
 
     public ImmutableArray<BackupPolicyDto> RemovedBackups { get; init; } = [];
 
-    /// <summary>Services that are no longer in the plan.</summary>
     public ImmutableArray<ServiceDto> Removed { get; init; } = [];
 
     public ImmutableArray<ServiceNameDto> RemovedNames { get; init; } = [];
@@ -47,6 +46,7 @@ internal sealed record StackChanges
     /// <summary>The folder of the first Compose file.</summary>
     public string Folder { get; init; } = "/";
 
+    /// <summary>The bind mount sources in the project folder. Maps each absolute path to the relative one.</summary>
     public ImmutableSortedDictionary<string, string> ProjectPaths { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
@@ -54,6 +54,7 @@ internal sealed record StackChanges
     public IReadOnlyDictionary<string, IReadOnlyList<string>> AbsolutePaths { get; init; } =
         ImmutableDictionary<string, IReadOnlyList<string>>.Empty;
 
+    /// <summary>The volumes that start with a copy of the client's local files.</summary>
     public ImmutableHashSet<string> PopulatedVolumes { get; init; } = [];
 
     public bool IsEmpty => Networks.IsEmpty && Removed.IsEmpty && Services.All(change => !change.IsChange)
@@ -61,40 +62,30 @@ internal sealed record StackChanges
         && Names.All(change => !change.IsChange) && RemovedNames.IsEmpty && RemovedSecrets.IsEmpty
         && RemovedConfigs.IsEmpty && Backups.IsEmpty && RemovedBackups.IsEmpty;
 
-    /// <param name="prunes">also remove the objects that are no longer in the plan</param>
     public static StackChanges Diff(StackPlan plan, StackState state, bool prunes)
     {
         var existing = state.Services.Where(service => StackNames.Of(service) == plan.Name)
             .ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
         var networks = state.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
         var policies = (state.Backups ?? []).ToDictionary(policy => policy.Volume, StringComparer.Ordinal);
+        var newNetworks = plan.Networks.Where(item => item.Request is { } request && !networks.Contains(request.Name!))
+            // The network that a namespace's stacks share gets a label that allows its later removal.
+            .Select(item => item.IsShared ? NamespaceNetworks.WithLabel(item.Request!) : item.Request!);
+        var serviceChanges = plan.Services.Select(service =>
+            ChangeOf(service, existing.GetValueOrDefault(service.Spec.Name ?? ""), plan.IsFromManifests));
+        var kubeServiceChanges = plan.ServiceNames.Select(desired => new ServiceNameChange(
+            desired.Spec, state.Names.FirstOrDefault(current => current.Spec.Name == desired.Spec.Name)));
+        var backupChanges = plan.Backups.Select(backup =>
+            new BackupPolicyChange(backup.Policy, policies.GetValueOrDefault(backup.Policy.Volume), backup.Location));
         var changes = new StackChanges
         {
-            Networks =
-            [
-                .. plan.Networks.Where(network => network.Request is { } request && !networks.Contains(request.Name!))
-                    // The network that a namespace's stacks share gets a label that allows its later removal.
-                    .Select(item => item.IsShared ? NamespaceNetworks.WithLabel(item.Request!) : item.Request!),
-            ],
+            Networks = [.. newNetworks],
             Secrets = DiffData(plan.Secrets, state.Secrets, (_, spec) => !state.ChangedSecrets.Contains(spec.Name!)),
             Configs = DiffData(plan.Configs, state.Configs, (current, desired) =>
                 (current.Spec.Data ?? default).Span.SequenceEqual((desired.Data ?? default).Span)),
-            Services =
-            [
-                .. plan.Services.Select(service =>
-                    ChangeOf(service, existing.GetValueOrDefault(service.Spec.Name ?? ""), plan.IsFromManifests)),
-            ],
-            Names =
-            [
-                .. plan.ServiceNames.Select(desired => new ServiceNameChange(
-                    desired.Spec, state.Names.FirstOrDefault(current => current.Spec.Name == desired.Spec.Name))),
-            ],
-            Backups =
-            [
-                .. plan.Backups.Select(backup => new BackupPolicyChange(
-                        backup.Policy, policies.GetValueOrDefault(backup.Policy.Volume), backup.Location))
-                    .Where(change => change.IsChange),
-            ],
+            Services = [.. serviceChanges],
+            Names = [.. kubeServiceChanges],
+            Backups = [.. backupChanges.Where(change => change.IsChange)],
             UndeclaredBackups = UndeclaredPolicies(plan, state),
             Folder = plan.Folder,
             ProjectPaths = plan.ProjectPaths,
@@ -105,17 +96,17 @@ internal sealed record StackChanges
         return prunes ? changes.WithPruning(plan, state) : changes;
     }
 
-    /// <summary>Also removes everything of the stack that the plan does not have.</summary>
     public StackChanges WithPruning(StackPlan plan, StackState state)
     {
         // As in Docker Compose, the services of a disabled profile are not orphans.
         var services = plan.Services.Select(service => service.Spec.Name).Concat(plan.DisabledServices)
             .ToHashSet(StringComparer.Ordinal);
-        var names = plan.ServiceNames.Select(name => name.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        var kubeServices = plan.ServiceNames.Select(service => service.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return this with
         {
             Removed = [.. state.Services.Where(old => IsInStack(old.Spec.Labels) && !services.Contains(old.Spec.Name))],
-            RemovedNames = [.. state.Names.Where(old => IsInStack(old.Spec.Labels) && !names.Contains(old.Spec.Name))],
+            RemovedNames =
+                [.. state.Names.Where(old => IsInStack(old.Spec.Labels) && !kubeServices.Contains(old.Spec.Name))],
             RemovedSecrets = PrunedSecretsOrConfigs(plan.Secrets, state.Secrets),
             RemovedConfigs = PrunedSecretsOrConfigs(plan.Configs, state.Configs),
             RemovedBackups = UndeclaredPolicies(plan, state),
@@ -129,14 +120,14 @@ internal sealed record StackChanges
         ImmutableArray<TaskFileDto> PrunedSecretsOrConfigs(
             ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing) =>
         [
-            .. existing.Where(file => plan.IsFromManifests && IsInStack(file.Spec.Labels)
-                    && StackNames.OriginOf(file.Spec.Labels) is not null)
-                .ExceptBy(planned.Select(file => file.Name), file => file.Spec.Name)
-                .OrderBy(file => file.Spec.Name, StringComparer.Ordinal),
+            .. existing.Where(item => plan.IsFromManifests && IsInStack(item.Spec.Labels)
+                    && StackNames.OriginOf(item.Spec.Labels) is not null)
+                .ExceptBy(planned.Select(item => item.Name), item => item.Spec.Name)
+                .OrderBy(item => item.Spec.Name, StringComparer.Ordinal),
         ];
     }
 
-    /// <summary>The pruned services that must stop first, because another service will write to their data.</summary>
+    /// <summary>Pruned services that must stop first, because another one takes over writing their data.</summary>
     public ImmutableArray<ServiceDto> ReplacedWriters()
     {
         var newWriters = new Core.Model.WriterHandover<ServiceSpecDto>(
@@ -227,7 +218,7 @@ internal enum FileChangeKind
     Label,
 }
 
-/// <param name="Desired">null for an external object, which is left unchanged</param>
+/// <summary>The change to a secret or config. <c>Desired</c> is null for an external one, which stays as is.</summary>
 internal sealed record FileChange(string Name, TaskFileSpecDto? Desired, TaskFileDto? Current, FileChangeKind Kind);
 
 internal sealed record ServiceNameChange(ServiceNameSpecDto Desired, ServiceNameDto? Current)

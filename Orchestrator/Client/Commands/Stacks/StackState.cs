@@ -8,11 +8,12 @@ using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Syntax;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
+using KubeServiceDto = Orchestrator.Contracts.ServiceNameDto;
+using SecretOrConfigDto = Orchestrator.Contracts.TaskFileDto;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>The existing cluster objects that are relevant to a stack. A <see cref="ServiceNameDto"/> is a Kubernetes
-/// Service: a DNS name and ports in front of services. A <see cref="TaskFileDto"/> is a secret or config.</summary>
+/// <summary>The existing cluster objects that are relevant to a stack.</summary>
 internal sealed record StackState
 {
     /// <summary>At least the services with the stack's name prefix. Some may belong to other owners.</summary>
@@ -20,12 +21,12 @@ internal sealed record StackState
 
     public IReadOnlyList<NetworkDto> Networks { get; init; } = [];
 
-    public IReadOnlyList<TaskFileDto> Secrets { get; init; } = [];
+    public IReadOnlyList<SecretOrConfigDto> Secrets { get; init; } = [];
 
-    public IReadOnlyList<TaskFileDto> Configs { get; init; } = [];
+    public IReadOnlyList<SecretOrConfigDto> Configs { get; init; } = [];
 
-    /// <summary>The Kubernetes Services.</summary>
-    public IReadOnlyList<ServiceNameDto> Names { get; init; } = [];
+    /// <summary>The Kubernetes Services. Each is a DNS name with ports, which the API calls a service name.</summary>
+    public IReadOnlyList<KubeServiceDto> Names { get; init; } = [];
 
     /// <summary>Null if the caller or the manager cannot list them.</summary>
     public IReadOnlyList<BackupPolicyDto>? Backups { get; init; } = [];
@@ -48,7 +49,7 @@ internal sealed record StackState
             Secrets = await ListIfPlannedAsync(cli, SecretOrConfigClient.Secret, plan.Secrets, ct),
             Configs = await ListIfPlannedAsync(cli, SecretOrConfigClient.Config, plan.Configs, ct),
             Names = usesPodsOrKubeServices ? await KubeServicesAsync(cli, ct)
-                : prunes ? await TryListNamesAsync(cli, null, ct) : [],
+                : prunes ? await TryListNamesAsync(cli, null, ct) : [], // pruning must also work with an old daemon
         };
         state = await state.CompareSecretsAsync(cli, plan, ct);
         var mayAffectBackups = prunes || !plan.Backups.IsEmpty || state.ChangedSecrets.Count > 0
@@ -88,7 +89,7 @@ internal sealed record StackState
     }
 
     /// <summary>Lists the Kubernetes Services. Empty for a daemon before version 0.3, which lacks them.</summary>
-    public static async Task<IReadOnlyList<ServiceNameDto>> TryListNamesAsync(
+    public static async Task<IReadOnlyList<KubeServiceDto>> TryListNamesAsync(
         Invocation cli, string? filters, CancellationToken ct) => await OptionalCall.TryAsync(
         () => cli.Api.ListVisibleServiceNamesAsync(filters, ct),
         e => LegacyErrors.IsUnknownRoute(e, cli.Address)) ?? [];
@@ -98,17 +99,17 @@ internal sealed record StackState
         "Upgrade swarmnet on all nodes.");
 
     /// <summary>Throws for a daemon before 0.3, which lacks this route and would ignore a service's pod.</summary>
-    private static async Task<IReadOnlyList<ServiceNameDto>> KubeServicesAsync(Invocation cli, CancellationToken ct) =>
+    private static async Task<IReadOnlyList<KubeServiceDto>> KubeServicesAsync(Invocation cli, CancellationToken ct) =>
         await OptionalCall.TryAsync(() => cli.Api.ListServiceNamesAsync(null, ct), LegacyErrors.IsUnknownRoute)
         ?? throw DaemonTooOld(cli);
 
-    private static async Task<IReadOnlyList<TaskFileDto>> ListIfPlannedAsync(
+    private static async Task<IReadOnlyList<SecretOrConfigDto>> ListIfPlannedAsync(
         Invocation cli, ArgumentKind kind, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>
         planned.IsEmpty ? [] : await cli.Api.ListFilesAsync(kind, null, ct);
 
     /// <summary>The API never returns secret data, so this sends a no-op update, which fails for other data.</summary>
     public static async Task<bool> HasSameDataAsync(
-        Invocation cli, TaskFileDto secret, TaskFileSpecDto desired, CancellationToken ct)
+        Invocation cli, SecretOrConfigDto secret, TaskFileSpecDto desired, CancellationToken ct)
     {
         if ((desired.Driver ?? secret.Spec.Driver) is not null)
             return desired.Driver?.Name == secret.Spec.Driver?.Name

@@ -15,15 +15,13 @@ internal sealed class LoadPredictor
     /// <summary>The usage of a younger task may still be rising, and the smoothed usage lags behind it.</summary>
     public static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(30);
 
-    /// <summary>Sorted by task ID.</summary>
-    private readonly List<NewTask> _newTasks = [];
+    private readonly List<NewTask> _newTasks = []; // sorted by task ID
 
     private SortedMap<ServiceTask>? _tasks;
     private NodeSample? _lastInput;
     private int _warmTaskCount;
 
-    /// <summary>In ticks: a task that started no later than this is warm.</summary>
-    private long _warmCutoff = long.MinValue;
+    private long _warmCutoff = long.MinValue; // in ticks: a task that started no later than this is warm
     private LoadVector _hostUsage;
     private LoadVector? _systemUsage;
 
@@ -32,13 +30,13 @@ internal sealed class LoadPredictor
 
     /// <summary>The part of the host's usage that belongs to no task. Requires a sample.</summary>
     public LoadVector SystemUsage => _systemUsage ??= Sample!.Report.Tasks.Aggregate(
-        LoadVector.Of(Sample.Report.Host ?? Sample.Predicted!.Value),
+        LoadVector.Of(Sample.Report.Host ?? SmoothedUsageOf(Sample)!.Value),
         (rest, task) => rest - LoadVector.Of(task.Rates));
 
-    /// <summary>The prediction minus this is the low estimate: based on min(smoothed, latest usage).</summary>
+    /// <summary>How much lower the prediction would be if based on the lesser of smoothed and latest usage.</summary>
     public LoadVector LowMargin { get; private set; }
 
-    /// <summary>The prediction plus this is the high estimate: based on max(smoothed, latest usage).</summary>
+    /// <summary>How much higher the prediction would be if based on the greater of smoothed and latest usage.</summary>
     public LoadVector HighMargin { get; private set; }
 
     /// <summary>The part of the last prediction that is a guess, because those services were never sampled.</summary>
@@ -56,19 +54,19 @@ internal sealed class LoadPredictor
         if (isNewSample)
         {
             (_lastInput, _systemUsage) = (sample, null);
-            Sample = sample?.Predicted is null ? null : sample; // NodeSample.Predicted is the host's smoothed usage
+            Sample = SmoothedUsageOf(sample) is null ? null : sample;
             _warmCutoff = Sample is null ? long.MinValue : Sample.At.UtcTicks - WarmUp.Ticks;
         }
         // Warm tasks stay warm unless the new sample is older or missing.
-        var isNewTaskListCurrent = _tasks is not null && _warmCutoff >= oldWarmCutoff
+        var wasUpdatedIncrementally = _tasks is not null && _warmCutoff >= oldWarmCutoff
             && (ReferenceEquals(_tasks, tasks) || TryUpdateNewTasks(_tasks, tasks, isNewSample));
         _tasks = tasks;
-        if (!isNewTaskListCurrent)
-            RebuildNewTasks(tasks);
-        else if (isNewSample)
-            RemoveWarmTasks();
+        if (wasUpdatedIncrementally && !isNewSample)
+            return true; // the host's usage is still valid, because only new tasks have changed
+        if (wasUpdatedIncrementally)
+            RemoveWarmTasks(); // the new sample has advanced the cutoff
         else
-            return true; // only new tasks have changed, and Predict adds those
+            RebuildNewTasks(tasks);
         ComputeHostUsage(tasks);
         return true;
     }
@@ -81,7 +79,7 @@ internal sealed class LoadPredictor
         {
             if (entry.Estimator != estimator)
             {
-                var average = estimator.Measured(entry.Service); // null if the service was never sampled
+                var average = estimator.Measured(entry.Service); // null if never sampled; Assumed is then a guess
                 (entry.Estimator, entry.HasServiceAverage) = (estimator, average is not null);
                 entry.FullUsage = average ?? estimator.Assumed(entry.Template ??= state.SpecOf(entry.Task).Template);
             }
@@ -93,6 +91,8 @@ internal sealed class LoadPredictor
         Estimated = Sample is null ? default : estimated;
         return used;
     }
+
+    private static UsageRates? SmoothedUsageOf(NodeSample? sample) => sample?.Predicted;
 
     /// <summary>In ticks. Version 0.1 did not record <see cref="ServiceTask.RunningSince"/>.</summary>
     private static long StartOf(ServiceTask task) =>
@@ -124,6 +124,8 @@ internal sealed class LoadPredictor
             if (task is null || !task.Status.State.HoldsResources() || IsWarm(task))
                 return false;
             var index = IndexOfNew(id);
+            // An added entry starts without sampled usage. That is correct for a task that was only just assigned,
+            // and a new sample is about to be matched to all entries anyway.
             if (index >= 0)
                 CollectionsMarshal.AsSpan(_newTasks)[index].Start = StartOf(task);
             else if (old is null && (isNewSample || task.Status.State == TaskState.Assigned))
@@ -157,7 +159,7 @@ internal sealed class LoadPredictor
             foreach (var entry in report.Tasks)
                 if (tasks.GetValueOrDefault(entry.TaskId.Value)?.Status.State.HoldsResources() != true)
                     ended += LoadVector.Of(entry.Rates);
-        var smoothed = LoadVector.Of(Sample.Predicted!.Value);
+        var smoothed = LoadVector.Of(SmoothedUsageOf(Sample)!.Value);
         var latest = report.Host is { } host ? LoadVector.Of(host) : smoothed;
         var (low, high) = (smoothed.AtMost(latest), smoothed.AtLeast(latest));
         // The smoothed usage does not yet include all the usage of new tasks, but the latest sample does.

@@ -1,10 +1,10 @@
 namespace Orchestrator.Control.Scheduling.Sharing;
 
-/// <summary>Places a group of identical tasks that use the network or volumes of another service's tasks, like Docker's
-/// <c>--network container:</c> and <c>--volumes-from</c>.</summary>
-/// <remarks>A dependent task needs a node that runs a task of every dependency, and picks the one with the fewest
-/// dependents. A dependency's task is full at <see cref="Sources.MaxDependents"/>. A node that has only full ones is
-/// rejected while the dependency has unscheduled tasks, because those will make room.</remarks>
+/// <summary>Places a group of identical tasks that each use the network or volumes of a source task in another service,
+/// like Docker's <c>--network container:</c> and <c>--volumes-from</c>.</summary>
+/// <remarks>A task needs a node with a source task for every dependency, and picks the one with the fewest dependents.
+/// A source task is full once it has <see cref="Sources.MaxDependents"/> dependents. A node whose source tasks are all
+/// full is rejected while more source tasks await scheduling, because those will make room.</remarks>
 internal sealed class GroupDependencies
 {
     private readonly ImmutableArray<Sources> _dependencies;
@@ -29,44 +29,43 @@ internal sealed class GroupDependencies
 
     public Sources? FirstUnmet(Candidate candidate)
     {
-        foreach (var dependency in _dependencies)
-            if (dependency.On(candidate).Count == 0 || (dependency.HasUnassigned && IsFull(candidate, dependency)))
-                return dependency;
+        foreach (var sources in _dependencies)
+            if (sources.On(candidate).Count == 0 || (sources.HasUnassigned && AreAllFull(candidate, sources)))
+                return sources;
         return null;
     }
 
-    /// <summary>Whether some dependency has only full tasks on the node.</summary>
     public bool IsFull(Candidate candidate)
     {
-        foreach (var dependency in _dependencies)
-            if (IsFull(candidate, dependency))
+        foreach (var sources in _dependencies)
+            if (AreAllFull(candidate, sources))
                 return true;
         return false;
     }
 
-    /// <summary>The group's tasks per task of the scarcest dependency on the node, rounded down.</summary>
-    /// <param name="tasks">the group's task count on the node</param>
+    /// <summary>Divides the group's task count on the node by the number of source tasks there, for spreading. With
+    /// several dependencies, the one with the fewest source tasks counts.</summary>
     public int Load(Candidate candidate, int tasks)
     {
         if (tasks == 0 || _dependencies.IsEmpty)
             return tasks;
         var fewest = int.MaxValue;
-        foreach (var dependency in _dependencies)
-            fewest = Math.Min(fewest, dependency.On(candidate).Count);
+        foreach (var sources in _dependencies)
+            fewest = Math.Min(fewest, sources.On(candidate).Count);
         return fewest == 0 ? tasks : tasks / fewest;
     }
 
-    /// <summary>Chooses and records one task of each dependency, for the group's next task on the node.</summary>
+    /// <summary>Chooses and records one source task per dependency, for the group's next task on the node.</summary>
     public ImmutableArray<SharedTask> Choose(Candidate candidate)
     {
         if (_dependencies.IsEmpty)
             return [];
         ImmutableArray<SharedTask> chosen =
         [
-            .. _dependencies.Select(dependency => new SharedTask
+            .. _dependencies.Select(sources => new SharedTask
             {
-                Service = dependency.Dependency.Service,
-                TaskId = dependency.On(candidate).MinBy(task => RankOf(task, dependency))!.Id,
+                Service = sources.Dependency.Service, // the service's name or ID, as the spec gives it
+                TaskId = sources.On(candidate).MinBy(task => RankOf(task, sources))!.Id,
             }),
         ];
         CountDependent(chosen);
@@ -75,14 +74,14 @@ internal sealed class GroupDependencies
 
     /// <summary>Lower is better. Avoids tasks that are full, evicted, outdated or failing, in that order.</summary>
     private (bool IsFull, bool IsEvicted, bool IsOutdated, bool IsFailing, int Count, int Slot, string Id) RankOf(
-        ServiceTask task, Sources dependency) => (
-        DependentsOf(task) >= dependency.MaxDependents, task.Eviction is not null,
-        task.Revision != dependency.Service!.TemplateRevision,
+        ServiceTask task, Sources sources) => (
+        DependentsOf(task) >= sources.MaxDependents, task.Eviction is not null,
+        task.Revision != sources.Service!.TemplateRevision,
         task is { Restart.Failures: > 0, Status.State: < TaskState.Running },
         DependentsOf(task), task.Slot, task.Id.Value);
 
-    private bool IsFull(Candidate candidate, Sources dependency) =>
-        dependency.On(candidate).TrueForAll(task => DependentsOf(task) >= dependency.MaxDependents);
+    private bool AreAllFull(Candidate candidate, Sources sources) =>
+        sources.On(candidate).TrueForAll(task => DependentsOf(task) >= sources.MaxDependents);
 
     private int DependentsOf(ServiceTask task) => _dependentCounts.GetValueOrDefault(task.Id);
 
@@ -93,8 +92,7 @@ internal sealed class GroupDependencies
     }
 }
 
-/// <summary>One dependency, with the tasks of the service that it refers to.</summary>
-/// <param name="Service">null if no such service exists</param>
+/// <summary>The source tasks of one dependency. <c>Service</c> is their service; null if it does not exist.</summary>
 internal sealed record Sources(Dependency Dependency, Service? Service)
 {
     private static readonly List<ServiceTask> NoTasks = [];

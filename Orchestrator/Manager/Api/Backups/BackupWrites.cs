@@ -12,7 +12,8 @@ using Orchestrator.Manager.Api.Recovery;
 namespace Orchestrator.Manager.Api.Backups;
 
 /// <summary>Builds the store changes for backup API requests. Create a new instance for each commit attempt.</summary>
-/// <param name="name">a volume name, or a template for one volume per replica; empty for the cluster state</param>
+/// <param name="name">a volume name, or a name template such as <c>db-{{.Task.Slot}}</c> that covers one volume per
+/// replica; empty for the cluster state. A policy's <c>Volume</c> has the same forms</param>
 internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, string name)
 {
     private const int MaxPoliciesPerNamespace = 1000;
@@ -70,11 +71,11 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var policy = new BackupPolicy
         {
             Volume = name, Namespace = _ns, Meta = old?.Meta.Touched(_now) ?? ObjectMeta.New(_now),
-            Settings = settings with { CommandAccess = settings.Command.IsEmpty ? [] : AuthorAccess(dto, settings) },
+            Settings = settings with { CommandAccess = settings.Command.IsEmpty ? [] : PrivilegesOf(dto, settings) },
             Stack = stack, Schedule = cron, TimeZone = zone,
             IsAdopted = old is not null && (old.IsAdopted || old.Stack != stack), // existed before a stack declared it
             ScheduleSetAt = keepsSchedule ? old!.ScheduleSetAt : _now,
-            ScheduledUntil = keepsSchedule ? old!.ScheduledUntil : _now,
+            ScheduledUntil = keepsSchedule ? old!.ScheduledUntil : _now, // like a CronJob's lastScheduleTime
             Overdue = old?.Overdue ?? [], Checks = old?.Checks ?? [],
             Passphrase = name.Length > 0 ? "" : Passphrases.ValidateNew(dto.Passphrase ?? old?.Passphrase),
         };
@@ -92,7 +93,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         return _catalog.Remove(policy);
     }
 
-    /// <param name="acceptsData">overrides the data loss check, for a volume that was emptied or replaced</param>
+    /// <param name="acceptsData">the user confirms that the volume was emptied or replaced on purpose</param>
     /// <returns>one run per volume; a manual run that has not reached its Saving phase is reused</returns>
     public BackupRun[] Start(bool acceptsData)
     {
@@ -135,9 +136,9 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         };
     }
 
-    /// <summary>A policy's commands must not run with more privileges than their author has. Returns the host
-    /// permissions and service accounts that the author may use; for two authors, those that both may use.</summary>
-    private ImmutableArray<string> AuthorAccess(BackupPolicyDto dto, BackupSettings settings)
+    /// <summary>The host permissions and service accounts of the user who set the dump and restore commands, which
+    /// limit those commands. If different users have set the two commands, the intersection applies.</summary>
+    private ImmutableArray<string> PrivilegesOf(BackupPolicyDto dto, BackupSettings settings)
     {
         // An unchanged command is authorized too, because the caller decides where its output goes.
         var access = CommandAuthorization.Authorize(manager, state, name);
@@ -145,7 +146,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             && (dto.RestoreCommand is not null || settings.RestoreCommand.IsEmpty);
         if (setsAllCommands)
             return access;
-        var storedAccess = StoredPolicy!.Settings.CommandAccess;
+        var storedAccess = StoredPolicy!.Settings.CommandAccess; // that of the user who set the stored commands
         var setsNoCommand = dto is { Command: null, RestoreCommand: null or [] };
         if (setsNoCommand || access.Contains(BackupSettings.AnyAccess))
             return storedAccess;

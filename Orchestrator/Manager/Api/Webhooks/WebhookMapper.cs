@@ -61,10 +61,11 @@ internal static class WebhookMapper
             Nats = webhook.Nats is { } nats ? ToDto(nats) : null,
             Heartbeat = webhook.Heartbeat is { } interval ? Wire.Nanoseconds(interval) : null,
         },
-        Done = FormatCursor(webhook.Progress.Cursor), // the cursor up to which events are processed
+        Done = FormatCursor(webhook.Progress.Cursor), // the cursor of the last fully processed event
         Problem = Pending(webhook.Progress).MaxBy(delivery => delivery.LastAttempt) is { } last ? ErrorOf(last) : null,
     };
 
+    /// <summary>Lists the pending deliveries, followed by the finished ones, newest first.</summary>
     public static IReadOnlyList<HookDeliveryDto> WriteDeliveries(WebhookProgress progress) =>
         [.. Pending(progress).Concat(progress.History.Reverse()).Select(ToDto)];
 

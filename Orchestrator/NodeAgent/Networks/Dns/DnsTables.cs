@@ -1,8 +1,9 @@
+using RecordMap = System.Collections.Generic.Dictionary<string, Orchestrator.NodeAgent.Networks.Dns.NamedAddresses>;
+
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Builds a node's DNS table: each network's names, and each client's networks and settings. Pure.</summary>
-/// <remarks>A client is a local task or standalone container. Three maps describe it, keyed by its IP: <c>Askers</c>
-/// has its network search order, <c>Clients</c> its upstream servers, and <c>Callers</c> its own identity.</remarks>
+/// <summary>Builds a node's DNS table: a zone for each network, and resolver settings for each local task or standalone
+/// container. A zone maps each name to its A and AAAA records (<see cref="NamedAddresses"/>). Pure.</summary>
 internal static class DnsTables
 {
     /// <param name="view">the cluster's networks, services and tasks, as the managers last sent them</param>
@@ -14,7 +15,7 @@ internal static class DnsTables
         var local = networks.Where(network => network.EngineDriver.Length == 0).ToDictionary(network => network.Id);
         var table = new DnsTable();
         var shared = new SharedNetworkNames(table, view);
-        var backends = view.Names.IsEmpty ? null : new NameBackends(view);
+        var kubeEndpoints = view.Names.IsEmpty ? null : new NameBackends(view); // null without Kubernetes Services
         foreach (var network in local.Values)
             table.Networks[network.Number] = new NamedNetwork
             {
@@ -24,16 +25,17 @@ internal static class DnsTables
                     ? shared.QualifiedNamesOn(network)
                     : NamesOn(network, view.Services.Values, view.Tasks.Values),
                 Namespace = network.IsShared || network.Ingress ? null : Namespaces.FromStored(network.Namespace),
-                ServiceNames = backends is null ? null : ServiceNameRecords.On(network, view, backends),
+                ServiceNames = kubeEndpoints is null ? null : ServiceNameRecords.On(network, view, kubeEndpoints),
             };
-        AddClients(table, view, local, shared, prepared);
+        AddResolverSettings(table, view, local, shared, prepared);
         return table;
     }
 
-    private static void AddClients(
+    private static void AddResolverSettings(
         DnsTable table, NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, SharedNetworkNames shared,
         IEnumerable<TaskNetworks> prepared)
     {
+        var (searchOrderByIp, upstreamsByIp, hasKubeServices) = (table.Askers, table.Clients, !view.Names.IsEmpty);
         // Prefer the node's own upstream DNS settings for a task, because managers of version 0.2 send none.
         var upstreams = prepared.ToDictionary(task => task.Task, task => UpstreamsOf(
             task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.EngineDriver.Length > 0),
@@ -42,22 +44,22 @@ internal static class DnsTables
         foreach (var task in prepared)
         {
             var addresses = task.Addresses.ToArray();
-            AddClient(addresses, stack: "", ns: null, task.IsStandalone, upstreams[task.Task]);
+            AddSettings(addresses, stack: "", ns: null, task.IsStandalone, upstreams[task.Task]);
             SetIdentity(table, addresses, new(Stack: "", Self: null, ownServices.Of(task.Service, addresses)));
         }
         // The managers' tasks are added last and win, because `prepared` may list a stopped task whose IP was reused.
         foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0)) // 0: unknown
         {
             var stack = view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "";
-            AddClient(
+            AddSettings(
                 task.Addresses, stack, task.Namespace, task.IsStandalone,
                 upstreams.GetValueOrDefault(task.Id)
                     ?? UpstreamsOf(task.Nameservers, task.HasEngineNetwork, task.IsStandalone));
             var own = ownServices.Of(task.Service, [.. task.Addresses]);
-            SetIdentity(table, task.Addresses, new(view.Names.IsEmpty ? "" : stack, FqdnOf(task, local), own));
+            SetIdentity(table, task.Addresses, new(hasKubeServices ? stack : "", FqdnOf(task, local), own));
         }
 
-        void AddClient(
+        void AddSettings(
             IEnumerable<NetworkAddress> addresses, string stack, string? ns, bool isStandalone, DnsClient? upstream)
         {
             var localAddresses = addresses.Where(address => local.ContainsKey(address.Network)).ToArray();
@@ -67,16 +69,16 @@ internal static class DnsTables
                 .Select(network => shared.ViewKeyOf(network, isStandalone ? network.Namespace : ns)).ToArray();
             foreach (var ip in IpsOf(localAddresses))
             {
-                table.Askers[ip] = searchOrder;
-                if (upstream is null)
-                    table.Clients.Remove(ip);
+                searchOrderByIp[ip] = searchOrder;
+                if (upstream is null) // it uses the host's DNS servers
+                    upstreamsByIp.Remove(ip);
                 else
-                    table.Clients[ip] = upstream;
+                    upstreamsByIp[ip] = upstream;
             }
         }
     }
 
-    /// <summary>Stores a task's own stack, name and service, because some names resolve differently for it.</summary>
+    /// <summary>Stores a task's own stack, FQDN and service, because some names resolve differently for it.</summary>
     private static void SetIdentity(DnsTable table, IEnumerable<NetworkAddress> addresses, DnsCaller identity)
     {
         foreach (var ip in IpsOf(addresses))
@@ -89,7 +91,7 @@ internal static class DnsTables
     private static IEnumerable<string> IpsOf(IEnumerable<NetworkAddress> addresses) =>
         addresses.SelectMany(address => new[] { address.Address, address.Address6 }).Where(ip => ip.Length > 0);
 
-    /// <summary>The task's own full name, with its address on its first network, as in its hosts file.</summary>
+    /// <summary>The record for the task's own FQDN, with its address on its first network, as in /etc/hosts.</summary>
     private static DnsSelf? FqdnOf(RoutedTask task, Dictionary<NetworkId, RoutedNetwork> local) =>
         task is { Subdomain.Length: > 0, Addresses: [var address, ..] }
         && local.TryGetValue(address.Network, out var network)
@@ -99,66 +101,64 @@ internal static class DnsTables
                 ToDnsAddresses([address], network))
             : null;
 
-    /// <summary>Omits 127.0.0.11, which Compose files often list as a DNS server, because it is this server.</summary>
+    /// <summary>The forwarding settings. Omits 127.0.0.11, which Compose files often list: it is this server.</summary>
     private static DnsClient? UpstreamsOf(ImmutableArray<string> servers, bool hasEngineNetwork, bool isStandalone) =>
         servers.IsEmpty && !hasEngineNetwork && !isStandalone
             ? null
             : new([.. servers.Except([$"{ResolverRedirect.Address}"])], hasEngineNetwork || isStandalone, isStandalone);
 
-    internal static Dictionary<string, NamedAddresses> NamesOn(
+    internal static RecordMap NamesOn(
         RoutedNetwork network, IEnumerable<RoutedService> services, IEnumerable<RoutedTask> candidates)
     {
-        var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
+        var zone = new RecordMap(StringComparer.Ordinal);
 
         // Tasks join the ingress network only to publish ports, so it has no service discovery.
         if (network.Ingress)
-            return names;
+            return zone;
         var tasks = candidates
             .Select(task => (Task: task, Address: task.Addresses.FirstOrDefault(at => at.Network == network.Id)))
             .Where(pair => pair.Address is not null)
             .Select(pair => new TaskOnNetwork(pair.Task, pair.Address!)).ToArray();
-        AddTaskNames(names, network, tasks);
-        var unreadyIps = AddServiceNames(names, network, services, tasks);
+        AddTaskRecords(zone, network, tasks);
+        var unreadyIps = AddServiceRecords(zone, network, services, tasks);
         // Add host names after service names: a host name that shadowed a service would bypass its load balancer.
-        AddHostNames(names, network, tasks);
-        AddStandaloneNames(names, network, tasks);
+        AddHostnameRecords(zone, network, tasks);
+        AddStandaloneRecords(zone, network, tasks);
 
         // A virtual IP without ready tasks refuses connections, so add it only if the name has no other address.
         foreach (var ips in unreadyIps)
-            if (names[ips.Key] is { V4: [], V6: [] } empty)
-                names[ips.Key] =
+            if (zone[ips.Key] is { V4: [], V6: [] } empty)
+                zone[ips.Key] =
                     ToDnsAddresses(ips, network, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
-        return names;
+        return zone;
     }
 
-    private static void AddTaskNames(
-        Dictionary<string, NamedAddresses> names, RoutedNetwork network, TaskOnNetwork[] tasks)
+    private static void AddTaskRecords(RecordMap zone, RoutedNetwork network, TaskOnNetwork[] tasks)
     {
         foreach (var (task, address) in tasks.Where(pair => !pair.Task.IsStandalone).OrderBy(pair => Rank(pair.Task)))
         {
             var named = ToDnsAddresses([address], network, isTask: true) with { Hostname = HostnameOf(task) };
-            names.TryAdd(task.Name.ToLowerInvariant(), named);
+            zone.TryAdd(task.Name.ToLowerInvariant(), named);
             // The value of {{.Task.Name}} in templates, which is also the container's name in the engine.
-            names.TryAdd($"{task.Name}.{task.Id}".ToLowerInvariant(), ToDnsAddresses([address], network));
+            zone.TryAdd($"{task.Name}.{task.Id}".ToLowerInvariant(), ToDnsAddresses([address], network));
         }
     }
 
     /// <returns>by name, the virtual IPs that were left out because their services have no ready task</returns>
-    private static ILookup<string, NetworkAddress> AddServiceNames(
-        Dictionary<string, NamedAddresses> names, RoutedNetwork network, IEnumerable<RoutedService> services,
-        TaskOnNetwork[] tasks)
+    private static ILookup<string, NetworkAddress> AddServiceRecords(
+        RecordMap zone, RoutedNetwork network, IEnumerable<RoutedService> services, TaskOnNetwork[] tasks)
     {
         var unreadyIps = new List<(string Name, NetworkAddress Address)>();
         var byService = tasks.ToLookup(pair => pair.Task.Service);
         foreach (var service in services)
             foreach (var endpoint in service.Endpoints.Where(endpoint => endpoint.Network == network.Id))
-                AddEndpointNames(names, network, service, endpoint, [.. byService[service.Id]], unreadyIps);
+                AddEndpointRecords(zone, network, service, endpoint, [.. byService[service.Id]], unreadyIps);
         return unreadyIps.ToLookup(entry => entry.Name, entry => entry.Address);
     }
 
     /// <summary>Adds <c>NAME</c>, <c>tasks.NAME</c> and <c>primary.NAME</c> for a service and its aliases.</summary>
-    private static void AddEndpointNames(
-        Dictionary<string, NamedAddresses> names, RoutedNetwork network, RoutedService service, RoutedEndpoint endpoint,
+    private static void AddEndpointRecords(
+        RecordMap zone, RoutedNetwork network, RoutedService service, RoutedEndpoint endpoint,
         TaskOnNetwork[] tasks, List<(string Name, NetworkAddress Address)> unreadyIps)
     {
         var taskIps = tasks.Where(pair => IsListed(service, pair.Task)).Select(pair => pair.Address).ToArray();
@@ -170,12 +170,12 @@ internal static class DnsTables
             : ToDnsAddresses(taskIps, network);
         foreach (var name in endpoint.Aliases.Prepend(service.Name).Select(name => name.ToLowerInvariant()).Distinct())
         {
-            Merge(names, name, addresses with { IsService = true, Owner = service.Id.Value });
+            Merge(zone, name, addresses with { IsService = true, Owner = service.Id.Value });
             if (isUnready)
                 unreadyIps.Add((name, vip));
-            Merge(names, $"tasks.{name}", ToDnsAddresses(taskIps, network));
+            Merge(zone, $"tasks.{name}", ToDnsAddresses(taskIps, network));
             if (endpoint.PrimaryAddress is { } primary)
-                Merge(names, $"primary.{name}",
+                Merge(zone, $"primary.{name}",
                     ToDnsAddresses([primary], network, isVirtual: true) with { IsService = true });
         }
     }
@@ -185,8 +185,7 @@ internal static class DnsTables
     private static bool IsListed(RoutedService service, RoutedTask task) =>
         task.IsReady || task.Id == service.Starting || (service.PublishesNotReady && task.IsDesired);
 
-    private static void AddHostNames(
-        Dictionary<string, NamedAddresses> names, RoutedNetwork network, TaskOnNetwork[] tasks)
+    private static void AddHostnameRecords(RecordMap zone, RoutedNetwork network, TaskOnNetwork[] tasks)
     {
         var hosts = tasks.Where(pair => !pair.Task.IsStandalone)
             .SelectMany(pair => pair.Task.Aliases, (pair, alias) => (Alias: alias, Owner: pair))
@@ -194,25 +193,24 @@ internal static class DnsTables
         foreach (var host in hosts)
         {
             var best = host.Min(pair => Rank(pair.Task));
-            names.TryAdd(host.Key,
+            zone.TryAdd(host.Key,
                 ToDnsAddresses(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address), network));
         }
     }
 
-    private static void AddStandaloneNames(
-        Dictionary<string, NamedAddresses> names, RoutedNetwork network, TaskOnNetwork[] tasks)
+    private static void AddStandaloneRecords(RecordMap zone, RoutedNetwork network, TaskOnNetwork[] tasks)
     {
         foreach (var (container, address) in tasks.Where(pair => pair.Task is { IsStandalone: true, Name.Length: > 0 }))
         {
-            Merge(names, container.Name.ToLowerInvariant(), ToDnsAddresses([address], network, isTask: true));
+            Merge(zone, container.Name.ToLowerInvariant(), ToDnsAddresses([address], network, isTask: true));
             foreach (var alias in container.Aliases)
-                Merge(names, alias.ToLowerInvariant(), ToDnsAddresses([address], network));
+                Merge(zone, alias.ToLowerInvariant(), ToDnsAddresses([address], network));
         }
     }
 
     /// <summary>Adds addresses to a name. A name that several owners share is no longer a stable virtual IP.</summary>
-    private static void Merge(Dictionary<string, NamedAddresses> names, string name, NamedAddresses addresses) =>
-        names[name] = names.TryGetValue(name, out var others)
+    private static void Merge(RecordMap zone, string name, NamedAddresses addresses) =>
+        zone[name] = zone.TryGetValue(name, out var others)
             ? new NamedAddresses(
                 [.. others.V4.Union(addresses.V4)], [.. others.V6.Union(addresses.V6)],
                 IsVirtual: false, others.IsTask && addresses.IsTask, others.IsService || addresses.IsService)

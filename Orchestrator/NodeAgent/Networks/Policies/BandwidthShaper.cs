@@ -6,9 +6,9 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
 /// <summary>Limits the bandwidth of local tasks. Each limited direction has an <c>ifb</c> device with a token bucket,
-/// and the task's interfaces redirect their packets to it. <see cref="ShapingDevices"/> is a task's pair of devices,
-/// named after its lowest IPv4 address. This class redirects existing interfaces; <see cref="Connector"/> redirects new
-/// ones. Not thread-safe.</summary>
+/// and the task's interfaces redirect their packets to it. <see cref="ShapingDevices"/> names a task's ingress and
+/// egress device after its lowest IPv4 address. This class redirects existing interfaces; <see cref="Connector"/>
+/// redirects new ones. Not thread-safe.</summary>
 /// <param name="routerNamespace">path of the node's network namespace for overlay traffic</param>
 internal sealed class BandwidthShaper(NetworkTools tools, string routerNamespace)
 {
@@ -51,51 +51,54 @@ internal sealed class BandwidthShaper(NetworkTools tools, string routerNamespace
         if (desired.Count > 0)
             await RequireSupportAsync(ct);
 
-        var pairsByAddress = PairsByAddress(tasks, allTaskAddresses);
+        var devicesByAddress = DevicesByAddress(tasks, allTaskAddresses);
         var (existingDevices, addressesByInterface) = await ListAsync(ct);
         var newlyLimited = desired.Keys.Except(applied.Keys);
         await RunAsync(Ip, desired.Keys.Except(existingDevices).Select(device => $"link add {device} type ifb\n"), ct);
         await RunAsync(ShapingDevices.Tc, desired.Except(applied).Select(changedBucket => changedBucket.Value), ct);
         await RunAsync(Ip, newlyLimited.Select(device => $"link set {device} up\n"), ct);
 
-        // An ended task keeps its devices while it has interfaces. The interface with its lowest address names them.
-        var endedTaskAddresses = addressesByInterface.Values.Except(pairsByAddress.Keys);
-        var pairsToKeep = endedTaskAddresses.Select(address => ShapingDevices.Of([address])).ToHashSet();
         var obsolete = existingDevices.Except(desired.Keys).ToList();
-        var toDelete = obsolete.FindAll(device => !pairsToKeep.Contains(ShapingDevices.OfDevice(device)));
+        var toDelete = Deletable(obsolete, exitedAddresses: addressesByInterface.Values.Except(devicesByAddress.Keys));
 
         // A redirect to a deleted device drops all packets. So redirects are replaced before the deletion, and again
         // afterwards, because the network helper process may have connected another interface in between.
-        var changedPairs = newlyLimited.Concat(toDelete).Select(ShapingDevices.OfDevice).ToHashSet();
-        await ReplaceRedirectsAsync(changedPairs, pairsByAddress, desired, ct);
+        var changed = newlyLimited.Concat(toDelete).Select(ShapingDevices.OfDevice).ToHashSet();
+        await ReplaceRedirectsAsync(changed, devicesByAddress, desired, ct);
         if (toDelete.Count > 0)
         {
             await RunAsync(Ip, toDelete.Select(device => $"link del {device}\n"), ct);
-            await ReplaceRedirectsAsync(changedPairs, pairsByAddress, desired, ct);
+            await ReplaceRedirectsAsync(changed, devicesByAddress, desired, ct);
         }
         (_buckets, _hasObsoleteDevices) = (desired, obsolete.Count > toDelete.Count);
     }
 
-    /// <summary>Removes the redirects to the changed pairs, and adds redirects to their desired devices.</summary>
-    private async Task ReplaceRedirectsAsync(
-        HashSet<ShapingDevices> changedPairs, Dictionary<IPAddress, ShapingDevices> pairsByAddress,
-        Dictionary<string, string> desired, CancellationToken ct)
+    /// <summary>Omits the devices of exited tasks that still have an interface, which redirects to them.</summary>
+    private static List<string> Deletable(List<string> obsolete, IEnumerable<IPAddress> exitedAddresses)
     {
-        if (changedPairs.Count == 0)
-            return;
-        foreach (var (link, address) in (await ListAsync(ct)).Interfaces)
-            if (pairsByAddress.TryGetValue(address, out var pair) && changedPairs.Contains(pair))
-                await RedirectOneAsync(link, pair.Redirect(link, exists: desired.ContainsKey), ct);
+        var inUse = exitedAddresses.Select(address => ShapingDevices.Of([address])).ToHashSet();
+        return obsolete.FindAll(device => !inUse.Contains(ShapingDevices.OfDevice(device)));
     }
 
-    private static Dictionary<IPAddress, ShapingDevices> PairsByAddress(
+    private async Task ReplaceRedirectsAsync(
+        HashSet<ShapingDevices> changed, Dictionary<IPAddress, ShapingDevices> devicesByAddress,
+        Dictionary<string, string> desired, CancellationToken ct)
+    {
+        if (changed.Count == 0)
+            return;
+        foreach (var (link, address) in (await ListAsync(ct)).Interfaces)
+            if (devicesByAddress.TryGetValue(address, out var devices) && changed.Contains(devices))
+                await RedirectOneAsync(link, devices.Redirect(link, exists: desired.ContainsKey), ct);
+    }
+
+    private static Dictionary<IPAddress, ShapingDevices> DevicesByAddress(
         ImmutableArray<TaskWithPolicy> tasks, IEnumerable<IPAddress[]> allTaskAddresses)
     {
-        var pairs = new Dictionary<IPAddress, ShapingDevices>();
+        var byAddress = new Dictionary<IPAddress, ShapingDevices>();
         foreach (var addresses in tasks.Select(task => task.Addresses.ToArray()).Concat(allTaskAddresses))
             foreach (var address in addresses)
-                pairs.TryAdd(address, ShapingDevices.Of(addresses));
-        return pairs;
+                byAddress.TryAdd(address, ShapingDevices.Of(addresses));
+        return byAddress;
     }
 
     private static Dictionary<string, string> BucketsOf(ImmutableArray<TaskWithPolicy> tasks, int mtu)
@@ -103,11 +106,11 @@ internal sealed class BandwidthShaper(NetworkTools tools, string routerNamespace
         var buckets = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var task in tasks)
         {
-            var (pair, policy) = (ShapingDevices.Of(task.Addresses), task.Policy);
+            var (devices, policy) = (ShapingDevices.Of(task.Addresses), task.Policy);
             if (policy.IngressBandwidth > 0)
-                buckets[pair.In] = ShapingDevices.Bucket(pair.In, policy.IngressBandwidth, mtu);
+                buckets[devices.In] = ShapingDevices.Bucket(devices.In, policy.IngressBandwidth, mtu);
             if (policy.EgressBandwidth > 0)
-                buckets[pair.Out] = ShapingDevices.Bucket(pair.Out, policy.EgressBandwidth, mtu);
+                buckets[devices.Out] = ShapingDevices.Bucket(devices.Out, policy.EgressBandwidth, mtu);
         }
         return buckets;
     }

@@ -3,10 +3,11 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>Replaces the bind mounts of paths that are relative to the Compose file, because the nodes lack those
-/// files. Each path becomes a volume, which is populated with the local files, or an upload: a secret that contains the
-/// local files and is mounted read-only. <see cref="Prepare"/> has the rules for that choice.</summary>
-/// <param name="bindMounts">the bind mounts to replace. Their names are relative paths, such as <c>./data</c></param>
+/// <summary>Replaces the bind mounts of relative paths such as <c>./data</c>, because the nodes lack those files. The
+/// local files are packed into a secret, which tasks use in one of two ways. A read-only upload mounts the secret in
+/// place of the path. A volume is writable, and the secret only seeds it with its initial files.</summary>
+/// <remarks>A <see cref="PathRoot"/> is one such upload or volume. Its <c>Name</c> is the relative path, its
+/// <c>Tree</c> has the local files, and its <c>Volume</c> is null for a read-only upload.</remarks>
 internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths deployed, List<ProjectMount> bindMounts)
 {
     public const string PopulateHint =
@@ -25,8 +26,8 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
 
     private static readonly string[] ConfigurationTargets = ["/etc/", "/usr/local/etc/", "/docker-entrypoint"];
 
-    private readonly List<PathRoot> _paths = []; // the resulting volumes and uploads
-    private readonly List<PathMount> _mounts = [];
+    private readonly List<PathRoot> _roots = [];
+    private readonly List<PathMount> _mounts = []; // the new mounts; Use is the bind mount that each one replaces
     private readonly Dictionary<PathRoot, PlannedFile> _secrets = [];
     private readonly List<(PathRoot Root, ComposeProblem Error)> _rejections = [];
     private readonly List<string> _warnings = [];
@@ -46,17 +47,15 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
         tree.HasOnlyText && writers.All(bind => !plan.ExplicitlyWritable.Contains(bind.Source)
             && (tree.IsFile || IsConfigurationFolder(bind.Target, tree)));
 
-    /// <summary>Reads the local files and plans each path. Changes and prints nothing. The first matching rule applies:
-    /// 1. A path that already has a volume keeps it, unless all its writers have added <c>:ro</c>.
-    /// 2. A writable path gets a volume, unless it looks like configuration, or is an uploaded file or empty path.
-    /// 3. Any other path becomes an upload, unless it lies inside a volume.</summary>
+    /// <summary>Reads the local files and plans each path. Changes and prints nothing.</summary>
     public PathUploads Prepare()
     {
+        // The first of three steps that applies to a path decides between a volume and a read-only upload.
         KeepExistingVolumes();
         AddVolumesForWriters();
-        foreach (var name in bindMounts.Select(bind => bind.Name).Distinct())
-            if (EnclosingVolume(name) is null)
-                _paths.Add(new PathRoot(plan.Name, name, Read(name), Volume: null));
+        foreach (var path in bindMounts.Select(bind => bind.Name).Distinct())
+            if (EnclosingVolume(path) is null) // step 3: any path outside the volumes becomes a read-only upload
+                _roots.Add(new PathRoot(plan.Name, path, Read(path), Volume: null));
         _mounts.AddRange(bindMounts.SelectMany(MountsFor));
         foreach (var group in _mounts.GroupBy(mount => mount.Root))
             if (SecretFor(group.Key, [.. group]) is { } secret)
@@ -82,7 +81,7 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
         {
             Secrets = plan.Secrets.AddRange(_secrets.Values),
             PopulatedVolumes =
-                [.. _paths.Where(path => path.Tree.HasFiles).Select(path => path.Volume).OfType<string>()],
+                [.. _roots.Where(root => root.Tree.HasFiles).Select(root => root.Volume).OfType<string>()],
             ProjectPaths = plan.ProjectPaths.RemoveRange(sources),
             LocalFolders = plan.LocalFolders.RemoveAll(sources.Contains),
         };
@@ -94,26 +93,48 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
         ConfigurationTargets.Any(start => target.StartsWith(start, StringComparison.Ordinal))
         && tree.Templates.All(name => Path.Join(target, name).Contains("/templates/", StringComparison.Ordinal));
 
-    /// <summary>Visits the innermost paths first, because reading a folder skips the volumes inside it.</summary>
+    /// <summary>Step 1: a path that has a volume keeps it, unless all its writers have added <c>:ro</c>. Visits the
+    /// innermost paths first, because reading a folder skips the volumes inside it.</summary>
     private void KeepExistingVolumes()
     {
-        foreach (var name in deployed.OverlappingVolumePaths([.. bindMounts.Select(bind => bind.Name)])
+        foreach (var path in deployed.OverlappingVolumePaths([.. bindMounts.Select(bind => bind.Name)])
             .OrderByDescending(PathNames.DepthOf))
         {
-            var tree = Read(name);
-            if (BecomesUpload(name, tree))
+            var tree = Read(path);
+            if (SwitchesToReadOnlyUpload(path, tree))
                 continue;
-            if (deployed.HasVolume(PathNames.FileVolumeOf(plan.Name, name)))
-                AddVolume(name, tree, isFile: true);
+            if (deployed.HasVolume(PathNames.FileVolumeOf(plan.Name, path))) // a volume that holds a single file
+                AddVolume(path, tree, isFile: true);
             else if (!tree.IsFile) // ignore a folder volume that was created while this file was missing
-                AddVolume(name, tree, isFile: false);
+                AddVolume(path, tree, isFile: false);
         }
     }
 
-    /// <summary>Visits the outermost paths first, because a nested path shares the volume that encloses it.</summary>
+    /// <summary>Whether a path stops using its volume, which is not removed, and is uploaded instead.</summary>
+    private bool SwitchesToReadOnlyUpload(string path, LocalTree tree)
+    {
+        var (mounts, volume) = (bindMounts.FindAll(bind => bind.Name == path), deployed.VolumeOf(path)!);
+        var isWritten = bindMounts.Exists(bind => IsWritable(bind) && IsAtOrBelow(path, bind.Name));
+        if (mounts.Count == 0 || isWritten)
+            return false;
+        if (!deployed.IsMounted(volume)) // no service mounts it: an earlier deployment may have made the switch
+            return deployed.UploadsOf(path).Any();
+        var writers = deployed.NamesOfServicesWriting(volume).ToList();
+        var allWritersAddedRo = writers.Count > 0 && !writers.Except(mounts.Select(b => b.Service.Spec.Name)).Any();
+        var nestedWriterNeedsVolume = bindMounts.Exists(
+            bind => IsWritable(bind) && IsBelow(bind.Name, path) && !deployed.HasVolumeForPath(bind.Name));
+        if (!tree.HasFiles || !allWritersAddedRo || nestedWriterNeedsVolume)
+            return false;
+        _warnings.Add($"{path} is now a read-only upload. Volume {volume} keeps what tasks wrote there, and is "
+            + "mounted again if you remove :ro");
+        return true;
+    }
+
+    /// <summary>Step 2: a writable path gets a volume, unless it looks like configuration or remains an upload. Visits
+    /// the outermost paths first, because a nested path shares the volume that encloses it.</summary>
     private void AddVolumesForWriters()
     {
-        foreach (var writers in bindMounts.Where(bind => !bind.Mount.ReadOnly).GroupBy(bind => bind.Name)
+        foreach (var writers in bindMounts.Where(IsWritable).GroupBy(bind => bind.Name)
             .OrderBy(group => PathNames.DepthOf(group.Key)))
         {
             if (EnclosingVolume(writers.Key) is not null)
@@ -124,163 +145,144 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
         }
     }
 
-    /// <summary>Whether a path that has a volume is mounted as an upload instead. The volume is not removed.</summary>
-    private bool BecomesUpload(string name, LocalTree tree)
-    {
-        var (mounts, volume) = (bindMounts.FindAll(bind => bind.Name == name), deployed.VolumeOf(name)!);
-        var isWritten = bindMounts.Exists(bind => !bind.Mount.ReadOnly && IsAtOrBelow(name, bind.Name));
-        if (mounts.Count == 0 || isWritten)
-            return false;
-        if (!deployed.IsMounted(volume)) // no service mounts it: an earlier deployment may have converted the path
-            return deployed.UploadsOf(name).Any();
-        var writers = deployed.NamesOfServicesWriting(volume).ToList();
-        var allWritersAddedRo = writers.Count > 0 && !writers.Except(mounts.Select(b => b.Service.Spec.Name)).Any();
-        var nestedWriterNeedsVolume = bindMounts.Exists(
-            bind => !bind.Mount.ReadOnly && IsBelow(bind.Name, name) && !deployed.HasVolumeForPath(bind.Name));
-        if (!tree.HasFiles || !allWritersAddedRo || nestedWriterNeedsVolume)
-            return false;
-        _warnings.Add($"{name} is now a read-only upload. Volume {volume} keeps what tasks wrote there, and is "
-            + "mounted again if you remove :ro");
-        return true;
-    }
-
-    /// <summary>An uploaded file or empty path stays an upload at this target unless <c>:rw</c> is set.</summary>
+    /// <summary>A single file or empty path that was uploaded to this target stays so, unless it has :rw.</summary>
     private bool RemainsUpload(ProjectMount bind, LocalTree tree) => !plan.ExplicitlyWritable.Contains(bind.Source)
         && (!tree.HasFiles || tree.IsFile)
         && deployed.UploadsOf(bind.Name).Any(file => file.Name == UploadNames.Target + bind.Target);
 
-    private void AddVolume(string name, LocalTree tree, bool isFile) => _paths.Add(new PathRoot(plan.Name, name, tree,
-        isFile ? PathNames.FileVolumeOf(plan.Name, name) : PathNames.VolumeOrSecretOf(plan.Name, name)));
+    private void AddVolume(string path, LocalTree tree, bool isFile) => _roots.Add(new PathRoot(plan.Name, path, tree,
+        isFile ? PathNames.FileVolumeOf(plan.Name, path) : PathNames.VolumeOrSecretOf(plan.Name, path)));
 
-    private PathRoot? EnclosingVolume(string name) => _paths
-        .Where(path => path.Volume is not null && IsAtOrBelow(name, path.Name))
-        .MaxBy(path => PathNames.DepthOf(path.Name));
+    private PathRoot? EnclosingVolume(string path) => _roots
+        .Where(root => root.Volume is not null && IsAtOrBelow(path, root.Name))
+        .MaxBy(root => PathNames.DepthOf(root.Name));
 
-    private IEnumerable<(PathRoot Root, string Relative)> VolumesInside(string name) =>
-        from path in _paths.OrderBy(path => path.Name, StringComparer.Ordinal)
-        let relative = PathNames.RelativePath(name, path.Name)
-        where path.Volume is not null && relative is { Length: > 0 }
-        select (path, relative);
+    private IEnumerable<(PathRoot Root, string Relative)> VolumesInside(string path) =>
+        from root in _roots.OrderBy(root => root.Name, StringComparer.Ordinal)
+        let relative = PathNames.RelativePath(path, root.Name)
+        where root.Volume is not null && relative is { Length: > 0 }
+        select (root, relative);
 
-    /// <summary>Reads a path's local files, starting from the closest overlapping mount. The name cannot locate them:
-    /// after the Compose file has moved, a path keeps its former name, so that it keeps its volume.</summary>
-    private LocalTree Read(string name)
+    /// <summary>Reads a path's local files, starting from the closest overlapping mount's absolute source. The relative
+    /// path may be outdated: it stays the same after the Compose file has moved, so that it keeps its volume.</summary>
+    private LocalTree Read(string path)
     {
-        var bind = bindMounts.Where(item => PathNames.Overlap(item.Name, name))
-            .MinBy(item => Math.Abs(PathNames.DepthOf(item.Name) - PathNames.DepthOf(name)))!;
-        var relative = PathNames.RelativePath(bind.Name, name)
-            ?? string.Join('/', PathNames.RelativePath(name, bind.Name)!.Split('/').Select(_ => ".."));
-        return LocalTree.Read(
-            cli.Context, Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Join(bind.Source, relative))),
-            [.. VolumesInside(name).Select(item => item.Relative)]);
+        var closest = bindMounts.Where(bind => PathNames.Overlap(bind.Name, path))
+            .MinBy(bind => Math.Abs(PathNames.DepthOf(bind.Name) - PathNames.DepthOf(path)))!;
+        var relative = PathNames.RelativePath(closest.Name, path) // null if the path is a parent of that mount
+            ?? string.Join('/', PathNames.RelativePath(path, closest.Name)!.Split('/').Select(_ => ".."));
+        var absolute = Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Join(closest.Source, relative)));
+        return LocalTree.Read(cli.Context, absolute, excluded: [.. VolumesInside(path).Select(item => item.Relative)]);
     }
 
-    /// <summary>Also mounts the volumes nested in the folder, unless another mount covers their target.</summary>
+    /// <summary>The bind mount's replacement, and a mount for each nested volume that no other mount covers.</summary>
     private IEnumerable<PathMount> MountsFor(ProjectMount bind)
     {
-        var outer = EnclosingVolume(bind.Name) ?? _paths.First(path => path.Name == bind.Name);
+        var outer = EnclosingVolume(bind.Name) ?? _roots.First(root => root.Name == bind.Name);
         yield return new PathMount(bind, outer, bind.Target, PathNames.RelativePath(outer.Name, bind.Name)!);
         var covered = bind.Container.Mounts!.Select(mount => mount.Target!.TrimEnd('/'))
             .Where(target => IsBelow(target, bind.Target)).ToList();
-        foreach (var (path, relative) in VolumesInside(bind.Name))
+        foreach (var (nested, relative) in VolumesInside(bind.Name))
         {
             var target = Path.Join(bind.Target, relative);
             if (!covered.Exists(other => IsAtOrBelow(target, other)))
-                yield return new PathMount(bind, path, target, Subpath: "");
+                yield return new PathMount(bind, nested, target, Subpath: "");
         }
     }
+
+    private static bool IsWritable(ProjectMount bind) => !bind.Mount.ReadOnly;
 
     private static bool IsAtOrBelow(string inner, string outer) => PathNames.RelativePath(outer, inner) is not null;
 
     private static bool IsBelow(string inner, string outer) => PathNames.RelativePath(outer, inner) is { Length: > 0 };
 
-    /// <summary>Returns the path's existing secret, a new one with the local files, or null if it needs none.</summary>
-    private PlannedFile? SecretFor(PathRoot path, List<PathMount> mounts)
+    /// <returns>a secret with the local files, a reference to the deployed secret, or null if there is none</returns>
+    private PlannedFile? SecretFor(PathRoot root, List<PathMount> mounts)
     {
-        var (name, tree, location) = (path.Name, path.Tree, mounts[0].Use.Service.Location);
-        var secret = PathNames.VolumeOrSecretOf(plan.Name, name);
-        var wasUploaded = deployed.UploadsOf(name).Any();
-        var earlier = wasUploaded ? new PlannedFile(secret, null, location) : null;
-        var volumeExists = path.Volume is not null && deployed.HasVolume(path.Volume); // so it may have data
-        AddNoteOrWarning(path, mounts, volumeExists, wasUploaded);
-        if (HasNothingToUpload(path, wasUploaded))
-            return earlier;
-        // A volume that services already mount without an upload is never populated later.
-        if (volumeExists && !wasUploaded && deployed.IsInUse(name))
-        {
-            ReportUnpopulatedVolume(path, location);
-            return null;
-        }
+        var (name, location) = (PathNames.VolumeOrSecretOf(plan.Name, root.Name), mounts[0].Use.Service.Location);
+        var wasUploaded = deployed.UploadsOf(root.Name).Any();
+        var unchanged = wasUploaded ? new PlannedFile(name, Request: null, location) : null; // refers to the old secret
+        var needsFiles = root.Volume is null
+            ? PlanReadOnlyUpload(root, mounts, wasUploaded)
+            : PlanVolume(root, location, wasUploaded);
+        if (!needsFiles)
+            return unchanged;
         mounts.ForEach(mount => mount.AddMountPoints(_mounts));
-        if (tree.Pack() is not { } bundle) // too large or unreadable
+        if (root.Tree.Pack() is not { } archive) // too large or unreadable
         {
-            ReportUploadFailure(path, location, volumeExists, wasUploaded);
-            return earlier;
+            ReportUploadFailure(root, location, wasUploaded);
+            return unchanged;
         }
-        if (path.Volume is null && !tree.HasFiles && !wasUploaded) // a read-only folder that never had files
-            secret = PathNames.EmptyFolderOf(plan.Name, name);
-        return new(secret, new TaskFileSpecDto { Name = secret, Labels = path.Labels, Data = bundle }, location);
+        if (root.Volume is null && !root.Tree.HasFiles && !wasUploaded) // a read-only folder that never had files
+            name = PathNames.EmptyFolderOf(plan.Name, root.Name);
+        return new(name, new TaskFileSpecDto { Name = name, Labels = root.Labels, Data = archive }, location);
     }
 
-    private static bool HasNothingToUpload(PathRoot path, bool wasUploaded) => path.Volume is null
-        ? wasUploaded && IsMissing(path.Tree) && path.Tree.Problem is null
-        : path.Tree.IsEmpty || (wasUploaded && !path.Tree.HasFiles); // IsEmpty: it has no subfolders either
-
-    private static bool IsMissing(LocalTree tree) => tree.Root is null;
-
-    private void ReportUnpopulatedVolume(PathRoot path, SourceLocation location)
+    /// <summary>Records the message for a read-only upload, and returns whether its local files must be sent.</summary>
+    private bool PlanReadOnlyUpload(PathRoot root, List<PathMount> mounts, bool wasUploaded)
     {
-        var problem = $"the local files in {path.Name} cannot be uploaded: volume {path.Volume} started without files";
-        // A folder that is too large or unreadable is usually a developer's own database.
-        if (path.Tree.Pack() is null)
+        var (path, tree) = (root.Name, root.Tree);
+        var keepsOldFiles = wasUploaded && !tree.HasFiles && tree.Root is null; // null: the local path does not exist
+        if (keepsOldFiles)
+            _warnings.Add($"{path} is missing here, so tasks keep the files that were uploaded before");
+        else if (!tree.HasFiles && (wasUploaded || !VolumesInside(path).Any()))
+            _warnings.Add($"{path} is missing or empty here, so tasks get an empty folder");
+        else if (!wasUploaded && mounts.Exists(mount => IsWritable(mount.Use)))
+            _notes.Add((ReadOnlyUploads, path));
+        else
+            _notes.Add((KnownPaths, $"{path} -> read-only upload"));
+        return !keepsOldFiles;
+    }
+
+    /// <summary>Records the messages for a volume, and returns whether its local files must be sent.</summary>
+    private bool PlanVolume(PathRoot root, SourceLocation location, bool wasSeeded)
+    {
+        var (path, tree, exists) = (root.Name, root.Tree, HasDeployedVolume(root));
+        if (exists)
+            _notes.Add((KnownPaths, $"{path} -> volume {root.Volume}"));
+        else
+            _notes.Add((tree.HasFiles ? PopulatedVolumes : EmptyVolumes, $"{path} -> {root.Volume}"));
+        if (tree.IsEmpty || (wasSeeded && !tree.HasFiles)) // empty subfolders alone do not replace an earlier seed
+            return false;
+        if (!exists || wasSeeded || !deployed.IsInUse(path))
+            return true;
+
+        // Services already mount this volume without a seed. It may have data, so it is never seeded later.
+        var problem = $"the local files in {path} cannot be uploaded: volume {root.Volume} started without files";
+        if (tree.Pack() is null) // a folder that is too large or unreadable is usually a developer's own database
             _warnings.Add($"{problem}, and keeps its data. To add files, use swarmnet cp.");
-        else if (path.Tree.HasFiles)
+        else if (tree.HasFiles)
             _errors.Add(new ComposeProblem(location, $"{problem}, and may have data. {PopulateHint}", IsError: true));
+        return false;
     }
 
-    private void ReportUploadFailure(PathRoot path, SourceLocation location, bool volumeExists, bool wasUploaded)
+    private void ReportUploadFailure(PathRoot root, SourceLocation location, bool wasUploaded)
     {
-        var (name, tree) = (path.Name, path.Tree);
-        if (volumeExists && wasUploaded)
-            _errors.Add(new ComposeProblem(location, $"{name} cannot be uploaded: {tree.Problem}. {PopulateHint}",
-                IsError: true));
-        else if (volumeExists)
-            _warnings.Add($"volume {path.Volume} keeps its data. {name} is not uploaded: {tree.Problem}");
-        else
-            _rejections.Add((path, new ComposeProblem(location,
-                $"{name} cannot be uploaded: {tree.Problem}. Put the files "
+        var (path, problem) = (root.Name, root.Tree.Problem);
+        if (!HasDeployedVolume(root))
+            _rejections.Add((root, new ComposeProblem(location,
+                $"{path} cannot be uploaded: {problem}. Put the files "
                 + "into the image, or mount a named volume and fill it with swarmnet cp", IsError: true)));
+        else if (wasUploaded)
+            _errors.Add(new(location, $"{path} cannot be uploaded: {problem}. {PopulateHint}", IsError: true));
+        else
+            _warnings.Add($"volume {root.Volume} keeps its data. {path} is not uploaded: {problem}");
     }
 
-    private void AddNoteOrWarning(PathRoot path, List<PathMount> mounts, bool volumeExists, bool wasUploaded)
-    {
-        var (name, tree) = (path.Name, path.Tree);
-        if (volumeExists)
-            _notes.Add((KnownPaths, $"{name} -> volume {path.Volume}"));
-        else if (path.Volume is not null)
-            _notes.Add((tree.HasFiles ? PopulatedVolumes : EmptyVolumes, $"{name} -> {path.Volume}"));
-        else if (!tree.HasFiles && wasUploaded && IsMissing(tree))
-            _warnings.Add($"{name} is missing here, so tasks keep the files that were uploaded before");
-        else if (!tree.HasFiles && (wasUploaded || !VolumesInside(name).Any()))
-            _warnings.Add($"{name} is missing or empty here, so tasks get an empty folder");
-        else if (!wasUploaded && mounts.Exists(mount => !mount.Use.Mount.ReadOnly))
-            _notes.Add((ReadOnlyUploads, name));
-        else
-            _notes.Add((KnownPaths, $"{name} -> read-only upload"));
-    }
+    private bool HasDeployedVolume(PathRoot root) => root.Volume is not null && deployed.HasVolume(root.Volume);
 
     /// <summary>Chooses the owner of the uploaded files: the container's user if it is numeric, else the owner of the
     /// earlier upload, else the local owner. Keeping the earlier owner means that a deployment from another user's
     /// checkout restarts no task.</summary>
     private FileTargetDto OwnerOf(PathMount mount)
     {
-        var (path, tree) = (mount.Root, mount.Root.Tree);
-        var candidates =
-            path.Volume is null ? [mount] : _mounts.FindAll(other => other.Root == path && !other.Use.Mount.ReadOnly);
-        var declared = candidates.Select(item => (item.Use.Container.User ?? "").Split(':'))
+        var root = mount.Root;
+        var candidates = // a volume has one owner for all its writers
+            root.Volume is null ? [mount] : _mounts.FindAll(other => other.Root == root && IsWritable(other.Use));
+        var declared = candidates.Select(item => (item.Use.Container.User ?? "").Split(':')) // UID or UID:GID
             .FirstOrDefault(ids => ids.All(id => id.Length > 0 && id.All(char.IsAsciiDigit)));
-        var earlier = deployed.UploadsOf(path.Name, mount.Use.Service.Spec.Name).FirstOrDefault();
-        var localStat = tree.IsEmpty ? null : tree.Root;
+        var earlier = deployed.UploadsOf(root.Name, mount.Use.Service.Spec.Name).FirstOrDefault();
+        var localStat = root.Tree.IsEmpty ? null : root.Tree.Root;
         return new FileTargetDto
         {
             Uid = declared?[0] ?? earlier?.Uid ?? $"{(uint)(localStat?.User ?? 0)}",

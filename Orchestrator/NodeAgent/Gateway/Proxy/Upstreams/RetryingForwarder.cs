@@ -26,26 +26,26 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<LocalReply?> ForwardAsync(Exchange exchange)
     {
-        var (upstream, attempt, http) = (exchange.Upstream!, exchange.Attempt, exchange.Http);
+        var (upstream, attempts, http) = (exchange.Upstream!, exchange.Attempt, exchange.Http);
         var holdPolicy = upstream.Service.Http.Hold;
         if (holdPolicy is not null && upstream.EndsIdlePeriod(exchange.BeganAt)) // the first request in a while
-            heldRequests.Announce(upstream.Service.Id); // requests a task, in case the service was scaled to zero
+            heldRequests.Announce(upstream.Service.Id); // activates the service, in case it was scaled to zero
         if (!upstream.TryEnter()) // the limit of concurrent requests
             return LocalReply.Overloaded;
         try
         {
             upstream.Budget.CountRequest();
-            var backend = attempt.BeginRequest();
-            var (reply, isHttp2) = (LocalReply.NoTask, UsesHttp2(exchange));
+            var backend = attempts.BeginRequest(); // null if no task is ready
+            var (failure, isHttp2) = (LocalReply.NoTask, UsesHttp2(exchange));
             // Read again: the configuration update that removed the last task may also have enabled holding.
             holdPolicy ??= upstream.Service.Http.Hold;
             var mayHold = holdPolicy is not null;
-            while (backend is not null || mayHold) // one attempt each; reply is the last failure, or null
+            while (backend is not null || mayHold) // each pass is one attempt: get a task, send, then end or retry
             {
-                backend ??= await WaitForBackendAsync(exchange, holdPolicy!, reply == LocalReply.ConnectFailed);
+                backend ??= await WaitForBackendAsync(exchange, holdPolicy!, failure == LocalReply.ConnectFailed);
                 if (backend is null)
                     return exchange.Hold?.Rejection ?? LocalReply.TooManyHeld;
-                attempt.StartAttempt(backend);
+                attempts.StartAttempt(backend);
                 ForwarderError? error = null; // stays null if the task was removed meanwhile
                 try
                 {
@@ -54,23 +54,23 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                 }
                 finally
                 {
-                    attempt.Deadline.Stop();
+                    attempts.Deadline.Stop();
                     backend.Leave();
                 }
                 if (isHttp2 && IsStreamRefused(error, http))
                     return RefuseStream(exchange);
-                reply = error is { } sent ? ReplyFor(sent, exchange) : LocalReply.ConnectFailed;
+                failure = error is { } sent ? FailureOf(sent, exchange) : LocalReply.ConnectFailed;
 
                 holdPolicy ??= upstream.Service.Http.Hold;
-                mayHold = holdPolicy is not null && MayHoldAfter(attempt, reply);
-                if (!mayHold || attempt.HasAlternative()) // never eject the task that the request will wait for
-                    RecordOutcome(exchange, backend, reply);
-                var isWithheldForRetry = attempt.RetryBackend is not null; // the task responded, but another is tried
-                if (http.Response.HasStarted || (reply is null && !isWithheldForRetry))
-                    return EndResponse(exchange, reply);
-                backend = PrepareRetry(exchange, reply, mayHold);
+                mayHold = holdPolicy is not null && MayHoldAfter(attempts, failure);
+                if (!mayHold || attempts.HasAlternative()) // never eject the task that the request will wait for
+                    RecordOutcome(exchange, backend, failure);
+                var retriesServerError = attempts.RetryBackend is not null; // the task's 5xx response was withheld
+                if (http.Response.HasStarted || (failure is null && !retriesServerError))
+                    return EndResponse(exchange, failure);
+                backend = PrepareRetry(exchange, failure, mayHold);
             }
-            return reply;
+            return failure;
         }
         finally
         {
@@ -91,9 +91,9 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     }
 
     /// <summary>Discards the failed response. Returns the task for the next attempt, or null.</summary>
-    private static Backend? PrepareRetry(Exchange exchange, LocalReply? reply, bool mayHold)
+    private static Backend? PrepareRetry(Exchange exchange, LocalReply? failure, bool mayHold)
     {
-        var backend = exchange.Attempt.RetryBackend ?? ChooseRetryBackend(exchange.Attempt, reply!);
+        var backend = exchange.Attempt.RetryBackend ?? ChooseRetryBackend(exchange.Attempt, failure!);
         if (backend is null && mayHold)
             exchange.Attempts--; // a request that is held after a failed connection does not use up a retry
         exchange.Http.Response.Clear();
@@ -104,10 +104,10 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     private ValueTask<ForwarderError> SendAsync(
         Exchange exchange, Backend backend, HttpMessageInvoker client, bool isHttp2)
     {
-        var attempt = exchange.Attempt;
+        var attempts = exchange.Attempt;
         return forwarder.SendAsync(
-            exchange.Http, OriginOf(backend, exchange), client, isHttp2 ? Http2 : Http1, attempt,
-            attempt.Deadline.Start(attempt.IsGrpc ? null : exchange.Upstream!.Service.Http.Policy.Timeout));
+            exchange.Http, OriginOf(backend, exchange), client, isHttp2 ? Http2 : Http1, attempts,
+            attempts.Deadline.Start(attempts.IsGrpc ? null : exchange.Upstream!.Service.Http.Policy.Timeout));
     }
 
     /// <summary>The caller's library retries a refused stream transparently, as it would without the proxy.</summary>
@@ -120,12 +120,12 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
 
     /// <summary>A failed connection may mean only that the task is not listening yet, or was just removed. A request
     /// that may have crashed a task is never held.</summary>
-    private static bool MayHoldAfter(ForwardAttempt attempt, LocalReply? reply) =>
-        reply == LocalReply.ConnectFailed && !attempt.HasReadBody && attempt.SuspectedCrashes == 0;
+    private static bool MayHoldAfter(ForwardAttempt attempts, LocalReply? failure) =>
+        failure == LocalReply.ConnectFailed && !attempts.HasReadBody && attempts.SuspectedCrashes == 0;
 
-    private static Backend? ChooseRetryBackend(ForwardAttempt attempt, LocalReply reply) =>
-        reply.Status >= StatusCodes.Status500InternalServerError
-            ? attempt.ChooseRetry(wasSent: reply != LocalReply.ConnectFailed, reply.Status)
+    private static Backend? ChooseRetryBackend(ForwardAttempt attempts, LocalReply failure) =>
+        failure.Status >= StatusCodes.Status500InternalServerError
+            ? attempts.ChooseRetry(wasSent: failure != LocalReply.ConnectFailed, failure.Status)
             : null;
 
     private static string OriginOf(Backend backend, Exchange exchange)
@@ -145,8 +145,8 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         ActivityTimeout = Timeout.InfiniteTimeSpan,
     };
 
-    /// <returns>null if nothing has failed</returns>
-    private static LocalReply? ReplyFor(ForwarderError error, Exchange exchange)
+    /// <returns>null if the forwarding has not failed. An error status from the task is not such a failure</returns>
+    private static LocalReply? FailureOf(ForwarderError error, Exchange exchange)
     {
         // A task may respond without reading the request, and either side may end a WebSocket by disconnecting.
         if (exchange.Attempt.IsComplete || error is ForwarderError.None
@@ -174,27 +174,27 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     /// <summary>A TLS server reacts to plain HTTP with an alert, or just closes the connection.</summary>
     private static LocalReply? TlsMismatch(Exchange exchange)
     {
-        if (exchange.Http.GetForwarderErrorFeature()?.Exception is not HttpRequestException failure
-            || failure.HttpRequestError == HttpRequestError.ConnectionError)
+        if (exchange.Http.GetForwarderErrorFeature()?.Exception is not HttpRequestException exception
+            || exception.HttpRequestError == HttpRequestError.ConnectionError)
             return null;
-        if (failure.HttpRequestError == HttpRequestError.SecureConnectionError)
+        if (exception.HttpRequestError == HttpRequestError.SecureConnectionError)
             return LocalReply.HandshakeFailed;
         var mayExpectTls = exchange is { Route.Policy.UsesBackendTls: false, Backend.HasServedPlainHttp: false };
         return mayExpectTls ? LocalReply.NotPlainHttp : null;
     }
 
     /// <summary>Updates the task's circuit breaker. A failure that the client caused does not count.</summary>
-    private static void RecordOutcome(Exchange exchange, Backend backend, LocalReply? reply)
+    private static void RecordOutcome(Exchange exchange, Backend backend, LocalReply? failure)
     {
-        var (upstream, attempt) = (exchange.Upstream!, exchange.Attempt);
-        var hasFailed = attempt.HasServerError || reply?.Status >= StatusCodes.Status500InternalServerError;
-        var isAbandoned = reply == LocalReply.ClientClosed && attempt.AwaitsResponse
-            && attempt.Duration >= AbandonedAfter;
+        var (upstream, attempts) = (exchange.Upstream!, exchange.Attempt);
+        var hasFailed = attempts.HasServerError || failure?.Status >= StatusCodes.Status500InternalServerError;
+        var isAbandoned = failure == LocalReply.ClientClosed && attempts.AwaitsResponse
+            && attempts.Duration >= AbandonedAfter;
         if (hasFailed || isAbandoned)
-            attempt.CountOutcome(hasFailed: true);
+            attempts.CountOutcome(hasFailed: true);
         if (hasFailed)
-            upstream.Pool.RecordFailure(
-                backend, upstream.Service.Http.Policy, reply == LocalReply.ConnectFailed, exchange.Time.GetTimestamp());
+            upstream.Pool.RecordFailure(backend, upstream.Service.Http.Policy,
+                failure == LocalReply.ConnectFailed, exchange.Time.GetTimestamp());
         else if (exchange.Status != 0 && !backend.Breaker.IsEjected)
             backend.Breaker.RecordSuccess();
     }
@@ -204,10 +204,10 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         error == ForwarderError.Request && http.GetForwarderErrorFeature()?.Exception?.GetBaseException()
             is InvalidOperationException and not ObjectDisposedException;
 
-    private static LocalReply? EndResponse(Exchange exchange, LocalReply? reply)
+    private static LocalReply? EndResponse(Exchange exchange, LocalReply? failure)
     {
-        if (reply?.Status >= StatusCodes.Status500InternalServerError)
-            exchange.Fail(reply.Status, "the task's response was cut short");
+        if (failure?.Status >= StatusCodes.Status500InternalServerError)
+            exchange.Fail(failure.Status, "the task's response was cut short");
         return null;
     }
 }
