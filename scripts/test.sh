@@ -15,8 +15,8 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_TieredPGO=0
 export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 # idle threads would spin on cores that other tests need
 export DOTNET_EnableWriteXorExecute=0 # slows the start of every managed process
 
-parts=(unit simulations seeds-1 seeds-2 raft-seeds integration labs-1 labs-2 load operations soak chaos benchmarks
-  database applications installation tutorial machines machine-stack reboots)
+parts=(unit simulations seeds-1 seeds-2 raft-seeds integration labs-1 labs-2 load operations generated-1 generated-2
+  generated-3 soak chaos benchmarks database applications installation tutorial machines machine-stack reboots)
 tier=sample
 case ${1:-} in --all | --long) tier=${1#--}; shift ;; esac
 filter=${1:-}
@@ -212,7 +212,10 @@ run_native_part() {
     labs-1) run_lanes long "$concurrent" 8 1 4 ;;
     labs-2) run_lanes long "$concurrent" 8 5 8 ;;
     load) run_integration "$1" "$quiet&FullyQualifiedName!~.Operations.&FullyQualifiedName!~.Soak.&$other" ;;
-    operations) run_integration "$1" "$quiet&FullyQualifiedName~.Operations.&$other" ;;
+    operations) run_integration "$1" "$quiet&FullyQualifiedName~.Operations.&FullyQualifiedName!~.Generated.&$other" ;;
+    generated-?)
+      SWARMNET_OPERATIONS_SEEDS=$(seq -s, $((${1#*-} * 4 - 3)) $((${1#*-} * 4))) \
+        run_integration "$1" "$quiet&FullyQualifiedName~.Generated." ;;
     database) run_integration "$1" "$quiet&($database)" ;;
     applications) run_integration "$1" "$quiet&FullyQualifiedName~.Integration.Applications." ;;
     soak) run_integration "$1" "$quiet&FullyQualifiedName~.Soak." ;;

@@ -39,7 +39,7 @@ public sealed class NamespaceScopeTests
     {
         const string api = "Orchestrator/Manager/Api/";
         var unscoped = new Regex(
-            @"(?<!Control)\.Store\b|\.Unscoped\b|StateStore\.After\b|\b(context|api)\.Manager\b(?! is null)");
+            @"(?<!Control)\.Store\b|\.AllNamespaces\b|StateStore\.After\b|\b(context|api)\.Manager\b(?! is null)");
         var users = SourceTree.Product.Where(file => file.IsIn("Manager/Api") && unscoped.IsMatch(file.Text))
             .Select(file => file.Path[api.Length..])
             .Where(path => !ClusterLevel.Any(allowed => path.StartsWith(allowed, StringComparison.Ordinal)));

@@ -87,7 +87,7 @@ public static class TasksToEvict
     private static IEnumerable<TaskToEvict> OverCapacity(List<PlacedTask> remaining, Node node, double overcommit)
     {
         var allocated = remaining.Aggregate(
-            NodeAllocation.None, (sum, placed) => sum.WithTask(placed.Spec, placed.Task, +1));
+            NodeAllocation.None, (sum, placed) => sum.WithTask(placed.Spec, placed.Record, +1));
         var capacity = Capacities.Of(node.Description, overcommit);
         var victims = new List<PlacedTask>();
         while (ExceededResource(allocated, capacity, node) is { } amountOf
@@ -100,14 +100,14 @@ public static class TasksToEvict
         // An earlier victim can stay if a later, larger one frees enough.
         for (var at = victims.Count - 2; at >= 0; at--)
         {
-            var restored = allocated.WithTask(victims[at].Spec, victims[at].Task, +1);
+            var restored = allocated.WithTask(victims[at].Spec, victims[at].Record, +1);
             if (ExceededResource(restored, capacity, node) is not null)
                 continue;
             allocated = restored;
             victims.RemoveAt(at);
         }
         return victims.Select(placed => new TaskToEvict(
-            placed.Task, StopCause.Capacity,
+            placed.Record, StopCause.Capacity,
             $"node {node.Description.Hostname} no longer has enough capacity for its tasks"));
     }
 

@@ -124,7 +124,7 @@ internal sealed class NodeReservations
     }
 
     private IEnumerable<PlacedTask> JobsOn(Candidate node) => // only a job's task has a run number
-        _cycle.Preemptions.PlacedTasks.Of(node.Node).Where(placed => placed.Task.Run != 0);
+        _cycle.Preemptions.PlacedTasks.Of(node.Node).Where(placed => placed.Record.Run != 0);
 
     /// <summary>The missing fraction of the scarcest resource that the task requests.</summary>
     private static double Shortage(SchedulingRequest request, Candidate node)

@@ -80,18 +80,18 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     /// task's network or volumes</returns>
     private PlacedTask[]? VictimSetOf(PlacedTask target, ImmutableArray<PlacedTask> placedTasks)
     {
-        if (target is { IsStopping: true } or { Task.Eviction: not null } or { Task.Allocation.Shared.IsEmpty: false })
+        if (target is { IsStopping: true } or { Record.Eviction: not null } or { Record.Allocation.Shared.IsEmpty: false })
             return null;
-        var dependents = SharedTasks.AllDependentsOf(target.Task, state);
+        var dependents = SharedTasks.AllDependentsOf(target.Record, state);
         PlacedTask[] victims = dependents.Count == 0
             ? [target]
             : [target, .. placedTasks.Where(
-                peer => !peer.IsStopping && dependents.Any(task => task.Id == peer.Task.Id))];
+                peer => !peer.IsStopping && dependents.Any(task => task.Id == peer.Record.Id))];
         return victims.Any(IsPinnedToNode) ? null : victims;
     }
 
     private bool IsPinnedToNode(PlacedTask placed) =>
-        placed.Task.PinnedNode is not null || LocalData.Has(state, placed.Task);
+        placed.Record.PinnedNode is not null || LocalData.Has(state, placed.Record);
 
     private static bool FreesLackingResource(
         PlacedTask[] victims, PendingGroup pending, NodeAllocation allocated, Candidate node)
@@ -124,7 +124,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
 
     /// <summary>Removes duplicates: a task that uses the network or volumes of two others is in two sets.</summary>
     private static IEnumerable<PlacedTask> TasksOf(IEnumerable<PlacedTask[]> victimSets) =>
-        victimSets.SelectMany(victims => victims).DistinctBy(victim => victim.Task.Id);
+        victimSets.SelectMany(victims => victims).DistinctBy(victim => victim.Record.Id);
 
     private QueueShare QueueOf(PlacedTask placed) => shares.Of(placed.Spec.Namespace);
 }

@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 
 /// <summary>A task that holds resources on a node, and so is a possible victim of preemption.</summary>
 /// <param name="PriorityLevel">the highest priority of the task and of those that share its network or volumes</param>
-internal sealed record PlacedTask(ServiceTask Task, ServiceSpec Spec, int PriorityLevel)
+internal sealed record PlacedTask(ServiceTask Record, ServiceSpec Spec, int PriorityLevel)
 {
     /// <summary>How long the scheduler waits for a stopping task beyond its grace period.</summary>
     private static readonly TimeSpan StopMargin = TimeSpan.FromMinutes(1);
@@ -25,7 +25,7 @@ internal sealed record PlacedTask(ServiceTask Task, ServiceSpec Spec, int Priori
     }
 
     /// <summary>Already stopping: its resources are freed without preemption.</summary>
-    public bool IsStopping => ReservationTable.IsStopping(Task);
+    public bool IsStopping => ReservationTable.IsStopping(Record);
 
     /// <summary>The task is stopping and not overdue. An overdue task may be hung.</summary>
     public bool StopsSoon(StateSnapshot state, DateTimeOffset now) => IsStopping && Overdue(state, now) < TimeSpan.Zero;
@@ -33,18 +33,18 @@ internal sealed record PlacedTask(ServiceTask Task, ServiceSpec Spec, int Priori
     /// <summary>How long a stopping task is overdue; negative while the scheduler still waits for it.</summary>
     public TimeSpan Overdue(StateSnapshot state, DateTimeOffset now)
     {
-        var grace = state.StopGraceOf(Task.ServiceId) ?? Defaults.StopGracePeriod;
-        return now - Task.Meta.UpdatedAt - StopMargin - (grace < MaxGrace ? grace : MaxGrace);
+        var grace = state.StopGraceOf(Record.ServiceId) ?? Defaults.StopGracePeriod;
+        return now - Record.Meta.UpdatedAt - StopMargin - (grace < MaxGrace ? grace : MaxGrace);
     }
 
-    public NodeAllocation SubtractFrom(NodeAllocation allocated) => allocated.WithTask(Spec, Task, -1);
+    public NodeAllocation SubtractFrom(NodeAllocation allocated) => allocated.WithTask(Spec, Record, -1);
 
     /// <summary>The eviction order: lowest priority first, then youngest.</summary>
     public static int Compare(PlacedTask first, PlacedTask other)
     {
         if (first.PriorityLevel != other.PriorityLevel)
             return first.PriorityLevel.CompareTo(other.PriorityLevel);
-        var order = other.Task.Meta.CreatedAt.CompareTo(first.Task.Meta.CreatedAt);
-        return order != 0 ? order : string.CompareOrdinal(first.Task.Key, other.Task.Key);
+        var order = other.Record.Meta.CreatedAt.CompareTo(first.Record.Meta.CreatedAt);
+        return order != 0 ? order : string.CompareOrdinal(first.Record.Key, other.Record.Key);
     }
 }

@@ -19,7 +19,7 @@ internal sealed class PlacedTaskCache(StateSnapshot state)
     /// <summary>Marks the victims as evicted, so their resources count as free soon.</summary>
     public void MarkStopping(Node node, ImmutableArray<PlacedTask> victims, Func<ServiceTask, ServiceTask> evict) =>
         _byNode[node.Key] = [.. Of(node).Select(placed => victims.Contains(placed)
-            ? placed with { Task = evict(placed.Task) }
+            ? placed with { Record = evict(placed.Record) }
             : placed)];
 
     private ImmutableArray<PlacedTask> Read(Node node)

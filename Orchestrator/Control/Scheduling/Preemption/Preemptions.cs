@@ -86,7 +86,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         && old.Status.State.HoldsResources() && state.Node(node)?.IsReady == true;
 
     private bool HasVictimsFor(Candidate candidate, ServiceTask task) =>
-        PlacedTasks.Of(candidate.Node).Any(placed => placed.Task.Eviction?.Preemptor == task.Id);
+        PlacedTasks.Of(candidate.Node).Any(placed => placed.Record.Eviction?.Preemptor == task.Id);
 
     /// <returns>null unless the group's next task fits once the node's stopping tasks have ended</returns>
     public EvictionPlan? PlanWithoutVictims(TaskGroupContext group, Candidate candidate)
@@ -100,7 +100,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     public NodeAllocation AllocatedBeforeVictims(Preemptor preemptor, Candidate candidate) =>
         AllocatedWithoutStopping(candidate, stopping => !preemptor.AreQueuesEnabled
             || stopping.Spec.Namespace == preemptor.Group.Request.Spec.Namespace
-            || stopping.Task.Eviction?.Preemptor is not null);
+            || stopping.Record.Eviction?.Preemptor is not null);
 
     private NodeAllocation AllocatedWithoutStopping(Candidate candidate, Func<PlacedTask, bool> isCountedAsGone) =>
         PlacedTasks.Of(candidate.Node).Where(placed => placed.StopsSoon(state, now) && isCountedAsGone(placed))
@@ -134,13 +134,13 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         if (placed.IsStopping || placed.PriorityLevel >= preemptor.Priority.Level
             || placed.Spec.Namespace != preemptor.Group.Request.Spec.Namespace)
             return false;
-        return !preemptor.Needed.Contains(placed.Task.ServiceId) // the preemptor must be colocated with these services
-            && DisruptionCheck.ReasonToWait([placed.Task], StopCause.Preemption) is null
-            && !_protected.Contains((candidate, placed.Task.ServiceId));
+        return !preemptor.Needed.Contains(placed.Record.ServiceId) // the preemptor must be colocated with these services
+            && DisruptionCheck.ReasonToWait([placed.Record], StopCause.Preemption) is null
+            && !_protected.Contains((candidate, placed.Record.ServiceId));
     }
 
     private bool ExceedsBudget(ImmutableArray<PlacedTask> victims) =>
-        DisruptionCheck.ExceedsBudget([.. victims.Select(victim => victim.Task)], StopCause.Preemption);
+        DisruptionCheck.ExceedsBudget([.. victims.Select(victim => victim.Record)], StopCause.Preemption);
 
     public static bool FitsWith(NodeAllocation allocated, TaskGroupContext group, Candidate candidate)
     {
@@ -157,7 +157,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         var node = plan.Candidate.Node;
         if (!plan.Victims.IsEmpty)
         {
-            ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Task)];
+            ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Record)];
             if (StopPermit.Request(DisruptionCheck, victims, StopCause.Preemption, out _) is not { } permit)
                 return;
             _preempted.Add(
@@ -214,7 +214,7 @@ internal sealed record EvictionPlan(Candidate Candidate, ImmutableArray<PlacedTa
     private int TopPriority => Victims.IsEmpty ? int.MinValue : Victims.Max(victim => victim.PriorityLevel);
 
     private DateTimeOffset Oldest =>
-        Victims.IsEmpty ? DateTimeOffset.MaxValue : Victims.Min(victim => victim.Task.Meta.CreatedAt);
+        Victims.IsEmpty ? DateTimeOffset.MaxValue : Victims.Min(victim => victim.Record.Meta.CreatedAt);
 
     public int CompareTo(EvictionPlan? other)
     {

@@ -52,8 +52,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
     {
         var (name, scope) = (http.RouteText("id"), http.Argument("scope"));
         // A client looks up a predefined network in swarm scope before it attaches a service to it.
-        var isSwarmLookupOnManager = context.Manager is not null && scope == PredefinedNetworks.SwarmScope;
-        if (EngineToForwardTo(http) is { } target && !IsClusterNetwork(http, name) && !isSwarmLookupOnManager)
+        var isLocalLookup = context.Manager is null || scope != PredefinedNetworks.SwarmScope;
+        if (EngineToForwardTo(http) is { } target && !IsClusterNetwork(http, name) && isLocalLookup)
         {
             await HostNetworks.InspectAsync(http, context, target);
             return;

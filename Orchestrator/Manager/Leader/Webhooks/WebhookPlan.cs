@@ -12,10 +12,10 @@ internal enum DeliveryReason
     Probe,
 
     /// <summary>The retry of a deferred event, which was set aside so that it no longer blocks the others.</summary>
-    Aside,
+    Deferred,
 
     /// <summary>A manual redelivery: a user has requested that a past event is sent again.</summary>
-    Again,
+    Redelivery,
 }
 
 /// <summary>Decides what a webhook sends next, and updates its delivery progress from the response. Events are sent in
@@ -51,7 +51,7 @@ internal sealed class WebhookPlan(EventLog eventLog, Func<ClusterEvent, bool> ma
     {
         foreach (var cursor in progress.Redeliveries)
             if (eventLog.Find(cursor) is { } redelivered)
-                return Send(progress, DeliveryReason.Again, redelivered);
+                return Send(progress, DeliveryReason.Redelivery, redelivered);
             else
                 progress = progress with { Redeliveries = progress.Redeliveries.Remove(cursor) };
         var isInBackoff = progress.Blocking?.NextAttempt > now;
@@ -87,7 +87,7 @@ internal sealed class WebhookPlan(EventLog eventLog, Func<ClusterEvent, bool> ma
     {
         while (progress.Deferred.FirstOrDefault(item => item.NextAttempt <= now) is { } due)
             if (eventLog.Find(due.Cursor) is { } deferredEvent)
-                return Send(progress, DeliveryReason.Aside, deferredEvent);
+                return Send(progress, DeliveryReason.Deferred, deferredEvent);
             else
                 progress = AddToHistory(AdvanceDeferred(progress, due, now), due with
                 {
@@ -102,7 +102,7 @@ internal sealed class WebhookPlan(EventLog eventLog, Func<ClusterEvent, bool> ma
     public WebhookProgress AfterAttempt(
         WebhookProgress progress, WebhookSend send, WebhookResult result, DateTimeOffset now, double random)
     {
-        var (cursor, isDeferred) = (send.Event.Cursor, send.Reason == DeliveryReason.Aside);
+        var (cursor, isDeferred) = (send.Event.Cursor, send.Reason == DeliveryReason.Deferred);
         var blocking = IsDeliveryOf(progress.Blocking, send.Event) ? progress.Blocking : null;
         var previous = isDeferred ? progress.Deferred.First(delivery => delivery.Cursor == cursor) : blocking;
         var retryPeriod = isDeferred && progress.Deferred.Length >= ManyDeferred ? ShortRetryPeriod : RetryPeriod;
@@ -110,9 +110,9 @@ internal sealed class WebhookPlan(EventLog eventLog, Func<ClusterEvent, bool> ma
         var isFinal = attempt.Outcome != WebhookOutcome.Waiting; // delivered, or failed permanently
         return send.Reason switch
         {
-            DeliveryReason.Again => // a redelivery gets only one attempt
+            DeliveryReason.Redelivery => // a redelivery gets only one attempt
                 AddToHistory(progress with { Redeliveries = progress.Redeliveries.Remove(cursor) }, attempt),
-            DeliveryReason.Aside => isFinal
+            DeliveryReason.Deferred => isFinal
                 ? AddToHistory(AdvanceDeferred(progress, previous!, now), attempt)
                 : progress with { Deferred = progress.Deferred.Replace(previous!, attempt) },
             DeliveryReason.Probe when !result.IsAccepted => progress,
@@ -214,7 +214,7 @@ internal sealed class WebhookPlan(EventLog eventLog, Func<ClusterEvent, bool> ma
     {
         var attempts = (previous?.Attempts ?? 0) + 1;
         var first = previous is { Attempts: > 0 } ? previous.FirstAttempt : now;
-        var isLast = send.Reason == DeliveryReason.Again || (!IsGap(send.Event) && now - first >= retryPeriod);
+        var isLast = send.Reason == DeliveryReason.Redelivery || (!IsGap(send.Event) && now - first >= retryPeriod);
         var onFailure = isLast ? WebhookOutcome.GivenUp : WebhookOutcome.Waiting;
         var outcome = result.IsAccepted ? WebhookOutcome.Delivered : onFailure;
         var backoff = Delays.Delay(attempts, random);
@@ -275,7 +275,7 @@ internal readonly record struct ProbeState(int Attempts, DateTimeOffset NextAtte
             Failed(now) with { IsThrottled = result.RetryAfter > TimeSpan.Zero },
         DeliveryReason.Next => this with { FollowsRejection = true, IsThrottled = result.RetryAfter > TimeSpan.Zero },
         DeliveryReason.Probe => Failed(now),
-        DeliveryReason.Aside or DeliveryReason.Again => this with { FollowsRejection = false },
+        DeliveryReason.Deferred or DeliveryReason.Redelivery => this with { FollowsRejection = false },
     };
 
     private ProbeState Failed(DateTimeOffset now) => this with
