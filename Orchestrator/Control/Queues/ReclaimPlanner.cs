@@ -80,7 +80,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     /// task's network or volumes</returns>
     private PlacedTask[]? VictimSetOf(PlacedTask target, ImmutableArray<PlacedTask> placedTasks)
     {
-        if (target is { IsStopping: true } or { Record.Eviction: not null } or { Record.Allocation.Shared.IsEmpty: false })
+        if (target.IsStopping || target.Record is { Eviction: not null } or { Allocation.Shared.IsEmpty: false })
             return null;
         var dependents = SharedTasks.AllDependentsOf(target.Record, state);
         PlacedTask[] victims = dependents.Count == 0

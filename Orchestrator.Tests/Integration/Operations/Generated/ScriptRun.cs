@@ -76,7 +76,7 @@ internal sealed class ScriptRun(World world)
 
         Task RunOperationsAsync() => Task.WhenAll(operations.Select(async (one, index) =>
         {
-            await Task.Delay(index == 0 ? 0 : one.Step.Random.Next(4000));
+            await Task.Delay(TimeSpan.FromMilliseconds(index == 0 ? 0 : one.Step.Random.Next(4000)), TimeProvider.System);
             await ((Operation)one.Entry).RunAsync(one.Step);
         }));
 

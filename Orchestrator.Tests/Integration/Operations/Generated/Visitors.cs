@@ -67,8 +67,8 @@ internal sealed class Visitors(Lab lab, Violations violations, string authority)
         await _end.CancelAsync();
         await _loops;
         _end.Dispose();
-        foreach (var client in _clients.Values)
-            client.Dispose();
+        foreach (var resource in _clients.Values.Concat<IDisposable>(_outages.Values))
+            resource.Dispose();
     }
 
     private async Task<Response> ProbeAsync(int host, string url)
@@ -160,7 +160,7 @@ internal sealed class Visitors(Lab lab, Violations violations, string authority)
     }
 
     /// <summary>The periods in which a site may fail. They can overlap.</summary>
-    private sealed class Outage
+    private sealed class Outage : IDisposable
     {
         private CancellationTokenSource _ended = new();
         private int _active;
@@ -169,6 +169,8 @@ internal sealed class Visitors(Lab lab, Violations violations, string authority)
 
         /// <summary>Cancels the requests that overlapped with a period, because they may hang.</summary>
         public CancellationToken Ended => _ended.Token;
+
+        public void Dispose() => _ended.Dispose();
 
         public void Begin() => Interlocked.Increment(ref _active);
 

@@ -6,9 +6,6 @@ using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using PathOnNode = Orchestrator.Contracts.BoundPathDto;
-using PinRequest = Orchestrator.Contracts.PathBindRequestDto;
-using PinResponse = Orchestrator.Contracts.BoundPathsDto;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -35,7 +32,7 @@ internal static class StackPaths
     }
 
     private static async Task<StackPlan> ConvertToUploadsAsync(
-        Invocation cli, StackPlan plan, DeployedPaths deployed, List<PathOnNode> oldPaths, CancellationToken ct)
+        Invocation cli, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> oldPaths, CancellationToken ct)
     {
         plan = MovedPaths.KeepOldPaths(cli, plan, deployed);
         var mounts = await PathSelection.ChooseAsync(cli, plan, deployed, oldPaths, ct); // the mounts to convert
@@ -76,7 +73,7 @@ internal static class StackPaths
 
     /// <summary>Keeps the deployed sources when a stack is deployed from another checkout. If <c>./data</c> was
     /// deployed as <c>/srv/shop/data</c>, a deployment from <c>/tmp/shop</c> must still mount that folder.</summary>
-    private static StackPlan KeepOldSources(Invocation cli, StackPlan plan, List<PathOnNode> oldPaths)
+    private static StackPlan KeepOldSources(Invocation cli, StackPlan plan, List<BoundPathDto> oldPaths)
     {
         var specs = plan.Services.Select(service => service.Spec)
             .Where(spec => !ServiceOptions.VolumeFailover.Read(spec.Labels)).ToList();
@@ -110,7 +107,7 @@ internal static class StackPaths
 
     /// <summary>Whether the user has moved the project on this host, so that the new source is the right one. That is
     /// assumed if the old source is gone, or if the new checkout has data at either path.</summary>
-    private static bool HasMovedOnThisHost(Invocation cli, string folder, PathOnNode old, Checkout newCheckout)
+    private static bool HasMovedOnThisHost(Invocation cli, string folder, BoundPathDto old, Checkout newCheckout)
     {
         var isOldSourceGone = IsPinnedToManager(old) && !cli.Context.PathExists(old.Source);
         var isUnpinned = old.Node.Length == 0;
@@ -120,12 +117,12 @@ internal static class StackPaths
     }
 
     /// <returns>the request that pins the paths; null if there is nothing to pin</returns>
-    public static PinRequest? BindRequest(Invocation cli, StackChanges changes)
+    public static PathBindRequestDto? BindRequest(Invocation cli, StackChanges changes)
     {
         var paths = changes.ProjectPaths.RemoveRange(changes.ProjectPaths.Keys.Where(cli.Context.IsOnSharedFileSystem));
         if (paths.IsEmpty && changes.AbsolutePaths.Count == 0)
             return null;
-        return new PinRequest
+        return new PathBindRequestDto
         {
             Services = [.. changes.Services.Select(change => change.Desired)],
             Paths = paths,
@@ -138,7 +135,7 @@ internal static class StackPaths
     /// <summary>Pins each path to a node, and warns about paths that use another host's files.</summary>
     /// <returns>the new mount source folders to create on this host, omitting those pinned to other nodes</returns>
     public static async Task<ImmutableArray<string>> BindAsync(
-        Invocation cli, StackChanges changes, Func<PinRequest, Task<PinResponse>> send)
+        Invocation cli, StackChanges changes, Func<PathBindRequestDto, Task<BoundPathsDto>> send)
     {
         if (BindRequest(cli, changes) is not { Paths: { } paths } request)
             return changes.NewFolders;
@@ -159,7 +156,7 @@ internal static class StackPaths
 
     /// <summary>The pins of the project paths whose tasks do not see the CLI's files. Tasks see them only if the CLI
     /// runs on the manager's host, and the path is pinned to that manager.</summary>
-    private static List<PathOnNode> RemotePins(PinRequest request, PinResponse response)
+    private static List<BoundPathDto> RemotePins(PathBindRequestDto request, BoundPathsDto response)
     {
         var isCliOnManager = request.Local;
         var onCliHost = response.Paths.Where(pin => isCliOnManager && IsPinnedToManager(pin)).Select(pin => pin.Source);
@@ -168,11 +165,11 @@ internal static class StackPaths
     }
 
     /// <summary>Whether the path's node is the manager that the CLI is connected to.</summary>
-    private static bool IsPinnedToManager(PathOnNode path) => path.Local;
+    private static bool IsPinnedToManager(BoundPathDto path) => path.Local;
 
     /// <returns>null if pinning is forbidden, or a manager is older than version 0.4</returns>
-    private static async Task<PinResponse?> TryPinAsync(
-        Invocation cli, StackChanges changes, PinRequest request, Func<PinRequest, Task<PinResponse>> send)
+    private static async Task<BoundPathsDto?> TryPinAsync(
+        Invocation cli, StackChanges changes, PathBindRequestDto request, Func<PathBindRequestDto, Task<BoundPathsDto>> send)
     {
         try
         {
@@ -188,7 +185,7 @@ internal static class StackPaths
         }
     }
 
-    private static void Report(Invocation cli, StackChanges changes, PinResponse pins, List<PathOnNode> remotePins)
+    private static void Report(Invocation cli, StackChanges changes, BoundPathsDto pins, List<BoundPathDto> remotePins)
     {
         ServiceUpdateCalls.Warn(cli, pins.Warnings);
         foreach (var path in pins.Paths.Where(path => path.Writable && changes.AbsolutePaths.ContainsKey(path.Source)))
@@ -201,7 +198,7 @@ internal static class StackPaths
 
     /// <summary>Finds a deployed path that reveals where the old checkout is. It prefers a path with the same name,
     /// then a parent or child path, then any path of a service that mounts this one.</summary>
-    private static PathOnNode? FindInOldCheckout(string name, List<ServiceSpecDto> services, List<PathOnNode> oldPaths)
+    private static BoundPathDto? FindInOldCheckout(string name, List<ServiceSpecDto> services, List<BoundPathDto> oldPaths)
     {
         var inProject = oldPaths.FindAll(path => IsInProject(path.Name) && IsInProject(name));
         return oldPaths.Find(path => path.Name == name)

@@ -8,8 +8,6 @@ using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Syntax;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
-using KubeServiceDto = Orchestrator.Contracts.ServiceNameDto;
-using SecretOrConfigDto = Orchestrator.Contracts.TaskFileDto;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -21,12 +19,12 @@ internal sealed record StackState
 
     public IReadOnlyList<NetworkDto> Networks { get; init; } = [];
 
-    public IReadOnlyList<SecretOrConfigDto> Secrets { get; init; } = [];
+    public IReadOnlyList<TaskFileDto> Secrets { get; init; } = [];
 
-    public IReadOnlyList<SecretOrConfigDto> Configs { get; init; } = [];
+    public IReadOnlyList<TaskFileDto> Configs { get; init; } = [];
 
     /// <summary>The Kubernetes Services. Each is a DNS name with ports, which the API calls a service name.</summary>
-    public IReadOnlyList<KubeServiceDto> Names { get; init; } = [];
+    public IReadOnlyList<ServiceNameDto> Names { get; init; } = [];
 
     /// <summary>Null if the caller or the manager cannot list them.</summary>
     public IReadOnlyList<BackupPolicyDto>? Backups { get; init; } = [];
@@ -89,7 +87,7 @@ internal sealed record StackState
     }
 
     /// <summary>Lists the Kubernetes Services. Empty for a daemon before version 0.3, which lacks them.</summary>
-    public static async Task<IReadOnlyList<KubeServiceDto>> TryListNamesAsync(
+    public static async Task<IReadOnlyList<ServiceNameDto>> TryListNamesAsync(
         Invocation cli, string? filters, CancellationToken ct) => await OptionalCall.TryAsync(
         () => cli.Api.ListVisibleServiceNamesAsync(filters, ct),
         e => LegacyErrors.IsUnknownRoute(e, cli.Address)) ?? [];
@@ -99,17 +97,17 @@ internal sealed record StackState
         "Upgrade swarmnet on all nodes.");
 
     /// <summary>Throws for a daemon before 0.3, which lacks this route and would ignore a service's pod.</summary>
-    private static async Task<IReadOnlyList<KubeServiceDto>> KubeServicesAsync(Invocation cli, CancellationToken ct) =>
+    private static async Task<IReadOnlyList<ServiceNameDto>> KubeServicesAsync(Invocation cli, CancellationToken ct) =>
         await OptionalCall.TryAsync(() => cli.Api.ListServiceNamesAsync(null, ct), LegacyErrors.IsUnknownRoute)
         ?? throw DaemonTooOld(cli);
 
-    private static async Task<IReadOnlyList<SecretOrConfigDto>> ListIfPlannedAsync(
+    private static async Task<IReadOnlyList<TaskFileDto>> ListIfPlannedAsync(
         Invocation cli, ArgumentKind kind, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>
         planned.IsEmpty ? [] : await cli.Api.ListFilesAsync(kind, null, ct);
 
     /// <summary>The API never returns secret data, so this sends a no-op update, which fails for other data.</summary>
     public static async Task<bool> HasSameDataAsync(
-        Invocation cli, SecretOrConfigDto secret, TaskFileSpecDto desired, CancellationToken ct)
+        Invocation cli, TaskFileDto secret, TaskFileSpecDto desired, CancellationToken ct)
     {
         if ((desired.Driver ?? secret.Spec.Driver) is not null)
             return desired.Driver?.Name == secret.Spec.Driver?.Name

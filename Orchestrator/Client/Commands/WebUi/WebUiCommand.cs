@@ -1,6 +1,4 @@
 using Orchestrator.Client.Rendering;
-using WebUiTokenDto = Orchestrator.Contracts.PageTokenDto;
-using WebUiTokenRequest = Orchestrator.Contracts.PageTokenRequestDto;
 
 namespace Orchestrator.Client.Commands.WebUi;
 
@@ -46,7 +44,7 @@ internal static class WebUiCommand
     }
 
     /// <summary>Lists each token's ID, permission (read-only or read-write), age and remaining lifetime.</summary>
-    private static async Task ListAsync(Invocation cli, CancellationToken ct) => new ListView<WebUiTokenDto>(
+    private static async Task ListAsync(Invocation cli, CancellationToken ct) => new ListView<PageTokenDto>(
         [
             new("ID", "ID", token => token.Id),
             new("May", "MAY", token => token.LooksOnly ? "look" : "change"),
@@ -58,7 +56,7 @@ internal static class WebUiCommand
     private static async Task OpenAsync(Invocation cli, CancellationToken ct)
     {
         var isReadOnly = cli.IsOn("--read-only");
-        var request = new WebUiTokenRequest { Seconds = cli.Parse("--for", ParseSeconds) ?? 0, LooksOnly = isReadOnly };
+        var request = new PageTokenRequestDto { Seconds = cli.Parse("--for", ParseSeconds) ?? 0, LooksOnly = isReadOnly };
         var token = await cli.Api.CreateTokenAsync(request, ct);
         var address = token.Address!;
         var isOpen = cli.Context.OutIsTerminal && !cli.IsOn("--no-open") && cli.Context.OpenInBrowser(address);

@@ -134,7 +134,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         if (placed.IsStopping || placed.PriorityLevel >= preemptor.Priority.Level
             || placed.Spec.Namespace != preemptor.Group.Request.Spec.Namespace)
             return false;
-        return !preemptor.Needed.Contains(placed.Record.ServiceId) // the preemptor must be colocated with these services
+        return !preemptor.Needed.Contains(placed.Record.ServiceId) // the preemptor must run beside these services
             && DisruptionCheck.ReasonToWait([placed.Record], StopCause.Preemption) is null
             && !_protected.Contains((candidate, placed.Record.ServiceId));
     }

@@ -1,9 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
-using KubeService = Orchestrator.Core.Model.ServiceNameRecord;
-using KubeServiceSpec = Orchestrator.Core.Model.ServiceNameSpec;
-using Workload = Orchestrator.Core.Model.Service;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
@@ -19,7 +16,7 @@ internal static class PortHandover
 
     /// <param name="state">restricted to the Service's namespace</param>
     public static ImmutableArray<Change> Of(
-        StateSnapshot state, KubeService stored, KubeServiceSpec next, DateTimeOffset now)
+        StateSnapshot state, ServiceNameRecord stored, ServiceNameSpec next, DateTimeOffset now)
     {
         if (WorkloadOf(state, stored.Spec) is not { } oldWorkload || WorkloadOf(state, next) is not { } newWorkload
             || BackendOf(stored.Spec) == BackendOf(next))
@@ -40,17 +37,17 @@ internal static class PortHandover
     }
 
     /// <summary>What the Service selects: a workload, such as <c>db</c>, or one pod, such as <c>db.2</c>.</summary>
-    private static string BackendOf(KubeServiceSpec service) => service.Services[0];
+    private static string BackendOf(ServiceNameSpec service) => service.Services[0];
 
     /// <summary>The name of the ports that route to the selected pod; null if a whole workload is selected.</summary>
-    private static string? PodPortNameOf(KubeServiceSpec service) => SlotTargets.PortNameOf(BackendOf(service));
+    private static string? PodPortNameOf(ServiceNameSpec service) => SlotTargets.PortNameOf(BackendOf(service));
 
-    private static Change SetPorts(Workload workload, ImmutableArray<PortConfig> ports, DateTimeOffset now) =>
+    private static Change SetPorts(Service workload, ImmutableArray<PortConfig> ports, DateTimeOffset now) =>
         Change.Update(workload with { Meta = workload.Meta.Touched(now), IngressPorts = ports });
 
     /// <summary>The workload's ports that the Service requests, by number or as an automatic nodePort.</summary>
     private static ImmutableArray<PortConfig> PortsToMove(
-        StateSnapshot state, KubeService stored, KubeServiceSpec next, Workload workload, MappedPort port)
+        StateSnapshot state, ServiceNameRecord stored, ServiceNameSpec next, Service workload, MappedPort port)
     {
         var numbered = workload.IngressPorts.RemoveAll(
             config => config.Protocol != port.Protocol || !Publishes(next, config.Published, port));
@@ -59,7 +56,7 @@ internal static class PortHandover
     }
 
     /// <summary>The Service's only backend; null unless that is a Kubernetes workload on its network.</summary>
-    private static Workload? WorkloadOf(StateSnapshot state, KubeServiceSpec service) =>
+    private static Service? WorkloadOf(StateSnapshot state, ServiceNameSpec service) =>
         service.Services is [var backend] && state.ServiceNamed(SlotTargets.ServiceOf(backend)) is { } workload
         && WorkloadUpdates.AppliesTo(workload.Spec)
         && workload.VirtualAddresses.Any(address => address.Network == service.Network)
@@ -67,13 +64,13 @@ internal static class PortHandover
             : null;
 
     /// <summary>Whether the Service requests <paramref name="nodePort"/> as the published number of its port.</summary>
-    private static bool Publishes(KubeServiceSpec service, uint nodePort, MappedPort port) =>
+    private static bool Publishes(ServiceNameSpec service, uint nodePort, MappedPort port) =>
         service.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
             .Contains(RolloutLabels.PortEntry(nodePort, (uint)port.Port, ApiEnums.Of(port.Protocol)));
 
     /// <summary>Finds the automatic nodePort of a Service's port; null if there is none that may move.</summary>
     private static PortConfig? AutomaticPort(
-        StateSnapshot state, KubeService service, Workload workload, MappedPort port)
+        StateSnapshot state, ServiceNameRecord service, Service workload, MappedPort port)
     {
         var oldPort = service.Spec.Ports.FirstOrDefault(old => old.Protocol == port.Protocol && old.Port == port.Port);
         var targetPort = oldPort?.TargetPort;
@@ -89,7 +86,7 @@ internal static class PortHandover
 
         PortConfig? CandidateNamed(string name) => candidates.Find(config => config.Name == name);
 
-        bool NeedsSharedPort(KubeServiceSpec other) => CandidateNamed(other.Name) is null
+        bool NeedsSharedPort(ServiceNameSpec other) => CandidateNamed(other.Name) is null
             && other.Ports.Any(mapped => mapped.Protocol == port.Protocol && mapped.TargetPort == targetPort
                 && Publishes(other, AutomaticNodePort, mapped));
     }
