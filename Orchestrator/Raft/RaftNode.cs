@@ -82,10 +82,8 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// Loads this member's whole log into an empty state machine. After a restart, only a leader can confirm the
-    /// entries after the snapshot, so the result may contain entries that are never committed.
-    /// </summary>
+    /// <summary>Loads this member's whole log into an empty state machine. After a restart, only a leader can confirm
+    /// the entries after the snapshot, so the result may contain entries that are never committed.</summary>
     /// <exception cref="ProposalException">the node is stopping</exception>
     /// <exception cref="LogException">an entry cannot be applied</exception>
     public async Task ReadUncommittedAsync(IStateMachine machine, CancellationToken ct)
@@ -100,7 +98,6 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
             copy.Apply(entry);
     }
 
-    /// <summary>When a log encryption key was last created or deleted.</summary>
     public DateTimeOffset KeysChangedAt => _context.Disk.KeysChangedAt;
 
     /// <summary>Rotates the log's key, or finishes a rotation in progress. Waits until the old key is unused.</summary>
@@ -135,11 +132,9 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
     internal bool IsReachable(MemberId member) => _context.IsReachable(member);
 
     /// <summary>Delivers a peer's message, waiting while the inbox is full.</summary>
-    /// <param name="bytes">its approximate size</param>
     public ValueTask ReceiveAsync(Message message, int bytes, CancellationToken ct) =>
         _context.Inbox.ReceiveAsync(message, bytes, ct);
 
-    /// <summary>Proposes a membership change, and completes when it is applied locally.</summary>
     /// <param name="propose">runs on the loop; may throw <see cref="MembershipException"/></param>
     internal Task ChangeAsync(Func<RaftCore, LogPosition> propose, CancellationToken ct) =>
         _context.Inbox.RequestAsync(new NodeRequest.Change(propose, ct), ct);
@@ -172,7 +167,6 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
         }
     }
 
-    /// <summary>Stops the loop, waits a limited time for the disk, and releases the directory.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0)

@@ -7,13 +7,10 @@ internal sealed record SlotProgress(string Label, string State, string Reason);
 /// <param name="Done">slots whose task runs, or has completed and is not started again</param>
 internal sealed record ServiceProgress(IReadOnlyList<SlotProgress> Slots, int Done, int Total)
 {
-    /// <summary>Slots whose task failed and is not started again.</summary>
     public int Failed { get; init; }
 
-    /// <summary>Tasks that are no longer desired but have not stopped yet.</summary>
     public int Stopping { get; init; }
 
-    /// <summary>No further change is expected.</summary>
     public bool IsSteady => Done + Failed == Total && Stopping == 0;
 
     /// <summary>Running tasks may still fail.</summary>

@@ -6,9 +6,7 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Decides the state transitions of backups and restores that need no restic command: leaving the queue,
 /// stopping tasks and timing out. A run is one volume's backup or restore. The runs for all volumes of the same tasks
 /// form a consistency group, which advances as a unit and is represented by its first run. Pure.</summary>
-/// <remarks>A backup's phases are Queued, Preparing, Precopying and Stopping (only if it stops tasks), Saving, Pruning.
-/// A restore of files has Queued, Preparing, Restoring (into a new Docker volume), and Stopping (to switch the tasks to
-/// it). A restore of a database dump loads it in Importing, after Starting a task if it uses a new volume.</remarks>
+/// <remarks><see cref="BackupTransitions"/> and <see cref="RestoreTransitions"/> list the phases in order.</remarks>
 public static class BackupPlanner
 {
     /// <summary>The maximum number of concurrent backups per namespace. Restores are not limited.</summary>

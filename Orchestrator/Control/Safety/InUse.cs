@@ -4,11 +4,9 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>
-/// Decides whether a volume, network, secret, config or image is in use, which protects it from removal and pruning.
-/// An object is in use if a spec from <see cref="SpecsOf"/> refers to it, even if no task runs. Results are cached, so
-/// create one instance for each decision. Pure.
-/// </summary>
+/// <summary>Decides whether a volume, network, secret, config or image is in use, which protects it from removal and
+/// pruning. An object is in use if a spec from <see cref="SpecsOf"/> refers to it, even if no task runs. Results are
+/// cached, so create one instance for each decision. Pure.</summary>
 /// <param name="state">if it is scoped to a namespace, only references from that namespace are found</param>
 public sealed class InUse(StateSnapshot state)
 {
@@ -59,20 +57,16 @@ public sealed class InUse(StateSnapshot state)
     public IEnumerable<Service> ServicesOf(Service server) =>
         AuthServers.ProtectedServicesOf(state, server.Id).Where(user => user.Id != server.Id);
 
-    /// <summary>Whether a service refers to the network, or any object has an address on it.</summary>
     public bool IsUsed(NetworkId network) =>
         state.IndexEntries.StartingWith(IndexKey.OnNetwork(network)).Any() || ServicesByNetwork.Contains(network.Value);
 
-    /// <summary>The policy that opens its repository with this secret.</summary>
     public BackupPolicy? BackupPolicyOf(SecretOrConfig file) => state.All(StoredKinds.BackupPolicies).Values
         .FirstOrDefault(policy => IsReferencedByName(file, policy.Namespace, policy.Settings.Repository.Secrets()));
 
-    /// <summary>The unfinished backup or restore that opens its repository with this secret.</summary>
     public BackupRun? BackupRunOf(SecretOrConfig file) => state.All(StoredKinds.BackupRuns).Values
         .Where(run => run is { IsFinished: false, Error.Length: 0 }) // after an error, no further step starts
         .FirstOrDefault(run => IsReferencedByName(file, run.Namespace, run.Settings.Repository.Secrets()));
 
-    /// <summary>The domains whose DNS provider gets its credentials from this secret.</summary>
     public IEnumerable<DnsDomain> DnsDomainsOf(SecretOrConfig file) => state.All(StoredKinds.Acme).Values
         .SelectMany(settings => settings.DnsDomains).Where(domain => domain.Secret == file.Id);
 
@@ -92,7 +86,6 @@ public sealed class InUse(StateSnapshot state)
             .Concat(keptOfStacks.SelectMany(FilesOf));
     }
 
-    /// <summary>The versions of secrets and configs that a rollback to this revision may need.</summary>
     public static IEnumerable<FileId> FilesOf(StackRevision revision) => revision.Files.Select(file => file.Id)
         .Concat(revision.Services.SelectMany(x => SpecReferences.FilesOf(x.Spec)).Select(file => file.Id));
 

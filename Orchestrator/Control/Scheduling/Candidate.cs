@@ -7,7 +7,6 @@ namespace Orchestrator.Control.Scheduling;
 /// <summary>A node during scheduling, like kube-scheduler's NodeInfo, with counters for one group of tasks.</summary>
 internal sealed class Candidate
 {
-    /// <summary>An engine label of classic Swarm.</summary>
     private const string ClassicSlotsLabel = "containerslots";
 
     /// <summary>The ID of the task group that the counters describe. For any other group they read as zero.</summary>
@@ -45,7 +44,6 @@ internal sealed class Candidate
     /// <summary>Current only while <see cref="NodeLoads.IsActive"/>.</summary>
     public NodeLoad? Load { get; set; }
 
-    /// <summary>The allocatable resources.</summary>
     public NodeResources Capacity { get; }
 
     /// <summary>Stable across runs.</summary>
@@ -66,10 +64,8 @@ internal sealed class Candidate
     /// <summary>Tasks of the group's service that hold resources here.</summary>
     public int TasksIn(long groupId) => _groupId == groupId ? _tasks : 0;
 
-    /// <summary>Tasks of the group's service on this node that are not about to be stopped.</summary>
     public int ActiveTasksIn(long groupId) => _groupId == groupId ? _tasks - _terminating : 0;
 
-    /// <summary>Recent failures of the group's service here.</summary>
     public int FailuresIn(long groupId) => _groupId == groupId ? _failures : 0;
 
     /// <returns>true if the counters described another group, and were therefore reset</returns>

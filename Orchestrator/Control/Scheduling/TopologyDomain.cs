@@ -1,9 +1,7 @@
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>
-/// A topology domain in the tree of spread preferences: the nodes that share one label value, such as a zone. Only
-/// leaves hold nodes. The tree is reused for each group, which is a batch of identical pending tasks.
-/// </summary>
+/// <summary>A topology domain in the tree of spread preferences: the nodes that share one label value, such as a zone.
+/// Only leaves hold nodes. The tree is reused for each group, which is a batch of identical pending tasks.</summary>
 /// <param name="heapIndexes">each node's position in its leaf's heap; the whole tree shares this array</param>
 internal sealed class TopologyDomain(int[] heapIndexes)
 {

@@ -5,10 +5,8 @@ namespace Orchestrator.Control.Store;
 
 internal enum RouteConflictKind
 {
-    /// <summary>Another service has the same host and path.</summary>
     SameRoute,
 
-    /// <summary>Another namespace has the host, or an overlapping one.</summary>
     OtherNamespace,
 
     OtherTlsMode,
@@ -39,10 +37,8 @@ public sealed class RouteIndex(SortedMap<string> index, Func<Table, string, ISto
 
     public static bool HasRoutes(StateSnapshot state) => state.IndexEntries.StartingWith(Routes).Any();
 
-    /// <summary>The index key prefix of the services whose domains use the secret.</summary>
     public static string OnSecret(string ns, string name) => $"route-secret/{ns}/{name.ToLowerInvariant()}/";
 
-    /// <summary>The service's keys in the index: those of its fixed TCP ports and of its routes.</summary>
     public static IEnumerable<string> IndexKeysOf(Service service)
     {
         if (service.Spec.Endpoint is not null)

@@ -11,7 +11,6 @@ public enum UsageMetric
     /// <summary>Per second.</summary>
     Requests = 4,
 
-    /// <summary>The number of running tasks.</summary>
     Tasks = 5,
 
     /// <summary>The largest sample of any one task.</summary>

@@ -1,6 +1,5 @@
 namespace Orchestrator.Control.Usage;
 
-/// <summary>The latest report of a node.</summary>
 /// <param name="At">when it arrived, by the leader's clock</param>
 public sealed record NodeSample(DateTimeOffset At, UsageReport Report)
 {
@@ -30,7 +29,6 @@ public sealed record NodeSample(DateTimeOffset At, UsageReport Report)
     private sealed record TaskIndex(UsageReport Report, Dictionary<TaskId, int> Rows);
 }
 
-/// <summary>The requests that all proxies have sent to a service.</summary>
 /// <param name="IsComplete">false if a node that may have served requests has not reported them</param>
 public readonly record struct ServiceRequests(double PerSecond, int InFlight, bool IsComplete);
 
@@ -38,12 +36,10 @@ public readonly record struct ServiceRequests(double PerSecond, int InFlight, bo
 /// <remarks>Absent means unknown, not zero. Replaced about once a second at most: compare by reference.</remarks>
 public sealed record UsageSnapshot
 {
-    /// <summary>Nothing is known, as just after a change of leader.</summary>
     public static UsageSnapshot Empty { get; } = new();
 
     public DateTimeOffset At { get; init; }
 
-    /// <summary>The time between two reports of a node.</summary>
     public TimeSpan Period { get; init; }
 
     public IReadOnlyDictionary<NodeId, NodeSample> Nodes { get; init; } =
@@ -56,7 +52,6 @@ public sealed record UsageSnapshot
     public IReadOnlyDictionary<ServiceId, RequestSample> Requests { get; init; } =
         ImmutableDictionary<ServiceId, RequestSample>.Empty;
 
-    /// <summary>Every node that may serve requests has reported them.</summary>
     public bool HasAllRequests { get; init; }
 
     /// <returns>null if the task was not in the latest report of its node</returns>

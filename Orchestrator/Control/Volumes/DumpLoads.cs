@@ -10,8 +10,9 @@ namespace Orchestrator.Control.Volumes;
 ///   Begin      active, locked   stale, locked   isolated
 ///   Complete   active           stale           serving
 ///   Undo       deleted          active          evicted
-/// A cluster that was restored from a backup uses the active copy with the highest generation. Nodes keep the
-/// generation beside the data and report it, but do not update it during a load.</remarks>
+/// Each copy has a generation, which rises when the copy becomes active or stale. Nodes store it beside the data, so
+/// that managers restored from a backup can find the newest active copy. During a load, nodes keep the old generations,
+/// because the load may still be undone.</remarks>
 public static class DumpLoads
 {
     /// <param name="target">the new copy, from <see cref="VolumeCutover.Begin"/></param>
@@ -21,9 +22,9 @@ public static class DumpLoads
     {
         var loadLock = target.Lock! with { IsLoading = true };
         var activated = VolumeCutover.Complete(changeSet, target, earlier is null ? [] : [earlier]);
-        // The cutover has unlocked both copies, so lock them again. A volume gets its Docker label when it is created.
-        changeSet.Put(activated with { Lock = loadLock, IsCreated = isCreated, IsLabelled = isCreated });
-        // The cutover has also raised the earlier copy's generation. Revert that, or it would look newer after an undo.
+        var relocked = activated with { Lock = loadLock }; // the cutover has unlocked both copies
+        changeSet.Put(relocked with { IsCreated = isCreated, IsLabelled = isCreated }); // labels are set at creation
+        // The cutover raised the earlier copy's generation. Keep the old one, or it would look newer after an undo.
         if (earlier is not null)
             PutWithGeneration(changeSet, AsStale(earlier) with { Lock = loadLock }, earlier.Generation);
     }

@@ -12,23 +12,18 @@ public sealed class JoinException(JoinFailure failure, string message, Exception
 
 public enum JoinFailure
 {
-    /// <summary>The manager does not know the token.</summary>
     WrongToken,
 
-    /// <summary>The manager belongs to another cluster than the token.</summary>
     WrongCluster,
 
-    /// <summary>The connection failed or timed out.</summary>
     Unreachable,
 
     NotAManager,
 
-    /// <summary>The clocks of the two hosts differ too much.</summary>
     Clock,
 
     /// <summary>The manager is temporarily unavailable, because the cluster has no leader.</summary>
     Unavailable,
 
-    /// <summary>The manager rejected the request for another reason.</summary>
     Rejected,
 }

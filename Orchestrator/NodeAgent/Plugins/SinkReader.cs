@@ -16,9 +16,6 @@ internal sealed class SinkReader(
     private static readonly TimeSpan UnreadableLogDelay = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan InspectTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>A reader counts as lagging once the full queue has blocked it for longer than this.</summary>
-    private static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(1);
-
     /// <summary>A lagging reader that gets no line for this long has reached the end of its open files.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMilliseconds(500);
 
@@ -31,10 +28,8 @@ internal sealed class SinkReader(
 
     private enum ReadOutcome
     {
-        Complete,
-
-        /// <summary>The log stream ended while the reader lagged, so rotation may have created newer files.</summary>
-        EndedWhileLagging,
+        ReachedEnd,
+        EndedWhileLagging, // rotation may have created files that the stream did not include
         StoppedToReopen,
     }
 
@@ -69,26 +64,28 @@ internal sealed class SinkReader(
         }
     }
 
-    /// <returns>false if the log must be opened again</returns>
+    /// <summary>Opens the log and reads it once.</summary>
+    /// <returns>true if the container has stopped or is gone, and no more lines can be read; false to reopen</returns>
     private async Task<bool> TryFinishAsync(CancellationToken ct)
     {
         var container = await InspectAsync(ct);
         _wasRunningAtOpen = container?.State == ContainerState.Running;
         if (container is null)
             return await FinishRemovedAsync(ct);
-        var outcome = container.State == ContainerState.Created ? ReadOutcome.Complete : await ReadAsync(container, ct);
+        var hasLog = container.State != ContainerState.Created;
+        var outcome = hasLog ? await ReadAsync(container, ct) : ReadOutcome.ReachedEnd;
         if (outcome == ReadOutcome.StoppedToReopen)
             return false;
         if (await InspectAsync(ct) is not { } current)
         {
-            if (outcome == ReadOutcome.Complete)
-                await SetCompleteAsync(true, ct);
+            if (outcome == ReadOutcome.ReachedEnd)
+                await SetAtEndAsync(true, ct);
             return await FinishRemovedAsync(ct);
         }
         // If the container was running when the log was opened, a lagging reader may have missed newer log files.
         if (outcome == ReadOutcome.EndedWhileLagging && _wasRunningAtOpen)
             return false;
-        await SetCompleteAsync(true, ct);
+        await SetAtEndAsync(true, ct);
         return current.State != ContainerState.Running;
     }
 
@@ -120,41 +117,37 @@ internal sealed class SinkReader(
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, idle.Token);
         var (resumption, utf8Joiner) = (new LogResumption(_cursor.Position), new CharacterJoiner());
-        var canReopen = true; // false once the container is removed
         var options = new LogOptions { Follow = true, Since = resumption.Since };
-        var openedAt = clock.GetUtcNow();
-        var (blockedTime, openingTime) = (TimeSpan.Zero, (TimeSpan?)null);
-        // Opening scans the whole log. Adding that time to the limit keeps a large log from being reopened constantly.
-        bool IsLagging() => blockedTime > MaxLag + (openingTime ?? TimeSpan.Zero);
+        var lag = new ReaderLag(clock);
+        var wasRemovedWhileLagging = false; // the log of a removed container cannot be reopened
         await foreach (var piece in runtime.LogsAsync(container, options, linked.Token))
         {
             idle.CancelAfter(Timeout.InfiniteTimeSpan); // stops the idle timer
             var line = utf8Joiner.Join(piece); // mends a character that was split between two pieces
             if (line.Stream == LogStream.System)
             {
-                if (!resumption.IsSeeking && IsNewSystemMessage)
+                if (!resumption.IsSeeking && IsNewSystemMessage) // seeking skips what was queued before the reopen
                     await queue.WriteAsync(new SinkEntry(_lastSystemCursor = _cursor, line), ct);
                 continue;
             }
-            openingTime ??= clock.GetUtcNow() - openedAt;
+            lag.RecordLineRead();
             // Docker silently skips files that were created and rotated away during the lag. Reopening detects that.
-            if (IsLagging() && line.Timestamp > openedAt && canReopen)
+            if (lag.IsLagging && line.Timestamp > lag.OpenedAt && !wasRemovedWhileLagging)
             {
                 if (await InspectAsync(ct) is not null)
                     return ReadOutcome.StoppedToReopen;
-                canReopen = false; // continues with the files that are still open
+                wasRemovedWhileLagging = true; // continues with the files that are still open
             }
             if (_wasRunningAtOpen)
-                await SetCompleteAsync(false, ct);
+                await SetAtEndAsync(false, ct);
             if (resumption.PositionIfNew(line, out var followsGap) is not { } position)
                 continue;
             var waited = await QueueLineAsync(line, position, followsGap, ct);
-            var isCaughtUp = clock.GetUtcNow() - line.Timestamp < MaxLag;
-            blockedTime = isCaughtUp ? TimeSpan.Zero : blockedTime + waited;
-            if (IsLagging() && _wasRunningAtOpen && canReopen)
+            lag.RecordLineQueued(line.Timestamp, waited);
+            if (lag.IsLagging && _wasRunningAtOpen && !wasRemovedWhileLagging)
                 idle.CancelAfter(IdleTimeout); // starts the idle timer
         }
-        return canReopen && !IsLagging() ? ReadOutcome.Complete : ReadOutcome.EndedWhileLagging;
+        return wasRemovedWhileLagging || lag.IsLagging ? ReadOutcome.EndedWhileLagging : ReadOutcome.ReachedEnd;
     }
 
     private bool IsNewSystemMessage => _lastSystemCursor is null || _lastSystemCursor.Position != _cursor.Position;
@@ -167,7 +160,7 @@ internal sealed class SinkReader(
             await QueueGapAsync("lines may be missing: the log was rotated before it was read", line.Timestamp, ct);
         // Save the first position even if the plugin is down, so that a rotation is detected after a daemon restart.
         if (_cursor.Position is null)
-            checkpoints.Put(_cursor with { Position = position with { Number = 0 } }); // just before this line
+            checkpoints.Put(_cursor with { Position = position with { Number = 0 } }); // line numbers start at 1
         _cursor = _cursor with { Position = position, IsComplete = false };
         var begin = clock.GetTimestamp();
         await queue.WriteAsync(new SinkEntry(_cursor, line), ct);
@@ -177,7 +170,7 @@ internal sealed class SinkReader(
     private Task<ContainerObservation?> InspectAsync(CancellationToken ct) =>
         Timed.RunAsync(token => runtime.InspectAsync(_cursor.Id, token), InspectTimeout, clock, ct);
 
-    /// <summary>Reports a gap, unless the log had been read to its end.</summary>
+    /// <summary>Gives up on the unread lines and reports them as a gap, at most once.</summary>
     private async Task AbandonLogAsync(string reason, CancellationToken ct)
     {
         if (_cursor.IsComplete)
@@ -186,11 +179,13 @@ internal sealed class SinkReader(
         await QueueGapAsync(reason, clock.GetUtcNow(), ct);
     }
 
-    private ValueTask SetCompleteAsync(bool isComplete, CancellationToken ct)
+    /// <summary>Saves whether the reader is at the log's current end, where a removal of the container loses no lines.
+    /// A running container may still append to the log, which clears the flag again.</summary>
+    private ValueTask SetAtEndAsync(bool isAtEnd, CancellationToken ct)
     {
-        if (_cursor.IsComplete == isComplete)
+        if (_cursor.IsComplete == isAtEnd)
             return ValueTask.CompletedTask;
-        _cursor = _cursor with { IsComplete = isComplete };
+        _cursor = _cursor with { IsComplete = isAtEnd };
         return queue.WriteAsync(new SinkEntry(_cursor, null), ct);
     }
 

@@ -2,10 +2,9 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.NodeAgent.Sessions;
 
-/// <summary>
-/// The known managers and the order in which to try them. Only the leader accepts sessions; followers redirect to it.
-/// Used by the session loop only, but any thread may read <see cref="Current"/> and <see cref="Settings"/>.
-/// </summary>
+/// <summary>The known managers and the order in which to try them. Only the leader accepts sessions; followers redirect
+/// to it. Used by the session loop only, but any thread may read <see cref="Current"/> and
+/// <see cref="Settings"/>.</summary>
 /// <param name="configured">always kept, regardless of the manager list that a session sends</param>
 /// <param name="discovered">kept until a session sends a new manager list</param>
 internal sealed class ManagerList(ImmutableArray<string> configured, params IEnumerable<string> discovered)
@@ -33,7 +32,6 @@ internal sealed class ManagerList(ImmutableArray<string> configured, params IEnu
     private int _failures;
     private int _electionAttempts; // how many more failures use ElectionBackoff
 
-    /// <summary>The latest settings received from a manager.</summary>
     public SessionSettings Settings => Volatile.Read(ref _settings);
 
     /// <summary>null when no manager is known.</summary>
@@ -41,13 +39,11 @@ internal sealed class ManagerList(ImmutableArray<string> configured, params IEnu
 
     public bool HasSession => _hasSession;
 
-    /// <summary>All known managers, in the order in which they are tried.</summary>
     public ImmutableArray<string> Known => [.. Volatile.Read(ref _order)];
 
     /// <summary>A hung manager is detected after two pings, before its nodes miss their heartbeats.</summary>
     public TimeSpan PingInterval => Settings.HeartbeatPeriod / 2;
 
-    /// <summary>The connect timeout for the current manager. It grows with each round.</summary>
     public TimeSpan ConnectTimeout =>
         _order.Count < 2 ? ClusterConnector.ConnectTimeout : ConnectBackoff.Delay(_failures / _order.Count + 1, 0);
 
@@ -56,7 +52,6 @@ internal sealed class ManagerList(ImmutableArray<string> configured, params IEnu
     public bool IsStale(SessionSettings settings) =>
         settings.Incarnation == Settings.Incarnation && settings.Term < Settings.Term;
 
-    /// <summary>Applies settings that were just received, or saved before a daemon restart.</summary>
     public void Update(SessionSettings settings)
     {
         Volatile.Write(ref _settings, settings);
@@ -91,11 +86,8 @@ internal sealed class ManagerList(ImmutableArray<string> configured, params IEnu
         _electionAttempts = _order.Count + 1; // an election may be in progress
     }
 
-    /// <summary>
-    /// Follows a leader redirect immediately, but only once, since two managers may redirect to each other. Otherwise
-    /// moves to the next manager. The delay grows with each full round.
-    /// </summary>
-    /// <returns>the delay before the next attempt</returns>
+    /// <summary>Follows a leader redirect immediately, but only once, since two managers may redirect to each other.
+    /// Otherwise moves to the next manager. The delay grows with each full round.</summary>
     public TimeSpan RecordFailure(double random)
     {
         var (tried, wasTryOnce, leader) = (Current, _tryOnce is not null, _redirect);

@@ -14,11 +14,9 @@ internal sealed record RaftOptions
     /// <summary>The minimum election timeout. The actual timeout is random and less than twice this.</summary>
     public int ElectionTicks { get; init; } = 20;
 
-    /// <summary>
-    /// How much longer a member waits for a peer that is silent but whose host is up, and for its own disk while the
-    /// followers' disks are faster. A replacement for a hung leader must still be elected before the leases of
-    /// exclusive tasks expire.
-    /// </summary>
+    /// <summary>How much longer a member waits for a peer that is silent but whose host is up, and for its own disk
+    /// while the followers' disks are faster. A replacement for a hung leader must still be elected before the leases
+    /// of exclusive tasks expire.</summary>
     public int GraceTicks => 3 * ElectionTicks;
 
     public int MaxEntryBytes { get; init; } = 8 * 1024 * 1024;
@@ -34,12 +32,10 @@ internal sealed record RaftOptions
     /// <summary>Unacknowledged bytes per peer.</summary>
     public long MaxInflightBytes { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>The leader rejects proposals that would exceed this.</summary>
     public long MaxUncommittedBytes { get; init; } = 64 * 1024 * 1024;
 
     public int SnapshotChunkBytes { get; init; } = 1024 * 1024;
 
-    /// <summary>The maximum number of reads that wait for a quorum; more are rejected.</summary>
     public int MaxPendingReads { get; init; } = 4096;
 
     public void Validate()

@@ -12,7 +12,6 @@ internal sealed record Ready
     /// <summary>Already durable locally. Apply each once, in order, then call <see cref="RaftCore.Applied"/>.</summary>
     public ImmutableArray<LogEntry> Committed { get; init; } = [];
 
-    /// <summary>Reads that may be answered once the state machine has applied their index.</summary>
     public ImmutableArray<ReadReady> Reads { get; init; } = [];
 
     /// <summary>Snapshot chunks that peers need. Read each, then call <see cref="RaftCore.SendChunk"/>.</summary>
@@ -22,17 +21,14 @@ internal sealed record Ready
     /// <see cref="RaftCore.SnapshotTaken"/>.</summary>
     public bool WantsSnapshot { get; init; }
 
-    /// <summary>Forwarded commands that the leader rejected, by request ID.</summary>
     public ImmutableArray<RejectedForward> Rejected { get; init; } = [];
 
     public bool IsEmpty => Messages.IsEmpty && Flush is null && Committed.IsEmpty && Reads.IsEmpty
         && SnapshotReads.IsEmpty && Rejected.IsEmpty && !WantsSnapshot;
 }
 
-/// <summary>
-/// One disk write. Its steps, in order: store the snapshot chunk, or install the snapshot and empty the log; write the
-/// hard state; truncate the log and append the entries.
-/// </summary>
+/// <summary>One disk write. Its steps, in order: store the snapshot chunk, or install the snapshot and empty the log;
+/// write the hard state; truncate the log and append the entries.</summary>
 internal sealed record Flush
 {
     /// <summary>Term and vote, replaced atomically. Null if unchanged.</summary>

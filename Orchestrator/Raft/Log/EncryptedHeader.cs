@@ -4,10 +4,9 @@ using Orchestrator.Core.Security;
 namespace Orchestrator.Raft.Log;
 
 /// <summary>The first 64 bytes of an encrypted file, with the key ID and the per-file salt.</summary>
-/// <remarks>
-/// Layout: file header, a number (u64), key id (u64), salt (24 bytes), CRC-32C of these, end mark. The first two are
-/// the "purpose" of the key derivation (HKDF's info), so a file cannot be passed off under another name or kind.
-/// </remarks>
+/// <remarks>Layout: file header, a number (u64), key id (u64), salt (24 bytes), CRC-32C of these, end mark. The first
+/// two are the "purpose" of the key derivation (HKDF's info), so a file cannot be passed off under another name or
+/// kind.</remarks>
 /// <param name="Number">depends on the kind of file; for a snapshot, the length of the plaintext</param>
 /// <param name="KeyId">the ID of the long-lived key; 0 if not encrypted (format 1)</param>
 internal sealed record EncryptedHeader(ulong Number, ulong KeyId, ReadOnlyMemory<byte> Bytes)

@@ -2,10 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// A container that <c>docker run</c> placed through a manager. Its engine is the source of truth; this record only
-/// reserves its name and resources. It is never rescheduled.
-/// </summary>
+/// <summary>A container that <c>docker run</c> placed through a manager. Its engine is the source of truth; this record
+/// only reserves its name and resources. It is never rescheduled.</summary>
 [MessagePackObject]
 public sealed record StandaloneContainer : IStoreObject
 {
@@ -28,10 +26,8 @@ public sealed record StandaloneContainer : IStoreObject
 
     [Key(7)] public NodeResources Reservations { get; init; } = new();
 
-    /// <summary>The fixed host ports that it requested.</summary>
     [Key(8)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
 
-    /// <summary>The host ports that the engine has bound, including those that it picked.</summary>
     [Key(9)] public ImmutableArray<PortConfig> BoundPorts { get; init; } = [];
 
     [Key(10)] public ImmutableArray<string> Volumes { get; init; } = [];
@@ -46,10 +42,8 @@ public sealed record StandaloneContainer : IStoreObject
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
-/// <summary>
-/// A volume that <c>docker volume create</c> defined without a node. The first standalone container that mounts it
-/// creates it on its own node, which ends this record.
-/// </summary>
+/// <summary>A volume that <c>docker volume create</c> defined without a node. The first standalone container that
+/// mounts it creates it on its own node, which ends this record.</summary>
 [MessagePackObject]
 public sealed record UnplacedVolume : IStoreObject
 {

@@ -22,7 +22,6 @@ public sealed record ProxyConfig
     [Key(5)] public ImmutableArray<ProxyNetwork> Networks { get; init; } = [];
 }
 
-/// <summary>The part of <see cref="GatewaySettings"/> that nodes receive.</summary>
 [MessagePackObject]
 public sealed record ProxySettings
 {
@@ -85,7 +84,6 @@ public sealed record ProxyTask
 {
     [Key(0)] public required TaskId Id { get; init; }
 
-    /// <summary><c>web.1</c></summary>
     [Key(1)] public string Name { get; init; } = "";
 
     /// <summary>The task's address on the network of its default route.</summary>
@@ -156,12 +154,10 @@ public sealed record ProxyRequest
 /// <summary>The daemon's link to the managers, which shows whether a proxy's configuration is up to date.</summary>
 public enum NodeContact
 {
-    /// <summary>The request does not change this state.</summary>
     Unchanged = 0,
 
     Connected = 1,
 
-    /// <summary>The daemon runs, but has no session with the leader.</summary>
     NoManager = 2,
 
     /// <summary>The host is shutting down, and should receive no further requests.</summary>
@@ -172,13 +168,10 @@ public enum NodeContact
 [MessagePackObject]
 public sealed record ProxyReport
 {
-    /// <summary>Identifies the proxy process.</summary>
     [Key(0)] public string Instance { get; init; } = "";
 
-    /// <summary>The proxy no longer listens, and exits when its connections have closed.</summary>
     [Key(1)] public bool IsDraining { get; init; }
 
-    /// <summary>Parts of the configuration that the proxy cannot use, such as an invalid certificate.</summary>
     [Key(2)] public ImmutableArray<string> Problems { get; init; } = [];
 
     [Key(3)] public ImmutableArray<RequestCounters> Requests { get; init; } = [];
@@ -187,10 +180,8 @@ public sealed record ProxyReport
 
     [Key(5)] public int Connections { get; init; }
 
-    /// <summary>Requests to the gateway that matched no route.</summary>
     [Key(6)] public long Unrouted { get; init; }
 
-    /// <summary>Tasks that the circuit breaker has ejected.</summary>
     [Key(7)] public ImmutableArray<TaskId> Ejected { get; init; } = [];
 
     /// <summary>The services that have had requests. Null unless requested.</summary>
@@ -199,7 +190,6 @@ public sealed record ProxyReport
     /// <summary>The services that need a task, for scaling from zero: see <see cref="ActivationRequest"/>.</summary>
     [Key(9)] public ImmutableArray<ServiceId> Activations { get; init; } = [];
 
-    /// <summary>The names of the routes whose latest requests have all failed at the tasks.</summary>
     [Key(10)] public ImmutableArray<string> FailingRoutes { get; init; } = [];
 
     /// <summary>The host is shutting down, and a load balancer may not have noticed yet.</summary>
@@ -249,12 +239,10 @@ public sealed record RequestCounters
     /// <summary>A histogram of the time to the response headers; not cumulative.</summary>
     [Key(3)] public ImmutableArray<long> Buckets { get; init; } = [];
 
-    /// <summary>The sum of the latencies in the histogram.</summary>
     [Key(4)] public double Seconds { get; init; }
 
     [Key(5)] public long Retries { get; init; }
 
-    /// <summary>Rejected by a rate or concurrency limit.</summary>
     [Key(6)] public long Limited { get; init; }
 }
 

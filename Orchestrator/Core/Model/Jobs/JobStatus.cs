@@ -21,10 +21,8 @@ public sealed record JobStatus
 [MessagePackObject]
 public sealed record JobRun
 {
-    /// <summary>1, 2, …</summary>
     [Key(0)] public required ulong Number { get; init; }
 
-    /// <summary>Number of the <see cref="ServiceRevision"/> whose template its tasks run.</summary>
     [Key(1)] public ulong Revision { get; init; }
 
     [Key(2)] public DateTimeOffset StartedAt { get; init; }
@@ -45,7 +43,6 @@ public sealed record JobRun
 
 public enum JobOutcome
 {
-    /// <summary>The run is active.</summary>
     Active = 0,
     Complete = 1,
     Failed = 2,

@@ -9,10 +9,8 @@ public enum StopCause
     /// <summary>The task ended by itself, or failed a probe.</summary>
     Exited = 1,
 
-    /// <summary>The host or its engine ended the task, for example in a reboot.</summary>
     HostEvent = 2,
 
-    /// <summary>The node is down or was removed.</summary>
     NodeLost = 3,
 
     /// <summary>An update, a rollback or the rotation of a secret.</summary>
@@ -25,7 +23,6 @@ public enum StopCause
 
     Rebalancing = 7,
 
-    /// <summary>The node no longer meets the task's constraints.</summary>
     Constraints = 8,
 
     /// <summary>The node no longer has the resources that its tasks have reserved.</summary>
@@ -43,10 +40,8 @@ public enum StopCause
     /// <summary>A user deleted the pod.</summary>
     Deletion = 14,
 
-    /// <summary>Another task fills the slot.</summary>
     Duplicate = 15,
 
-    /// <summary>The job's run no longer needs the task.</summary>
     RunEnded = 16,
 
     /// <summary>The task whose network or volumes it shares has stopped.</summary>

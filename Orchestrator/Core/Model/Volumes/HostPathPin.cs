@@ -22,7 +22,6 @@ public sealed record HostPathPin
     /// <summary>A task has run on the node, or a user has chosen it.</summary>
     [Key(3)] public bool IsConfirmed { get; init; }
 
-    /// <summary>The nodes to try next while the pin is tentative.</summary>
     [Key(4)] public ImmutableArray<NodeId> Alternatives { get; init; } = [];
 
     public HostPathPin ConfirmedOn(Node node) =>

@@ -11,7 +11,6 @@ internal sealed record DeploymentWrite(string Name, Func<ManagerContext, Task> R
     /// <summary>Empty for the default namespace.</summary>
     public string Namespace { get; init; } = "";
 
-    /// <summary>One of <see cref="DeploymentPhases"/>.</summary>
     public string Phase { get; init; } = DeploymentPhases.Change;
 
     /// <inheritdoc cref="DeploymentRequestDto.After"/>

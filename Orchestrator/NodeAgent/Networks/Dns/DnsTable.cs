@@ -39,6 +39,19 @@ public sealed record DnsTable
 /// <param name="IsGuest">the client is a standalone container, not a task</param>
 public sealed record DnsClient(string[] Servers, bool AsksEngine = false, bool IsGuest = false);
 
+/// <summary>The querying task's own stack, name and service.</summary>
+/// <param name="Stack">empty outside of stacks</param>
+/// <param name="Self">null if the task has no subdomain</param>
+public sealed record DnsCaller(string Stack, DnsSelf? Self, DnsOwnService? Service = null);
+
+/// <summary>When a task queries its own service's name, it gets these addresses instead of the ready tasks'.</summary>
+/// <param name="Addresses">by the network's name</param>
+public sealed record DnsOwnService(string Id, Dictionary<string, NamedAddresses> Addresses);
+
+/// <summary>A task's own fully qualified name, which the task can resolve even before it is ready.</summary>
+/// <param name="Name"><c>HOST.SUBDOMAIN.NAMESPACE</c></param>
+public sealed record DnsSelf(string Name, NamedAddresses Addresses);
+
 /// <summary>The DNS zone of one network.</summary>
 public sealed record NamedNetwork
 {
@@ -58,32 +71,6 @@ public sealed record NamedNetwork
     public Dictionary<string, DnsServiceName[]>? ServiceNames { get; init; }
 }
 
-/// <summary>The querying task's own stack, name and service.</summary>
-/// <param name="Stack">empty outside of stacks</param>
-/// <param name="Self">null if the task has no subdomain</param>
-public sealed record DnsCaller(string Stack, DnsSelf? Self, DnsOwnService? Service = null);
-
-/// <summary>When a task queries its own service's name, it gets these addresses instead of the ready tasks'.</summary>
-/// <param name="Addresses">by the network's name</param>
-public sealed record DnsOwnService(string Id, Dictionary<string, NamedAddresses> Addresses);
-
-/// <summary>A task's own fully qualified name, which the task can resolve even before it is ready.</summary>
-/// <param name="Name"><c>HOST.SUBDOMAIN.NAMESPACE</c></param>
-public sealed record DnsSelf(string Name, NamedAddresses Addresses);
-
-/// <summary>The DNS records of a Kubernetes Service.</summary>
-/// <param name="Hosts">its tasks, by host name</param>
-/// <param name="ExternalName">the target of its CNAME record; empty if it has none</param>
-public sealed record DnsServiceName(
-    string Stack, NamedAddresses Addresses, Dictionary<string, DnsHost> Hosts, DnsPort[] Ports, string ExternalName);
-
-/// <param name="IsListed">whether the task has SRV records</param>
-/// <param name="HasSubdomain">whether the Service is the task's subdomain, so reverse lookups prefer it</param>
-public sealed record DnsHost(NamedAddresses Addresses, bool IsListed, bool HasSubdomain);
-
-/// <param name="Label">the prefix of the port's SRV record: <c>_NAME._PROTOCOL</c></param>
-public sealed record DnsPort(string Label, int Number);
-
 /// <summary>The A and AAAA records of one name.</summary>
 /// <param name="IsVirtual">a virtual IP, which is stable for the service's lifetime</param>
 /// <param name="IsTask">the name of one task, which reverse lookups return</param>
@@ -99,6 +86,19 @@ public sealed record NamedAddresses(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Hostname { get; init; }
 }
+
+/// <summary>The DNS records of a Kubernetes Service.</summary>
+/// <param name="Hosts">its tasks, by host name</param>
+/// <param name="ExternalName">the target of its CNAME record; empty if it has none</param>
+public sealed record DnsServiceName(
+    string Stack, NamedAddresses Addresses, Dictionary<string, DnsHost> Hosts, DnsPort[] Ports, string ExternalName);
+
+/// <param name="IsListed">whether the task has SRV records</param>
+/// <param name="HasSubdomain">whether the Service is the task's subdomain, so reverse lookups prefer it</param>
+public sealed record DnsHost(NamedAddresses Addresses, bool IsListed, bool HasSubdomain);
+
+/// <param name="Label">the prefix of the port's SRV record: <c>_NAME._PROTOCOL</c></param>
+public sealed record DnsPort(string Label, int Number);
 
 [JsonSerializable(typeof(DnsTable))]
 internal sealed partial class NameTableJson : JsonSerializerContext;

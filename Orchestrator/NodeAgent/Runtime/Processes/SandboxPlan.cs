@@ -20,13 +20,11 @@ internal sealed record SandboxPlan(SandboxKind Kind)
 {
     internal static readonly SandboxPlan Host = new(SandboxKind.Host);
 
-    /// <summary>Passed to the callback that attaches the task to its networks.</summary>
     internal ImmutableArray<string> Attachments { get; init; } = [];
 
     /// <summary>Mounted at <c>/etc/resolv.conf</c>; empty to use the host's.</summary>
     internal string ResolverFile { get; init; } = "";
 
-    /// <summary>Lines of <c>/etc/hosts</c>.</summary>
     internal ImmutableArray<string> Hosts { get; init; } = [];
 
     /// <summary>The ID of the task that owns the shared network namespace.</summary>

@@ -1,0 +1,109 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>Builds one transaction for a backup or restore run: its phase change, and the changes to its volume locks.
+/// The runs of volumes that the same tasks use are the members of a consistency group, and share one lock. A copy is
+/// the Docker volume on one node; tasks mount the active copy.</summary>
+internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeOffset now)
+{
+    public VolumeChangeSet Volumes { get; } = new(state, now);
+
+    /// <summary>The members of the group whose ID is <c>run.Group</c>; only this run if that ID is empty.</summary>
+    public BackupRun[] Runs => field ??= RunGroups.RunsOf(state, run);
+
+    public Volume? CopyLoadingDump =>
+        Array.Find(ActiveCopies(run), copy => DumpLoads.IsLoading(copy) && RunTransitions.IsLockedBy(copy, run));
+
+    public ImmutableArray<Change> Wait(string reason) =>
+        [.. Runs.Where(member => member.Waiting != reason)
+            .Select(member => Change.Update(member with { Waiting = reason }))];
+
+    /// <summary>Ends the group. A backup whose snapshots exist has succeeded, even if the pruning fails.</summary>
+    /// <remarks>No restic command of the group may be running.</remarks>
+    public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
+        ? ReleaseAndEnter(BackupPhase.Succeeded,
+            Runs.Select(member => member.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
+        : ReleaseAndEnter(BackupPhase.Failed, Runs.Select(member => member with { Error = error }));
+
+    /// <returns>why the copy that the run reads or writes is unusable; null if it is usable</returns>
+    public string? CopyProblemOf(BackupRun member)
+    {
+        if (member.IsRestore)
+            return NewCopyOf(member) is { } target && IsReachable(target)
+                ? null
+                : "the node with the restored copy is unavailable";
+        return ActiveCopies(member) is [var copy] && RunTransitions.IsLockedBy(copy, member)
+            && copy.NodeId == member.NodeId
+            ? RunTransitions.NodeProblemOf(state.Node(copy.NodeId), copy.Hostname)
+            : "the volume was replaced during the backup";
+    }
+
+    public static BackupRun WithSize(BackupRun member, long bytes) =>
+        bytes > 0 ? member with { BytesDone = bytes, BytesTotal = bytes } : member;
+
+    public static VolumeLock LockOf(BackupRun member) => new()
+    {
+        Table = Table.BackupRuns, Operation = member.IsFirstInGroup ? member.Id : member.Group,
+        Reason = member.IsRestore ? "being restored" : "being backed up",
+    };
+
+    public IReadOnlyList<Volume> CopiesOf(BackupRun member) =>
+        member.IsCluster ? [] : Volumes.CopiesOf(EngineNames.Of(member.Namespace, member.Volume));
+
+    public Volume[] ActiveCopies(BackupRun member) => [.. CopiesOf(member).Where(copy => copy.IsActive)];
+
+    public Volume? NewCopyOf(BackupRun member) => LockedCopies(member).FirstOrDefault(copy => copy.IsIncomplete);
+
+    private IEnumerable<Volume> LockedCopies(BackupRun member) =>
+        CopiesOf(member).Where(copy => RunTransitions.IsLockedBy(copy, member));
+
+    public bool IsReachable(Volume copy) => state.Node(copy.NodeId) is { IsDown: false };
+
+    public string? LockConflictOf(BackupRun[] members) => members
+        .SelectMany(member => CopiesOf(member).Where(copy => !RunTransitions.IsLockedBy(copy, member)))
+        .Select(VolumeLocks.ReasonOf).FirstOrDefault(text => text is not null);
+
+    /// <summary>Enters the phase, releases the group's locks, and completes or undoes the load of a dump.</summary>
+    public ImmutableArray<Change> ReleaseAndEnter(BackupPhase phase, IEnumerable<BackupRun> members)
+    {
+        IEnumerable<Change> taskChanges = [];
+        if (CopyLoadingDump is { } loading)
+            taskChanges = phase == BackupPhase.Succeeded
+                ? DumpLoads.Complete(state, Volumes, loading, now)
+                : DumpLoads.Undo(state, Volumes, loading, now);
+        foreach (var copy in Runs.SelectMany(LockedCopies).ToArray())
+            VolumeLocks.Release(Volumes, copy);
+        return Enter(phase, members.Select(member => WithOutcome(member, hasFailed: phase == BackupPhase.Failed)))
+            .AddRange(taskChanges).AddRange(TemporaryServices.Remove(state, run));
+    }
+
+    /// <summary>Adds the downtime and any failure details. <c>run.Phase</c> is the phase that is being left.</summary>
+    private BackupRun WithOutcome(BackupRun member, bool hasFailed)
+    {
+        if (hasFailed && run is { Phase: BackupPhase.Importing, LoadsIntoNewVolume: false })
+            member = member.WithWarning(
+                "the command may have applied a part of the dump: repeat the restore before you use the data");
+        if (hasFailed && run.IsRestore && state.Format >= Formats.Version05)
+            member = member with { FailedIn = run.Phase };
+        return run is { StoppedAt: { } stopped, Phase: not BackupPhase.Pruning }
+            ? member with { Downtime = now - stopped }
+            : member;
+    }
+
+    public ImmutableArray<Change> Enter(BackupPhase phase, IEnumerable<BackupRun> members) =>
+        [.. members.Select(member => PhaseChangeOf(member, phase)), .. Volumes.Changes];
+
+    private Change PhaseChangeOf(BackupRun member, BackupPhase phase)
+    {
+        if (phase == BackupPhase.Saving)
+            member = member with { BytesDone = 0, BytesTotal = 0 };
+        member = member with
+        {
+            Phase = phase, PhaseStartedAt = now, Attempts = 0, Waiting = "", Meta = member.Meta.Touched(now),
+        };
+        return member.Meta.Version == 0 ? Change.Create(member) : Change.Update(member);
+    }
+}
