@@ -59,7 +59,6 @@ public sealed record PlannedService(string Key, ServiceSpecDto Spec, SourceLocat
 }
 
 /// <param name="Image"><c>name:tag</c></param>
-/// <param name="Arguments">the arguments of <c>docker build</c></param>
 public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments)
 {
     /// <summary>The builds of the <c>service:</c> contexts, which must precede this one.</summary>

@@ -5,7 +5,6 @@ namespace Orchestrator.Control.Stacks;
 
 /// <summary>Decides when a service that keeps crashing fails its deployment. Many programs crash until their database
 /// is up, so a crash loop counts only if its last run began after the other services were ready. Pure.</summary>
-/// <param name="services">all services that the deployment waits for</param>
 internal sealed class CrashLoops(
     ReconcileContext context, IReadOnlyList<ServiceRollout> services, DateTimeOffset deploymentStart)
 {
@@ -43,7 +42,6 @@ internal sealed class CrashLoops(
             ? new(RolloutStage.Failed, reason)
             : new(RolloutStage.Pending, reason, deadline > context.Now ? deadline : null);
 
-    /// <summary>The task's in-place restarts, or the consecutive failures of the tasks that it replaces.</summary>
     private static int CrashesOf(ServiceTask task) => Math.Max(task.Status.Restarts, task.Restart?.Failures ?? 0);
 
     /// <summary>A job with a retry limit fails by itself once it has used up its attempts.</summary>

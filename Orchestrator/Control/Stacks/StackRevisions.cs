@@ -1,4 +1,3 @@
-using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -8,14 +7,14 @@ namespace Orchestrator.Control.Stacks;
 
 /// <summary>The revision history of one stack, like that of a Helm release. A revision is a snapshot of the stack's
 /// objects. Each service also has its own, separate revision number. Pure; one instance per decision.</summary>
-/// <remarks>From <see cref="Begin"/> to <see cref="Finish"/>, a client is sending changes and the revision is
-/// unfinished. Its <c>Deployment</c> then tracks the rollout, which has succeeded once all services were ready.
-/// A revision without a <c>Deployment</c>, as from version 0.4, has succeeded unless it is marked as failed.</remarks>
+/// <remarks>A revision is unfinished while a client sends its changes, from <see cref="Begin"/> to
+/// <see cref="Finish"/>. Its outcome is then determined in one of two ways:
+/// 1. Normally, its <c>Deployment</c> record tracks the rollout, which has succeeded once all services were ready.
+/// 2. A legacy revision, from version 0.4, has no such record. It has succeeded unless it is marked as failed. The
+///    newest one may have failed without being marked yet, so its services are inspected too.</remarks>
 /// <param name="state">the view of the stack's namespace</param>
 public sealed class StackRevisions(StateSnapshot state, string stack)
 {
-    private const int MaxKept = 10;
-
     /// <summary>Oldest first.</summary>
     public IReadOnlyList<StackRevision> All => field ??=
     [
@@ -27,14 +26,13 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
     public StackRevision? Unfinished => Newest is { IsUnfinished: true } ? Newest : null;
 
-    /// <summary>The running deployments. If there are several, they share no service and prune nothing.</summary>
+    /// <summary>Revisions with a rollout in progress. Concurrent rollouts share no service and prune nothing.</summary>
     public IEnumerable<StackRevision> Active => All.Where(revision => revision.Deployment is { IsActive: true });
 
-    public StackRevision? LastSucceeded => All.LastOrDefault(rev => rev.HasSucceeded && !HasFailed(rev));
+    public StackRevision? LastSucceeded =>
+        All.LastOrDefault(rev => rev.HasSucceeded && !rev.HasFailed && !HasUnmarkedFailure(rev));
 
-    /// <summary>Unlike a revision's stored flags, also infers a failure from the current state of services.</summary>
-    public bool HasFailed(StackRevision revision) =>
-        revision.HasFailed || (MustInferOutcome(revision) && LiveServices.HasFailedUpdate(revision));
+    public bool HasFailed(StackRevision revision) => revision.HasFailed || HasUnmarkedFailure(revision);
 
     /// <summary>The number of the revision to which a rollback returns by default; null if there is none.</summary>
     public ulong? DefaultRollbackTarget
@@ -57,7 +55,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
     private StackRevision? LastFinished => All.LastOrDefault(revision => !revision.IsUnfinished);
 
-    private UntrackedRevisions LiveServices => new(state, All); // infers outcomes from the current services
+    private UntrackedRevisions ServiceInspector => new(state, All); // reads outcomes from the current services
 
     public static ulong NumberAfter(IReadOnlyList<StackRevision> all) => all.Count == 0 ? 1 : all[^1].Number + 1;
 
@@ -76,30 +74,30 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             left.Length == right.Length && left.Zip(right).All(pair => equals(pair.First, pair.Second));
     }
 
-    /// <summary>Returns the revision with a snapshot of the stack's objects and images. Stores nothing.</summary>
+    /// <summary>Returns a copy of the revision that holds a snapshot of the stack's objects and images.</summary>
     public StackRevision Record(StackRevision revision)
     {
         var snapshot = WithCurrentObjects(revision);
         return state.Format < Formats.Version05 ? snapshot : DeployedImages.Record(snapshot, LastFinished, All);
     }
 
-    /// <summary>The history with inferred failures marked, plus a snapshot if the stack has changed since.</summary>
+    /// <summary>The finished revisions with failures marked, plus a new one if the stack has changed since.</summary>
     public List<StackRevision> WithCurrentState(DateTimeOffset now)
     {
-        var history = Finished.Select(rev => IsFailedOrStuck(rev) ? AsFailed(rev) : rev).ToList();
+        var history = Finished.Select(rev => NeedsFailureMark(rev) ? AsFailed(rev) : rev).ToList();
         if (!DiffersFromCurrent(LastFinished))
             return history;
         var current = Record(Unfinished ?? new StackRevision
         {
             Stack = stack, Namespace = state.Scope!, Meta = ObjectMeta.New(now), Number = NumberAfter(history),
-            IsExternal = true, // the changes were made outside a deployment
+            IsExternal = true, // a command such as "service update" made the changes
         });
         var wasInterrupted = Unfinished is { RollbackTo: null }; // a deployment that its client never finished
-        history.Add(wasInterrupted || LiveServices.HasFailedUpdate(current) ? AsFailed(current) : current);
+        history.Add(wasInterrupted || ServiceInspector.HasFailedUpdate(current) ? AsFailed(current) : current);
         return history;
 
-        bool IsFailedOrStuck(StackRevision rev) =>
-            HasFailed(rev) || (MustInferOutcome(rev) && LiveServices.HasStuckUpdate(rev, now));
+        bool NeedsFailureMark(StackRevision rev) => !rev.HasFailed && IsNewestAndLegacy(rev)
+            && (ServiceInspector.HasFailedUpdate(rev) || ServiceInspector.HasStuckUpdate(rev, now));
 
         static StackRevision AsFailed(StackRevision rev) => rev.HasFailed ? rev : rev with { HasFailed = true };
     }
@@ -139,60 +137,30 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
                 revision, history.Where(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
     }
 
-    /// <summary>The changes that replace the stored history with these revisions, minus the expired ones.</summary>
+    /// <summary>Returns the writes that replace the stored history with these revisions, minus expired ones.</summary>
     public IEnumerable<Change> Store(List<StackRevision> history)
     {
-        var kept = WithoutExpired(history);
+        var kept = new RevisionRetention(All).WithoutExpired(history);
         List<Change> changes = [];
         foreach (var revision in kept)
             if (All.FirstOrDefault(rev => rev.Number == revision.Number) is not { } stored)
                 changes.Add(Change.Create(revision));
             else if (!ReferenceEquals(stored, revision))
-                changes.Add(Change.Create(revision) with { BaseVersion = stored.Meta.Version });
-        return changes.Concat(StackRetention.Delete(
-            state, stack, [.. All.ExceptBy(kept.Select(rev => rev.Number), rev => rev.Number)]));
-    }
-
-    /// <summary>Keeps the newest revisions, and also possible rollback targets and running deployments.</summary>
-    private List<StackRevision> WithoutExpired(List<StackRevision> revisions)
-    {
-        ulong?[] rollbackTargets =
-        [
-            revisions.SkipLast(1).LastOrDefault(rev => rev.HasSucceeded)?.Number,
-            revisions.SkipLast(1).LastOrDefault(IsSafeRollbackTarget)?.Number,
-            revisions.LastOrDefault() is { HasSucceeded: false } newest ? newest.RollbackTo : null,
-        ];
-        var expired = revisions.Where(rev => !rev.IsUnfinished).SkipLast(MaxKept)
-            .Where(rev => !rollbackTargets.Contains(rev.Number))
-            .Where(rev => rev is not { IsExternal: false, Deployment.IsActive: true });
-        return revisions.ExceptBy(expired.Select(rev => rev.Number), rev => rev.Number).ToList();
+                changes.Add(Change.Create(revision) with { BaseVersion = stored.Meta.Version }); // an update
+        var removed = All.ExceptBy(kept.Select(rev => rev.Number), rev => rev.Number);
+        return changes.Concat(StackRetention.Delete(state, stack, [.. removed]));
     }
 
     /// <summary>The snapshot omits the objects that the revision's deployment is about to prune.</summary>
     private StackRevision WithCurrentObjects(StackRevision revision) =>
         new StackObjects(state, stack).RecordIn(revision, revision.Deployment?.Removals);
 
-    /// <summary>Without a Deployment, the live services reveal the outcome, but only of the newest revision.</summary>
-    private bool MustInferOutcome(StackRevision rev) => rev.Deployment is null && rev.Number == Newest?.Number;
+    private bool HasUnmarkedFailure(StackRevision rev) =>
+        IsNewestAndLegacy(rev) && ServiceInspector.HasFailedUpdate(rev);
 
-    /// <summary>The revision succeeded, and has no service version left over from an unsuccessful deployment.</summary>
-    private bool IsSafeRollbackTarget(StackRevision revision)
-    {
-        if (revision is not { RollbackTo: null, Deployment: { } deployment })
-            return revision.HasSucceeded;
-        // A partial deployment also records the stack's other services, without waiting for them.
-        var untouched = revision.Services.ExceptBy(deployment.Services, service => service.Spec.Name);
-        return revision.HasSucceeded
-            && !untouched.Any(service => IsFromFailedDeployment(service.Spec, revision.Number));
-    }
+    private bool IsNewestAndLegacy(StackRevision rev) => rev.Deployment is null && rev.Number == Newest?.Number;
 
-    /// <summary>Ignores services that run to completion, like jobs, because a rollback does not revert them.</summary>
-    private bool IsFromFailedDeployment(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
-        && LastDeploymentOf(spec.Name, before) is { HasSucceeded: false } failed
-        && failed.Services.Any(old => old.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(old.Spec, spec));
-
-    private StackRevision? LastDeploymentOf(string service, ulong before) =>
-        All.LastOrDefault(rev => rev.Number < before && rev.Deployment?.Services.Contains(service) == true);
+    private bool IsSafeRollbackTarget(StackRevision rev) => new RevisionRetention(All).IsSafeRollbackTarget(rev);
 
     /// <summary>Whether the stack has changed since the revision's snapshot. Pending prunes, automatic rollbacks and
     /// the removal of expired jobs do not count.</summary>
@@ -209,6 +177,6 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
         bool IsExpiredOrRolledBack(RecordedService service) => state.ServiceNamed(service.Spec.Name) is null
             ? ServiceOptions.TimeToLive.IsSet(service.Spec)
-            : LiveServices.WasRolledBack(service);
+            : ServiceInspector.WasRolledBack(service);
     }
 }

@@ -26,7 +26,6 @@ public enum ReferenceKind
     /// <summary>The name of a volume, whose templates are not expanded.</summary>
     Volume,
 
-    /// <summary>The name of a service account.</summary>
     ServiceAccount,
 
     /// <summary>The name or id of a service whose network or volumes the tasks share.</summary>

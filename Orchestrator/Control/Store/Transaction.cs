@@ -7,7 +7,6 @@ namespace Orchestrator.Control.Store;
 [MessagePackObject]
 public sealed record Transaction
 {
-    /// <inheritdoc cref="StoredKinds.CurrentFormat"/>
     public const int CurrentFormat = StoredKinds.CurrentFormat;
 
     /// <summary>

@@ -33,7 +33,6 @@ public sealed record MetricTarget(AutoscaleMetric Metric, double Value, bool IsP
 /// <summary>The maximum number or percentage of replicas that may be added or removed in a period.</summary>
 public sealed record ScalingRate(int Amount, bool IsPercent, TimeSpan Period);
 
-/// <summary>Which of several rates applies.</summary>
 public enum RateSelection
 {
     /// <summary>The rate that allows the largest change.</summary>
@@ -41,7 +40,6 @@ public enum RateSelection
 
     Min,
 
-    /// <summary>No scaling in this direction.</summary>
     Disabled,
 }
 
@@ -63,7 +61,6 @@ public sealed record ScalingRules(TimeSpan Window, ImmutableArray<ScalingRate> R
     public double Tolerance { get; init; } = 0.1;
 }
 
-/// <summary>The value of <see cref="AutoscaleOptions.Policy"/>.</summary>
 public sealed record AutoscalePolicy(int Min, int Max, ImmutableArray<MetricTarget> Targets)
 {
     /// <summary>Predictive scaling: a load forecast sets a lower bound for the replica count.</summary>

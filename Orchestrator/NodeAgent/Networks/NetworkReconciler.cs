@@ -14,7 +14,6 @@ namespace Orchestrator.NodeAgent.Networks;
 
 /// <param name="View">the cluster's nodes, networks, services and tasks, as the managers sent them</param>
 /// <param name="Published">host ports that are forwarded to this node's tasks</param>
-/// <param name="PreparedTasks">the tasks that were prepared on this node, by ID</param>
 internal sealed record DesiredNetworkState(
     NetworkView View, ImmutableArray<PublishedTask> Published, ImmutableDictionary<TaskId, TaskNetworks> PreparedTasks)
 {
@@ -64,7 +63,7 @@ internal sealed partial class NetworkReconciler(
         },
         settings.Binary, TimeProvider.System);
 
-    private readonly ClientFlows _conntrack = new(tools, netns.Path, settings.ResetDelay, TimeProvider.System);
+    private readonly ConntrackUpdater _conntrack = new(tools, settings, netns.Path, logger);
     private readonly HostUdpFlows _udpFlows = new(tools, settings);
     private readonly ExtraRoutes _extraRoutes = new(tools, netns.Path);
     private readonly NetlinkMonitor _routingChanges = NetlinkMonitor.ForRouting(settings.HostNetns);
@@ -80,8 +79,6 @@ internal sealed partial class NetworkReconciler(
     /// <summary>The last state that was fully applied; null at the start, and after a failure or removal.</summary>
     private volatile DesiredNetworkState? _applied;
 
-    /// <summary>The last view for which conntrack entries were updated; null until this process has done so.</summary>
-    private NetworkView? _conntrackView;
     private LocalPortPlan _hostPorts = LocalPortPlan.Empty;
 
     /// <summary>A new router, VXLAN device, subnet or policy increments this, so that the slow setup reruns.</summary>
@@ -89,7 +86,6 @@ internal sealed partial class NetworkReconciler(
 
     private volatile int _completedSetupGeneration;
 
-    /// <summary>The inputs from which the router's nftables sets were last written.</summary>
     private (DesiredNetworkState? Desired, string Links, string Resolvers) _nftSetInputs;
     private string _hostRules = ""; // the host's nftables rules, as last written
     private string _hostListing = ""; // nft's output after that write, to detect drift; empty if unknown
@@ -116,7 +112,7 @@ internal sealed partial class NetworkReconciler(
     /// <summary>Published ports that this node cannot forward, each with a human-readable reason.</summary>
     internal ImmutableArray<string> PortConflicts { get; private set; } = [];
 
-    /// <summary>Tasks may join: the router's helper is running, and the host's firewall is open.</summary>
+    /// <summary>The slow setup is complete, so tasks may join: the helper runs, and the firewall is open.</summary>
     internal bool IsMaintained => _completedSetupGeneration == _setupGeneration;
 
     /// <summary>TCP resets remain: call <see cref="ApplyAsync"/> after <see cref="ResetSchedule.Interval"/>.</summary>
@@ -142,12 +138,13 @@ internal sealed partial class NetworkReconciler(
             if (_appliedRouter is null || checksDrift || !SamePeers(_applied?.View, desired.View))
                 await EnsureRouterAsync(desired.View, ct);
             // Network policies come first, so that each allowed caller is in the allow-lists before it has a route.
-            await Policies.FilterAsync(desired, isUnknown: _appliedRouter is null, ct);
+            var mustRewriteAllRules = _appliedRouter is null;
+            await Policies.FilterAsync(desired, mustRewriteAllRules, ct);
             _hostPorts = _hostPorts.Next(desired.Published);
             await RouteAsync(desired, fullCheck, onRouted, ct);
             await PublishAsync(desired, fullCheck, checksDrift, ct);
             await _tunnel.RemoveLegacyAsync(ct);
-            await _uplink.ReleaseAsync(ct); // remove old addresses only after the host's rules use the new ones
+            await _uplink.ReleaseAsync(ct); // frees the old address ranges, now that the host's rules use new ones
             if (checksDrift)
                 _driftChecks.Complete(DrainNotifications());
             await Policies.ShapeAsync(desired.View, Mtu, ct); // traffic shaping, for bandwidth limits
@@ -199,7 +196,8 @@ internal sealed partial class NetworkReconciler(
 
     internal async Task RemoveAsync(CancellationToken ct)
     {
-        if (!await _router.IsFreeAsync(ct))
+        var isManagedByOtherDaemon = !await _router.IsFreeAsync(ct);
+        if (isManagedByOtherDaemon)
             return;
         ForgetAppliedState();
         _vxlan = null;
@@ -256,8 +254,9 @@ internal sealed partial class NetworkReconciler(
 
         // VXLAN and WireGuard may swap ports, so an outdated VXLAN device is removed before the tunnel is configured.
         var observed = await _router.ObserveAsync(ct);
-        var keepsVxlan = link.CanReuse(observed.VxlanAlias);
-        if (observed.VxlanAlias is not null && !keepsVxlan)
+        var existingVxlanSpec = observed.VxlanAlias; // as text; empty if incomplete; null if there is no device
+        var keepsVxlan = link.CanReuse(existingVxlanSpec);
+        if (existingVxlanSpec is not null && !keepsVxlan)
         {
             await TryRemoveAsync(Nft, RouterRules.DropWithoutLink, ct); // drops packets meanwhile, so clients retry
             await _router.DeleteVxlanAsync(ct);
@@ -266,13 +265,13 @@ internal sealed partial class NetworkReconciler(
         await EnsureUplinkAsync(observed, devices, ct);
         if (!keepsVxlan)
             await _router.CreateVxlanAsync(link, ct);
-        else if (observed.VxlanAlias != $"{link}")
+        else if (existingVxlanSpec != $"{link}")
             await _router.SetVxlanMtuAsync(link, ct);
         if (!observed.Exists || !keepsVxlan)
             (_appliedRouter, _setupGeneration) = (null, _setupGeneration + 1); // apply everything again
         if (!observed.Exists)
             LogRouterCreated(logger, _router.Netns);
-        else if (!observed.IsUp || string.IsNullOrEmpty(observed.VxlanAlias))
+        else if (!observed.IsUp || string.IsNullOrEmpty(existingVxlanSpec))
             LogRouterRepaired(logger);
         (_vxlan, DeviceMtu) = (link, mtu);
     }
@@ -305,14 +304,13 @@ internal sealed partial class NetworkReconciler(
     {
         var mesh = Proxy.Mesh;
         var desiredRouter = RouterState.Of(desired.View, desired.Networks, _hostPorts.Ports, settings.HasIpv6, mesh);
-        var before = _appliedRouter is null
-            ? await _router.ListLeftoversAsync(ct)
+        var (oldChains, oldRoutes) = _appliedRouter is null
+            ? await _router.ListLeftoversAsync(ct) // reads what is in the kernel, such as from a previous daemon
             : new RouterLeftovers([], _appliedRouter.Routes);
-        // A removed task's address lingers: its node redirects the clients to another task, but their connections keep
-        // the old address. The route therefore stays until DrainConnectionsAsync finds it unused.
-        var lingeringAddresses = desiredRouter.KeepRoutesToRemovedTasks(before.Routes);
+        // A route to a removed task is kept while connections that were redirected to another task still use it.
+        var keptAddresses = desiredRouter.KeepRoutesToRemovedTasks(oldRoutes);
         var change = _appliedRouter is null
-            ? RouterChange.FromScratch(before.Chains, before.Routes, desiredRouter)
+            ? RouterChange.FromScratch(oldChains, oldRoutes, desiredRouter)
             : RouterChange.Between(_appliedRouter, desiredRouter);
         await RunInRouterAsync(["bridge", "-batch", "-"], change.Forwarding, ct);
         await RunInRouterAsync(["ip", "-batch", "-"], change.Routes, ct);
@@ -326,8 +324,10 @@ internal sealed partial class NetworkReconciler(
         _obsoleteChains.ExceptWith(desiredRouter.Chains.Keys);
         _obsoleteChains.UnionWith(change.RemovedChains);
         // New rules affect only new connections, so existing conntrack entries must be updated too.
-        await ResetStaleUdpFlowsAsync(desired.View, ct);
-        await DrainConnectionsAsync(desired, desiredRouter, lingeringAddresses, fullCheck, ct);
+        await _conntrack.ResetStaleUdpFlowsAsync(desired.View, ct);
+        var unusedAddresses = await _conntrack.DrainConnectionsAsync(desired, keptAddresses, fullCheck, ct);
+        if (unusedAddresses.Count > 0)
+            await TryRemoveAsync(["ip", "-force", "-batch", "-"], desiredRouter.RemoveRoutes(unusedAddresses), ct);
     }
 
     private async Task DeleteObsoleteChainsAsync(CancellationToken ct)
@@ -336,106 +336,6 @@ internal sealed partial class NetworkReconciler(
             if (await TryRemoveAsync(Nft, RouterChange.DeleteChain(chain), ct))
                 _obsoleteChains.Remove(chain);
     }
-
-    /// <summary>Deletes the UDP conntrack entries of removed published ports and of changed Kubernetes Services
-    /// (<c>view.Names</c>). Otherwise a continuous sender would keep reaching the old target.</summary>
-    private async Task ResetStaleUdpFlowsAsync(NetworkView view, CancellationToken ct)
-    {
-        if (ReferenceEquals(_conntrackView?.Names, view.Names)
-            && ReferenceEquals(_conntrackView.Services, view.Services))
-            return;
-        var previous = _conntrackView ?? view;
-        var changedKubeServices = previous.Names.Values
-            .Where(old => _conntrackView is null || HasTargetChanged(old, view.Names.GetValueOrDefault(old.Id)));
-        var changedVips = AddressesOf(changedKubeServices.Select(service => service.Address).OfType<NetworkAddress>());
-        // The pods of a Kubernetes workload keep running when it loses a published port.
-        var removedPorts = previous.Services.Values
-            .SelectMany(old => UdpPorts(old).Except(UdpPorts(view.Services.GetValueOrDefault(old.Id.Value))))
-            .ToHashSet();
-        if (changedVips.Count == 0 && removedPorts.Count == 0)
-            return;
-        try
-        {
-            foreach (var family in Conntrack.Families(settings.HasIpv6))
-                await _conntrack.ResetUdpAsync(family, changedVips, removedPorts, ct);
-        }
-        catch (NetworkException e)
-        {
-            LogClientsNotMoved(logger, e.Message);
-        }
-    }
-
-    private static bool HasTargetChanged(RoutedName old, RoutedName? now) =>
-        now is null || now.Address != old.Address || !now.Spec.Services.SequenceEqual(old.Spec.Services)
-        || !now.Spec.Ports.SequenceEqual(old.Spec.Ports);
-
-    private static IEnumerable<uint> UdpPorts(RoutedService? service) =>
-        (service?.Ports ?? []).Where(port => port.Protocol == PortProtocol.Udp).Select(port => port.Published);
-
-    private bool HaveTasksStoppedServing(NetworkView view) =>
-        _conntrackView is null || !_conntrackView.Tasks.Values.All(task =>
-            view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.IsReady || !task.IsReady));
-
-    /// <summary>Resets the connections to removed tasks and former primaries. For draining tasks, deletes the conntrack
-    /// entries of UDP flows and unanswered handshakes, which moves those clients to other tasks.</summary>
-    private async Task DrainConnectionsAsync(
-        DesiredNetworkState desired, RouterState router, HashSet<IPAddress> lingeringAddresses, bool fullCheck,
-        CancellationToken ct)
-    {
-        var view = desired.View;
-        var newPrimaryByVip = PrimaryRoutes.Moved(_conntrackView, view);
-        var hasFlowsToEnd = HaveTasksStoppedServing(view) || newPrimaryByVip.Count > 0 || _conntrack.HasPendingResets;
-        var mayHaveUnusedRoutes = fullCheck && lingeringAddresses.Count > 0;
-        if (!hasFlowsToEnd && !mayHaveUnusedRoutes)
-        {
-            _conntrackView = view;
-            return;
-        }
-        var draining = AddressesOf(
-            view.Tasks.Values.Where(task => !task.IsReady && !task.AwaitsMinReady).SelectMany(task => task.Addresses));
-        var assigned = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
-        assigned.UnionWith(AddressesOf(desired.PreparedTasks.Values.SelectMany(task => task.Addresses)));
-        var isToRemovedTask = RemovedTaskFilter(desired, assigned, lingeringAddresses);
-        var stillLingering = lingeringAddresses.Except(assigned).ToHashSet(); // a new task may have reused an address
-        var unusedAddresses = lingeringAddresses.ToHashSet();
-        try
-        {
-            foreach (var family in Conntrack.Families(settings.HasIpv6))
-            {
-                await _conntrack.MarkFormerPrimaryFlowsAsync(family, newPrimaryByVip, ct);
-                var stillConnected = await _conntrack.EndAsync(family, draining, isToRemovedTask, stillLingering, ct);
-                unusedAddresses.ExceptWith(stillConnected);
-            }
-            _conntrackView = view;
-        }
-        catch (NetworkException e)
-        {
-            LogClientsNotMoved(logger, e.Message);
-        }
-        if (unusedAddresses.Count > 0)
-            await TryRemoveAsync(["ip", "-force", "-batch", "-"], router.RemoveRoutes(unusedAddresses), ct);
-    }
-
-    /// <summary>Matches connections to an address that belonged to a task, and that no current task has.</summary>
-    private Func<Flow, bool> RemovedTaskFilter(
-        DesiredNetworkState desired, HashSet<IPAddress> assigned, HashSet<IPAddress> lingeringAddresses)
-    {
-        var onceAssigned = AddressesOf((_conntrackView ?? desired.View).Tasks.Values.SelectMany(t => t.Addresses));
-        onceAssigned.UnionWith(lingeringAddresses.Concat(_conntrack.ScheduledServers)); // servers with pending resets
-        // A previous daemon may have known other tasks in these subnets.
-        var subnets = desired.Networks
-            .SelectMany(network => network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6))
-            .Where(text => text.Length > 0).Select(IPNetwork.Parse).ToArray();
-        return flow => !assigned.Contains(flow.Server) && (onceAssigned.Contains(flow.Server)
-            || subnets.Any(subnet => subnet.Contains(flow.Server)) || IsViaPublishedPort(flow));
-
-        // A published port may lead to a task on a network that this node is not on.
-        static bool IsViaPublishedPort(Flow flow) =>
-            flow.Mark == RouterRules.ExternalMark && !OverlayAddresses.IsDnatTarget(flow.Server);
-    }
-
-    private static HashSet<IPAddress> AddressesOf(IEnumerable<NetworkAddress> addresses) =>
-        [.. addresses.SelectMany(RouterState.IpsOf)];
 
     /// <summary>Forwards published ports from the host to the router, unless a host program has taken them.</summary>
     private async Task PublishAsync(DesiredNetworkState desired, bool fullCheck, bool checksDrift, CancellationToken ct)
@@ -560,7 +460,4 @@ internal sealed partial class NetworkReconciler(
 
     [LoggerMessage(LogLevel.Warning, "Active UDP senders may not reach a newly published port: {Reason}")]
     private static partial void LogUdpResetFailed(ILogger logger, string reason);
-
-    [LoggerMessage(LogLevel.Warning, "Clients may stay connected to tasks that are stopping: {Reason}")]
-    private static partial void LogClientsNotMoved(ILogger logger, string reason);
 }

@@ -23,7 +23,6 @@ public interface IImageStore
     /// <summary>Where the engine stores images and containers; empty until it has responded.</summary>
     ImmutableArray<string> Directories { get; }
 
-    /// <summary>Called after <see cref="Pushed"/> or <see cref="Requested"/> may have changed.</summary>
     Action Changed { get; set; }
 
     /// <summary>Counts the image's base layers that this node already has, so that a transfer may omit them.</summary>

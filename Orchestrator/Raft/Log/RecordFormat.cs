@@ -21,7 +21,6 @@ internal static class RecordFormat
     private const int CheckedSize = 36;
     private const int AssociatedSize = 17;
 
-    /// <summary>Bytes that the entry takes in a segment.</summary>
     public static int Size(in LogEntry entry) => Overhead + RecordCipher.Overhead + entry.Payload.Length;
 
     /// <param name="target">as long as <see cref="Size"/></param>

@@ -2,7 +2,7 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.WebUi;
 
-/// <summary>Creates, lists and revokes the web UI's access tokens.</summary>
+/// <summary>Creates, lists and revokes the web UI's access tokens (<see cref="PageTokenDto"/>).</summary>
 internal static class WebUiCommand
 {
     public static CliCommand Build() => new("ui", "Open the cluster's web UI in a browser.", RunAsync)
@@ -43,33 +43,35 @@ internal static class WebUiCommand
         return ExitCode.Ok;
     }
 
-    /// <summary>Lists each token's ID, permission (read-only or read-write), age and remaining lifetime.</summary>
+    /// <summary>The column names are released output, so they must not change.</summary>
     private static async Task ListAsync(Invocation cli, CancellationToken ct) => new ListView<PageTokenDto>(
         [
             new("ID", "ID", token => token.Id),
-            new("May", "MAY", token => token.LooksOnly ? "look" : "change"),
+            new("May", "MAY", token => PermissionText(isReadOnly: token.LooksOnly)),
             new("CreatedAt", "CREATED", token => Ages.Ago(token.CreatedAt, cli.Now)),
             new("ExpiresAt", "ENDS IN", token => Ages.Describe(token.ExpiresAt - cli.Now).ToLowerInvariant()),
         ], ["ID", "May", "CreatedAt", "ExpiresAt"])
         .Write(cli, await cli.Api.ListTokensAsync(ct), token => token.Id);
 
+    private static string PermissionText(bool isReadOnly) => isReadOnly ? "look" : "change";
+
     private static async Task OpenAsync(Invocation cli, CancellationToken ct)
     {
         var isReadOnly = cli.IsOn("--read-only");
-        var request = new PageTokenRequestDto { Seconds = cli.Parse("--for", ParseSeconds) ?? 0, LooksOnly = isReadOnly };
-        var token = await cli.Api.CreateTokenAsync(request, ct);
-        var address = token.Address!;
-        var isOpen = cli.Context.OutIsTerminal && !cli.IsOn("--no-open") && cli.Context.OpenInBrowser(address);
+        var seconds = cli.Parse("--for", ParseSeconds) ?? 0;
+        var token = await cli.Api.CreateTokenAsync(new() { Seconds = seconds, LooksOnly = isReadOnly }, ct);
+        var url = token.Address!;
+        var isOpen = cli.Context.OutIsTerminal && !cli.IsOn("--no-open") && cli.Context.OpenInBrowser(url);
         cli.Error.WriteLine($"{(isOpen ? "Opening" : "Open")} this URL in a browser. Anyone with the URL "
             + $"can {(isReadOnly ? "view" : "change")} the cluster until {token.ExpiresAt:yyyy-MM-dd HH:mm} UTC:");
         cli.Error.WriteLine();
         await cli.Error.FlushAsync(ct);
-        cli.Out.WriteLine(address);
+        cli.Out.WriteLine(url);
         await cli.Out.FlushAsync(ct);
         if (token.Fingerprint is { } fingerprint)
             cli.Error.WriteLine(
                 $"\nThe browser will warn about an untrusted certificate. SHA-256 fingerprint:\n{fingerprint}");
-        if (PortToForward(cli, address) is { } port)
+        if (PortToForward(cli, url) is { } port)
             cli.Error.WriteLine($"\nThe web UI listens on localhost only. On your own machine, first run:\n"
                 + $"    ssh -L {port}:127.0.0.1:{port} {cli.Context.SshDestination()}");
     }
@@ -79,7 +81,7 @@ internal static class WebUiCommand
         DurationSyntax.ParseNanoseconds(text) / 1_000_000_000 is > 0 and var seconds
             ? seconds : throw new FormatException("the lifetime must be at least 1s");
 
-    private static string? PortToForward(Invocation cli, string address) =>
+    private static string? PortToForward(Invocation cli, string url) =>
         !string.IsNullOrEmpty(cli.Context.Variable("SSH_CONNECTION"))
-            && new Uri(address) is { IsLoopback: true } uri ? Numbers.Text((ulong)uri.Port) : null;
+            && new Uri(url) is { IsLoopback: true } uri ? Numbers.Text((ulong)uri.Port) : null;
 }

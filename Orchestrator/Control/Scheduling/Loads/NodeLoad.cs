@@ -13,7 +13,6 @@ internal sealed class NodeLoad
     /// <summary>Nodes do not report the speed of their links. This is 1 Gbit/s.</summary>
     private const long LinkSpeed = 125_000_000;
 
-    /// <summary>How much the resources other than the busiest one add to the score.</summary>
     private const double OthersWeight = 0.1;
 
     private readonly double _perCpu;

@@ -10,10 +10,8 @@ public sealed record TransferStatus
     /// <summary>The receiver has been started, and may have written to the target volumes.</summary>
     public bool IsStarted { get; init; }
 
-    /// <summary>The number of copy passes begun.</summary>
     public int Passes { get; init; }
 
-    /// <summary>The latest pass is the final one.</summary>
     public bool IsFinal { get; init; }
 
     public long TotalBytes { get; init; }
@@ -29,10 +27,8 @@ public sealed record TransferStatus
     /// <summary>Null unless the attempt has failed.</summary>
     public string? Error { get; init; }
 
-    /// <summary>The node that reported the error, or whose connection was lost.</summary>
     public NodeId? FailedNode { get; init; }
 
-    /// <summary>The error is permanent, so a retry would fail too.</summary>
     public bool IsFatal { get; init; }
 
     public TransferStatus Starting(TransferCommand command, DateTimeOffset now) => this with

@@ -171,7 +171,6 @@ public sealed record TrafficSplit
     [Key(1)] public int Percent { get; init; }
 }
 
-/// <summary>A service that may call another one.</summary>
 [MessagePackObject]
 public sealed record AllowedCaller
 {

@@ -22,7 +22,6 @@ public sealed record NetworkDiagnostics
     public ImmutableArray<PeerPath> PeerPaths { get; init; } = [];
 }
 
-/// <param name="Address">the other node's address</param>
 /// <param name="MaxPacketSize">the size of the largest packet that made the round trip; 0 if none did</param>
 /// <param name="IsReceived">the other node's packets reach this host, although its firewall may drop them</param>
 public sealed record PeerPath(string Address, int MaxPacketSize, bool IsReceived);

@@ -13,7 +13,6 @@ public sealed record Node : IStoreObject
 
     [Key(2)] public NodeSpec Spec { get; init; } = new();
 
-    /// <summary>The node's latest report about itself.</summary>
     [Key(3)] public NodeDescription Description { get; init; } = new();
 
     [Key(4)] public NodeStatus Status { get; init; } = new();
@@ -64,7 +63,6 @@ public enum Availability
     Drain = 2,
 }
 
-/// <summary>The node settings that operators control.</summary>
 [MessagePackObject]
 public sealed record NodeSpec
 {
@@ -81,7 +79,6 @@ public sealed record NodeSpec
 [MessagePackObject]
 public sealed record NodeDescription
 {
-    /// <summary>The <see cref="Runtime"/> of a node that runs tasks as processes.</summary>
     public const string ProcessRuntime = "process";
 
     [Key(0)] public string Hostname { get; init; } = "";
@@ -90,7 +87,6 @@ public sealed record NodeDescription
 
     [Key(2)] public NodeResources Resources { get; init; } = new();
 
-    /// <summary>Version of the runtime.</summary>
     [Key(3)] public string EngineVersion { get; init; } = "";
 
     /// <summary>Set by the host's administrator; constraints see them as <c>engine.labels.*</c>.</summary>
@@ -125,7 +121,6 @@ public sealed record NodeDescription
     public bool RunsContainers => Runtime == "docker";
 }
 
-/// <summary>Feature flags that an agent reports, because not every version supports every feature.</summary>
 [Flags]
 public enum AgentCapabilities
 {
@@ -148,7 +143,6 @@ public enum AgentCapabilities
 
     NoNewPrivileges = 512,
 
-    /// <summary>Its DNS server supports <see cref="ServiceOptions.PublishNotReady"/>.</summary>
     PublishNotReady = 64,
 
     /// <summary>Applies <see cref="ServiceOptions.DockerSocket"/>; else tasks get the engine's socket.</summary>
@@ -159,13 +153,10 @@ public enum AgentCapabilities
 
     CaRotation = 2048,
 
-    /// <summary>The daemon's settings allow <see cref="ServiceOptions.Privileged"/>.</summary>
     AllowsPrivileged = 8192,
 
-    /// <summary>The daemon's settings allow <see cref="ServiceOptions.Devices"/>.</summary>
     AllowsDevices = 16384,
 
-    /// <summary>The daemon's settings allow <see cref="ServiceOptions.HostPid"/>.</summary>
     AllowsHostPid = 32768,
 
     /// <summary>Runs the proxy for domains and the mesh, and enforces network policies.</summary>
@@ -177,7 +168,6 @@ public enum AgentCapabilities
     /// <summary>Provides DNS and load balancing for service name objects, which are like Kubernetes Services.</summary>
     ServiceNames = 262144,
 
-    /// <summary>Moves, backs up and restores volumes.</summary>
     VolumeTransfers = 524288,
 
     UsageReports = 1048576,
@@ -185,7 +175,6 @@ public enum AgentCapabilities
     /// <summary>Its proxy queues requests for services that are scaled to zero.</summary>
     Activation = 2097152,
 
-    /// <summary>Runs plugins, and reports those that are installed.</summary>
     Plugins = 4194304,
 
     /// <summary>Waits for the values of secrets with a driver; else tasks would get empty files.</summary>
@@ -245,13 +234,11 @@ public sealed record NodeStatus
     };
 }
 
-/// <summary>Details about a node that is not ready.</summary>
 [Flags]
 public enum NodeConditions
 {
     None = 0,
 
-    /// <summary>The node stopped its tasks and left the cluster.</summary>
     Left = 1,
 
     /// <summary>Unreachable for so long that it has stopped its exclusive tasks, which must never run twice.</summary>

@@ -10,7 +10,6 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record ServiceTask : IStoreObject
 {
-    /// <summary>The compile error for code that stops a task directly, bypassing StopPermit's checks.</summary>
     private const string UsePermit = "Only StopPermit stops, evicts or suspends a task";
 
     // Packed: a manager holds up to a million tasks, and copies one at each change.
@@ -164,7 +163,6 @@ public sealed record TaskAllocation
     /// <summary>Generic resources such as GPUs: each named unit, and a count for kinds without names.</summary>
     [Key(0)] public ImmutableArray<GenericResource> Generic { get; init; } = [];
 
-    /// <summary>The port chosen from each host-mode port range.</summary>
     [Key(1)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
 
     /// <summary>The tasks on its node whose network or volumes it shares, one per <see cref="Dependency"/>.</summary>
@@ -180,11 +178,9 @@ public sealed record SharedTask
     [Key(1)] public required TaskId TaskId { get; init; }
 }
 
-/// <summary>Marks a task that must leave its node, which triggers its replacement.</summary>
 [MessagePackObject]
 public sealed record Eviction
 {
-    /// <summary>User-facing text.</summary>
     [Key(0)] public required string Reason { get; init; }
 
     [Key(1)] public DateTimeOffset At { get; init; }
@@ -209,7 +205,6 @@ public sealed record Eviction
     public bool IsRebalancing => IsGraceful && !IsDrain;
 }
 
-/// <summary>Why and when a replacement task may start.</summary>
 [MessagePackObject]
 public sealed record RestartRecord
 {

@@ -14,7 +14,6 @@ public sealed record TaskError
     /// <summary>The init container or sidecar that has the error; empty for the main container.</summary>
     [Key(1)] public string Container { get; init; } = "";
 
-    /// <summary>The kernel has killed a process of that container for lack of memory.</summary>
     [Key(2)] public bool IsOutOfMemory { get; init; }
 
     /// <summary>The normalized host path that the runtime could not mount; otherwise empty.</summary>

@@ -81,7 +81,6 @@ public sealed record NatsSettings
     [Key(5)] public string CaCertificate { get; init; } = "";
 }
 
-/// <summary>A webhook's delivery progress, from which the next leader resumes.</summary>
 [MessagePackObject]
 public sealed record WebhookProgress
 {
@@ -100,7 +99,6 @@ public sealed record WebhookProgress
     /// <summary>The most recent finished deliveries, newest last.</summary>
     [Key(3)] public ImmutableArray<WebhookDelivery> History { get; init; } = [];
 
-    /// <summary>The cursors of the events that a user wants delivered again.</summary>
     [Key(4)] public ImmutableArray<EventCursor> Redeliveries { get; init; } = [];
 }
 
@@ -115,7 +113,6 @@ public sealed record WebhookDelivery
     /// <summary>The ID of the event's object.</summary>
     [Key(2)] public string Subject { get; init; } = "";
 
-    /// <summary>The name of the event's object.</summary>
     [Key(3)] public string Name { get; init; } = "";
 
     [Key(4)] public WebhookOutcome Outcome { get; init; }

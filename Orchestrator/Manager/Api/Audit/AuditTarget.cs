@@ -9,7 +9,6 @@ namespace Orchestrator.Manager.Api.Audit;
 internal sealed record AuditPart(Permission Permission, string Namespace, string Name, string Request);
 
 /// <summary>Collects a request's outcome and target name for the audit log. The path may contain only an ID.</summary>
-/// <param name="record">writes the entry</param>
 internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> record)
 {
     private int _isComplete;
@@ -20,12 +19,10 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
     /// <summary>The names of the objects that the request's transaction changes.</summary>
     public string? Changed { get; private set; }
 
-    /// <summary>The name in the request's body.</summary>
     public string Requested { get; set; } = "";
 
     public bool IsDryRun { get; set; }
 
-    /// <summary>Each part gets its own audit entry.</summary>
     public List<AuditPart> Parts => field ??= [];
 
     public bool HasProposed { get; private set; }
@@ -58,7 +55,6 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
         Complete();
     }
 
-    /// <summary>Records the request, unless it was recorded already.</summary>
     public void Complete()
     {
         if (Interlocked.Exchange(ref _isComplete, 1) == 0)

@@ -17,7 +17,6 @@ internal readonly record struct LocalPortKey(PortProtocol Protocol, IPAddress? A
 /// is the network namespace of the overlay networks. The router then forwards it to the task.</summary>
 /// <param name="RouterIp4">the DNAT target in the router; null if IPv4 is not used</param>
 /// <param name="RouterIp6">null if IPv6 is not used</param>
-/// <param name="Target">the task's port</param>
 internal sealed record LocalPort(LocalPortKey Key, IPAddress? RouterIp4, IPAddress? RouterIp6, uint Target)
 {
     /// <summary>The task's addresses. The first of each family is used.</summary>
@@ -32,7 +31,6 @@ internal sealed record LocalPort(LocalPortKey Key, IPAddress? RouterIp4, IPAddre
     }
 }
 
-/// <summary>All host ports that are forwarded to local tasks.</summary>
 /// <param name="RouterIpByHostIp">DNAT overwrites the destination, so each host address needs its own router address
 /// for the router to tell them apart</param>
 /// <param name="Unmapped">the ports for which no router address was left</param>

@@ -3,8 +3,6 @@ using Orchestrator.NodeAgent.Networks.Dns;
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
 /// <summary>Options of the process that serves DNS and the Docker network plugin. All paths are absolute.</summary>
-/// <param name="Directory">the daemon's network directory, which holds the helper's files</param>
-/// <param name="DnsTableFile">a <see cref="DnsTable"/></param>
 /// <param name="Router">the network namespace in which DNS is served</param>
 /// <param name="Plugin">the socket of the Docker network plugin; empty if there is no engine</param>
 /// <param name="Resolvers">the host's resolv.conf</param>
@@ -24,7 +22,6 @@ public sealed record HelperOptions(
 
     internal string LogFile => Path.Combine(Directory, "helper.log");
 
-    /// <param name="configHash">see <see cref="HelperPidFile.ConfigHash"/></param>
     internal ImmutableArray<string> Arguments(string configHash) =>
     [
         Command, Directory, $"--names={DnsTableFile}", $"--router={Router}", $"--plugin={Plugin}",
