@@ -13,11 +13,10 @@ internal static class EarlierPaths
     /// <param name="earlier">the spec of the old tasks, which still run or which a rollback restores</param>
     public static ServiceSpec WithRoutes(StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier)
     {
-        var currentRoutes = GatewayOptions.RoutesOf(spec); // unlike Domains.Of, this includes redirects
-        var routesAfterTaskUpdate = GatewayOptions.RoutesOf(state.Revision(service.Id, service.TemplateRevision)!.Spec);
-        var keptNames = currentRoutes.Concat(routesAfterTaskUpdate).Select(GatewayOptions.NameOf);
-        var removedByTaskUpdate = GatewayOptions.Domains.Of(earlier).ExceptBy(keptNames, GatewayOptions.NameOf);
-        var restored = removedByTaskUpdate.Where(route => IsHostStillRouted(route) && IsUnowned(route))
+        var currentRoutes = GatewayOptions.RoutesOf(spec); // includes redirects
+        var restored = RoutesRemovedByTaskUpdate(state, service, earlier)
+            .ExceptBy(currentRoutes.Select(GatewayOptions.NameOf), GatewayOptions.NameOf)
+            .Where(route => IsHostStillRouted(route) && IsUnowned(route))
             .Select(route => WithPortOfNewTasks(route, earlier, spec)).ToList();
         return restored.Count == 0 ? spec : RouteCutovers.WithRoutes(spec, currentRoutes.Concat(restored));
 
@@ -25,14 +24,26 @@ internal static class EarlierPaths
         bool IsUnowned(HttpRoute route) => RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is null;
     }
 
+    /// <summary>The earlier routes that are missing from the last revision that changed the task template.</summary>
+    private static IEnumerable<HttpRoute> RoutesRemovedByTaskUpdate(
+        StateSnapshot state, Service service, ServiceSpec earlier)
+    {
+        var taskUpdate = state.Revision(service.Id, service.TemplateRevision)!.Spec;
+        var keptNames = GatewayOptions.RoutesOf(taskUpdate).Select(GatewayOptions.NameOf);
+        return ProxiedRoutesOf(earlier).ExceptBy(keptNames, GatewayOptions.NameOf);
+    }
+
     /// <summary>A restored route also reaches the new tasks, so it must name the port that they listen on. The old
     /// tasks keep their old port through <see cref="TargetPorts.RouteOverridesOf"/>.</summary>
     private static HttpRoute WithPortOfNewTasks(HttpRoute route, ServiceSpec earlier, ServiceSpec spec)
     {
-        var (oldRoutes, newRoutes) = (GatewayOptions.Domains.Of(earlier), GatewayOptions.Domains.Of(spec));
-        var newCounterpart = TargetPorts.EarlierRouteOf(route, oldRoutes, newRoutes); // matches in either direction
+        var (oldRoutes, newRoutes) = (ProxiedRoutesOf(earlier), ProxiedRoutesOf(spec));
+        // EarlierRouteOf maps a route of its first list to the second list. Here, it maps an old route to a new one.
+        var newCounterpart = TargetPorts.EarlierRouteOf(route, oldRoutes, newRoutes);
         return route with { Port = newCounterpart?.Port ?? route.Port };
     }
+
+    private static ImmutableArray<HttpRoute> ProxiedRoutesOf(ServiceSpec spec) => GatewayOptions.Domains.Of(spec);
 
     /// <summary>Restores the earlier strip-prefix option: its service-wide value and per-route overrides.</summary>
     public static ServiceSpec WithStripPrefixOf(ServiceSpec spec, ServiceSpec earlier)
@@ -43,7 +54,7 @@ internal static class EarlierPaths
         var isUnchanged = option.Of(spec) == option.Of(earlier)
             && overrides.Where(item => item.Option == option).SequenceEqual(earlierOverrides);
         // If no earlier route had a path prefix to strip, the new value affects only new routes, so it is kept.
-        if (isUnchanged || GatewayOptions.Domains.Of(earlier).All(route => route.Path.Length == 0))
+        if (isUnchanged || ProxiedRoutesOf(earlier).All(route => route.Path.Length == 0))
             return spec;
         var labels = spec.Labels.Remove(option.Label);
         return RouteOverrides.WithItems( // replaces the overrides, and omits those whose route is gone

@@ -15,7 +15,6 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
 
     public int Weight => settings.Weight ?? QueueSettings.DefaultWeight;
 
-    /// <summary>The dominant share: the highest weighted share of any resource.</summary>
     public double WeightedShare { get; private set; }
 
     /// <summary>The queue has allocated resources, or has a pending task that requests some.</summary>

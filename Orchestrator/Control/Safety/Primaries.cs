@@ -5,10 +5,9 @@ namespace Orchestrator.Control.Safety;
 /// <summary>Finds the primary of a replicated database: the task that passes the service's role probe. Pure.</summary>
 public static class Primaries
 {
-    /// <summary>
-    /// If several tasks pass the probe, the last promoted one wins: a partitioned primary still passes after a
-    /// failover. A task that is on a down node, not ready yet or stopping is chosen only if no other task passes.
-    /// </summary>
+    /// <summary>If several tasks pass the probe, the last promoted one wins: a partitioned primary still passes after a
+    /// failover. A task that is on a down node, not ready yet or stopping is chosen only if no other task
+    /// passes.</summary>
     /// <returns>null if no task passes the probe</returns>
     public static ServiceTask? Of(StateSnapshot state, ServiceId service) => state.TasksOf(service).Values
         .Where(task => PassesProbe(state, task))
@@ -18,10 +17,8 @@ public static class Primaries
         task is { Status: { IsPrimary: true, State: TaskState.Starting or TaskState.Running }, NodeId: { } node }
         && !task.IsIsolated && MayHostPrimary(state.Node(node));
 
-    /// <summary>
-    /// A down node counts while its host responds, because a database does not fail over for a stopped daemon. A
-    /// downgraded agent would never report a demotion.
-    /// </summary>
+    /// <summary>A down node counts while its host responds, because a database does not fail over for a stopped daemon.
+    /// A downgraded agent would never report a demotion.</summary>
     public static bool MayHostPrimary(Node? node) =>
         node is ({ IsDown: false } or { Status: { IsDataPathDown: false, HasLeft: false } })
         && node.Description.Capabilities.HasFlag(AgentCapabilities.RoleProbes);
@@ -34,7 +31,6 @@ public static class Primaries
         return task.Status.IsPrimary ? task.PromotionIndex : state.Index;
     }
 
-    /// <summary>Whether this change of a task may change the result of <see cref="Of"/>.</summary>
     public static bool MayChange(ServiceTask before, ServiceTask after) =>
         before.Status.IsPrimary || after.Status.IsPrimary;
 

@@ -2,11 +2,9 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>
-/// A digest-pinned image that a node cannot pull, and therefore copies from other nodes. <c>docker save</c> omits the
-/// manifest that the digest identifies, so the copy cannot be verified. Only the given service may therefore use it.
-/// </summary>
-/// <param name="Image">the reference as written in the spec</param>
+/// <summary>A digest-pinned image that a node cannot pull, and therefore copies from other nodes. <c>docker save</c>
+/// omits the manifest that the digest identifies, so the copy cannot be verified. Only the given service may therefore
+/// use it.</summary>
 public sealed record PeerImage(ServiceId Service, string Image)
 {
     /// <summary>Marks the nodes that can copy images between them, and isolate image layers by namespace.</summary>

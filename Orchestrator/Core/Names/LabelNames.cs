@@ -57,10 +57,8 @@ public static class LabelNames
     /// <summary>The id of the record of a container that <c>docker run</c> placed through a manager.</summary>
     public const string StandaloneId = "swarmnet.standalone.id";
 
-    /// <summary>On an engine's network: the ID of the corresponding cluster network.</summary>
     public const string NetworkId = "swarmnet.network.id";
 
-    /// <summary>On an engine's volume: the id of the cluster's volume.</summary>
     public const string VolumeId = "swarmnet.volume.id";
 
     /// <summary>JSON: the networks to connect before the start, if the engine could not do so at creation.</summary>
@@ -86,7 +84,6 @@ public static class LabelNames
     ];
 }
 
-/// <summary>The values of the label <see cref="LabelNames.Placeholder"/>.</summary>
 public static class PlaceholderPurposes
 {
     public const string ImagePin = "image";

@@ -16,7 +16,6 @@ public abstract class ServiceOption(string label)
     /// <summary>The flag of <c>service create</c> and <c>service update</c>, with its dashes.</summary>
     public required string Flag { get; init; }
 
-    /// <summary>Shown in help and in the manual, which both add the default.</summary>
     public required string Help { get; init; }
 
     public string DisplayName => $"label {label} ({Flag})";

@@ -55,7 +55,6 @@ public enum RefusalKind
     /// <summary>Another object of the table has this name (names ignore case).</summary>
     NameTaken,
 
-    /// <summary>Another object still refers to it.</summary>
     InUse,
 }
 

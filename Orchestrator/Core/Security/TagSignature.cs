@@ -5,10 +5,8 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>
-/// Proves that a manager assigned a pushed image's tag. Nodes store and report the tags, so without this proof a
-/// compromised worker could claim any tag and have its own image deployed on every node.
-/// </summary>
+/// <summary>Proves that a manager assigned a pushed image's tag. Nodes store and report the tags, so without this proof
+/// a compromised worker could claim any tag and have its own image deployed on every node.</summary>
 public static class TagSignature
 {
     private const int Bytes = 16;
@@ -25,10 +23,8 @@ public static class TagSignature
         Encoding.UTF8.GetBytes(Sign(cluster, image.Reference, image.TaggedAt)),
         Encoding.UTF8.GetBytes(image.Signature));
 
-    /// <summary>
-    /// The value of <see cref="Cluster.TagKey"/> that keeps the signatures valid without the CA key. HMAC replaces a
-    /// key of more than 64 bytes with its hash (RFC 2104), so both give the same signatures.
-    /// </summary>
+    /// <summary>The value of <see cref="Cluster.TagKey"/> that keeps the signatures valid without the CA key. HMAC
+    /// replaces a key of more than 64 bytes with its hash (RFC 2104), so both give the same signatures.</summary>
     public static string StableKey(Cluster cluster) => cluster.TagKey.Length > 0
         ? cluster.TagKey
         : Convert.ToHexStringLower(SHA256.HashData(KeyOf(cluster)));

@@ -6,10 +6,8 @@ namespace Orchestrator.Manager.Clustering;
 /// <summary>Whether a node is currently a manager. Its certificate outlives a demotion or removal.</summary>
 internal static class ManagerRecognition
 {
-    /// <remarks>
-    /// Only a member that knows the leader can be sure. Without a leader, every node is accepted: this member may be
-    /// too far behind to know a new manager, which may even be the current leader.
-    /// </remarks>
+    /// <remarks>Only a member that knows the leader can be sure. Without a leader, every node is accepted: this member
+    /// may be too far behind to know a new manager, which may even be the current leader.</remarks>
     public static bool IsManager(MemberStatus status, StateSnapshot state, NodeId node) =>
         IsMember(status, node)
         || status.LeaderMember is null

@@ -4,7 +4,6 @@ namespace Orchestrator.NodeAgent.Discovery;
 internal interface IDiscoverySource
 {
     /// <summary>Safe for concurrent calls. Each call has a timeout.</summary>
-    /// <exception cref="DiscoveryException">the source cannot be read</exception>
     Task<DiscoveredAddresses> ListAsync(CancellationToken ct);
 }
 

@@ -3,7 +3,6 @@ using Orchestrator.NodeAgent.Networks.Dns;
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <param name="DataDirectory">the daemon's data directory, as an absolute path</param>
-/// <param name="Binary">path of this program</param>
 /// <param name="DataAddress">IP address for traffic between nodes; if empty, the one that the managers see</param>
 public sealed record NodeNetworkSettings(string DataDirectory, string Binary, string DataAddress)
 {
@@ -28,7 +27,6 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>Path of a userspace WireGuard such as <c>wireguard-go</c>; empty to use the kernel's.</summary>
     public string WireGuardProgram { get; init; } = Environment.GetEnvironmentVariable("SWARMNET_WIREGUARD") ?? "";
 
-    /// <summary>The WireGuard interface for all encrypted traffic.</summary>
     public string TunnelDevice { get; init; } = "sn1";
 
     /// <summary>Some kernels are booted without IPv6; tasks then have only IPv4 addresses.</summary>
@@ -37,7 +35,6 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>How long after the host's boot its engine may still be starting; zero without an engine.</summary>
     public TimeSpan EngineBootTime { get; init; }
 
-    /// <summary>The interval of the checks for external changes to the host.</summary>
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a task must be absent from the routes before its idle clients are reset.</summary>
@@ -46,12 +43,9 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>A <see cref="DnsTable"/>. The hash separates several daemons on one machine.</summary>
     internal string DnsTableFile => Path.Combine(MemoryDirectory, $"names-{StableHash.Of(DataDirectory):x16}");
 
-    /// <summary>See <see cref="Core.Model.ProxyFiles"/>.</summary>
     internal string ProxyDirectory => Path.Combine(MemoryDirectory, $"proxy-{StableHash.Of(DataDirectory):x16}");
 
-    /// <summary>See <see cref="Core.Model.AccessLogFiles"/>.</summary>
     internal string AccessLogDirectory => Path.Combine(Directory, "access");
 
-    /// <summary>Holds all persistent network state.</summary>
     internal string Directory => Path.Combine(DataDirectory, "network");
 }

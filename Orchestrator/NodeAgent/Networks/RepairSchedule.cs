@@ -1,13 +1,11 @@
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>
-/// Decides which periodic checks must repair the host's network configuration. A repair starts about twenty programs,
-/// so it is skipped while the kernel reports no change. A count of null means that notifications were lost.
-/// </summary>
-/// <remarks>
-/// A repair causes kernel notifications itself, which could mask a concurrent change by another program. On an
-/// unchanged host, every repair causes the same number, so repairs continue until two consecutive counts are equal.
-/// </remarks>
+/// <summary>Decides which periodic checks must repair the host's network configuration. A repair starts about twenty
+/// programs, so it is skipped while the kernel reports no change. A count of null means that notifications were
+/// lost.</summary>
+/// <remarks>A repair causes kernel notifications itself, which could mask a concurrent change by another program. On an
+/// unchanged host, every repair causes the same number, so repairs continue until two consecutive counts are
+/// equal.</remarks>
 internal sealed class RepairSchedule
 {
     /// <summary>Skips are limited because some changes, such as to WireGuard peers, cause no notification.</summary>

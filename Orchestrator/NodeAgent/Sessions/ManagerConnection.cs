@@ -7,7 +7,6 @@ namespace Orchestrator.NodeAgent.Sessions;
 /// <summary>One HTTP/2 connection to one manager, with the session and its log streams on it.</summary>
 /// <param name="address"><c>ip:port</c></param>
 /// <param name="ping">the idle time before a keep-alive ping, and the timeout for its response</param>
-/// <param name="connectTimeout">the timeout for the connection and the handshake</param>
 internal sealed class ManagerConnection(
     string address, ClusterConnector connector, TimeSpan ping, TimeSpan connectTimeout) : IDisposable
 {
@@ -16,9 +15,7 @@ internal sealed class ManagerConnection(
     public string Address { get; } = address;
 
     /// <summary>Opens a bidirectional stream. The caller disposes the response.</summary>
-    /// <param name="write">writes the request's body while the response is read</param>
     /// <param name="end">ends the body before a rejected response is disposed; see <see cref="PushContent"/></param>
-    /// <exception cref="SessionException">the manager rejected the request</exception>
     public async Task<HttpResponseMessage> OpenAsync(
         string path, Func<Stream, CancellationToken, Task> write, Func<Task> end, CancellationToken ct)
     {
@@ -53,8 +50,6 @@ internal sealed class ManagerConnection(
     }
 }
 
-/// <summary>The session cannot continue.</summary>
-/// <param name="isRemoved">this node was removed from the cluster</param>
 internal sealed class SessionException(string message, bool isRemoved = false) : Exception(message)
 {
     public bool IsRemoved { get; } = isRemoved;

@@ -16,8 +16,6 @@ internal sealed class RaftCore
     private readonly FollowerState _follower;
     private readonly SnapshotReceiver _snapshots;
 
-    /// <exception cref="ArgumentException">an option is out of its range</exception>
-    /// <exception cref="InvalidDataException">a membership in the log cannot be read</exception>
     public RaftCore(RaftOptions options, RecoveredState start)
     {
         _state = new RaftState(options, start);
@@ -63,7 +61,6 @@ internal sealed class RaftCore
     /// <inheritdoc cref="RaftState.DiskIsStalled"/>
     public bool DiskIsStalled => _state.DiskIsStalled;
 
-    /// <summary>A tick without knowledge of the peers' hosts.</summary>
     public void Tick() => Tick(static _ => false);
 
     /// <param name="isHostUp">whether a peer's kernel still acknowledges packets. A silent peer is then only busy, and
@@ -103,7 +100,6 @@ internal sealed class RaftCore
         _state.Leading?.Propose(command) ?? ProposeResult.NoLeader;
 
     /// <summary>Like <see cref="Propose"/>, but a follower forwards the command to the leader.</summary>
-    /// <param name="requestId">a request ID, returned in <see cref="Ready.Rejected"/> on rejection</param>
     public ProposeResult Forward(ReadOnlyMemory<byte> command, ulong requestId)
     {
         if (_state.Leading is { } leader)
@@ -161,7 +157,6 @@ internal sealed class RaftCore
 
     public void Applied(ulong index) => _state.SetApplied(index);
 
-    /// <summary>All entries, committed or not, after the given applied index.</summary>
     public ImmutableArray<LogEntry> EntriesAfter(ulong index) =>
         _state.Log.Slice(index + 1, _state.Log.Last.Index, int.MaxValue, int.MaxValue);
 
@@ -176,7 +171,6 @@ internal sealed class RaftCore
 
     /// <summary>Supplies a chunk that <see cref="Ready.SnapshotReads"/> requested.</summary>
     /// <param name="total">bytes of the whole snapshot</param>
-    /// <param name="membership">as of the snapshot's position</param>
     public void SendChunk(SnapshotRead read, ReadOnlyMemory<byte> bytes, long total, Membership membership) =>
         _state.Leading?.SendChunk(read, bytes, total, membership);
 
@@ -261,5 +255,4 @@ internal sealed class RaftCore
 }
 
 /// <param name="Match">the highest index that is durable on the peer</param>
-/// <param name="IsActive">the peer responded within the election timeout</param>
 internal readonly record struct MemberProgress(MemberId Id, ulong Match, ProgressState State, bool IsActive);

@@ -11,7 +11,6 @@ internal enum FieldSupport
     Refused,
 }
 
-/// <summary>How one field of a Kubernetes type is handled.</summary>
 /// <param name="Name">several names that share the rule are separated by commas</param>
 /// <param name="Note">for the manual, and the text of the warning or error</param>
 internal sealed record FieldRule(string Name, FieldSupport Support, string Note)
@@ -48,7 +47,6 @@ internal sealed class TypeRules(string name, params FieldRule[] rules)
         .ToDictionary(StringComparer.Ordinal);
 }
 
-/// <summary>How the objects of a kind are handled.</summary>
 /// <param name="Name">several kinds that share the rule are separated by commas</param>
 /// <param name="Versions">the supported API versions of a translated kind, the current one first</param>
 internal sealed record KindRule(string Name, FieldSupport Support, string Note, params string[] Versions);

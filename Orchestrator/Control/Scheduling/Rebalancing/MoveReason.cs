@@ -1,14 +1,11 @@
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>
-/// Decides whether rebalancing moves a task. Compares the source and target nodes as if the task were on neither. The
-/// first criterion that differs decides, in the scheduler's order: soft constraints, placement preferences, the
-/// service's task count, and resource reservations.
-/// </summary>
-/// <remarks>
-/// Because the task itself is not counted, it moves only if the real task counts differ by at least two. Moving it back
-/// is then never better. Other services do not affect a service's own criteria, so rebalancing terminates.
-/// </remarks>
+/// <summary>Decides whether rebalancing moves a task. Compares the source and target nodes as if the task were on
+/// neither. The first criterion that differs decides, in the scheduler's order: soft constraints, placement
+/// preferences, the service's task count, and resource reservations.</summary>
+/// <remarks>Because the task itself is not counted, it moves only if the real task counts differ by at least two.
+/// Moving it back is then never better. Other services do not affect a service's own criteria, so rebalancing
+/// terminates.</remarks>
 internal static class MoveReason
 {
     /// <summary>A move restarts the task, so it must lower the reserved fraction of a node by more than this.</summary>

@@ -2,15 +2,12 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// The certificate of one host, and the leader's progress toward the next one. It contains private keys: no response,
-/// event or log shows the record itself. It is not <see cref="INamespaced"/>, because it must not keep a namespace in
-/// use, so handlers filter by <see cref="Namespace"/>.
-/// </summary>
+/// <summary>The certificate of one host, and the leader's progress toward the next one. It contains private keys: no
+/// response, event or log shows the record itself. It is not <see cref="INamespaced"/>, because it must not keep a
+/// namespace in use, so handlers filter by <see cref="Namespace"/>.</summary>
 [MessagePackObject]
 public sealed record DomainCertificate : IStoreObject
 {
-    /// <inheritdoc cref="HttpRoute.Host"/>
     [Key(0)] public required string Host { get; init; }
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();

@@ -2,7 +2,6 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The cluster itself: one row, named <c>default</c>.</summary>
 [MessagePackObject]
 public sealed record Cluster : IStoreObject
 {
@@ -78,13 +77,11 @@ public sealed record ClusterSpec
     /// <summary>The pools for network subnets; empty = <see cref="Defaults.AddressPools"/>.</summary>
     [Key(8)] public ImmutableArray<string> AddressPools { get; init; } = [];
 
-    /// <summary>The prefix length of subnets allocated from the pools.</summary>
     [Key(9)] public int SubnetSize { get; init; } = Defaults.SubnetSize;
 
     /// <summary>UDP port of the traffic between nodes.</summary>
     [Key(10)] public int DataPort { get; init; } = Defaults.DataPort;
 
-    /// <summary>Managers encrypt their keys with <see cref="Cluster.UnlockKey"/>.</summary>
     [Key(11)] public bool AutoLock { get; init; }
 
     /// <summary>Docker clients increment it to request a CA rotation.</summary>

@@ -34,7 +34,6 @@ public sealed record LastKnownPort
     [Key(1)] public int Port { get; init; }
 }
 
-/// <summary>Whether a node reports the <see cref="DetectedPorts"/> of a task.</summary>
 public enum PortDetection
 {
     None = 0,
