@@ -48,7 +48,6 @@ public sealed record RaftNodeOptions
     /// <summary>A proposal or read fails after this time, even if there is a leader.</summary>
     public TimeSpan ProposalTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Entries after which a snapshot is taken.</summary>
     public int SnapshotEntries { get; init; } = DefaultSnapshotEntries;
 
     /// <summary>Unless null, replaces <see cref="SnapshotEntries"/>. Must not block the node's loop.</summary>
@@ -63,7 +62,6 @@ public sealed record RaftNodeOptions
     /// <summary>The maximum total size of those entries.</summary>
     public long KeptBytes { get; init; } = 8 * 1024 * 1024;
 
-    /// <summary>A new segment file begins when the last one has this many bytes.</summary>
     public long SegmentBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>How long a stop waits for the disk before it gives up.</summary>
@@ -75,7 +73,6 @@ public sealed record RaftNodeOptions
 
     internal int TicksOf(TimeSpan time) => (int)Math.Min(time.Ticks / Tick.Ticks, int.MaxValue);
 
-    /// <exception cref="ArgumentException">a value is out of range, or two values conflict</exception>
     public void Validate()
     {
         ArgumentException.ThrowIfNullOrEmpty(Directory);

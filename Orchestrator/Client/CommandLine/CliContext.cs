@@ -11,10 +11,8 @@ namespace Orchestrator.Client.CommandLine;
 /// <remarks>The web UI runs commands in the daemon, so each default must deny files, variables and programs.</remarks>
 public sealed record CliContext
 {
-    /// <summary>Standard output, for data.</summary>
     public required TextWriter Out { get; init; }
 
-    /// <summary>Standard error, for progress, warnings and errors.</summary>
     public required TextWriter Error { get; init; }
 
     public bool OutIsTerminal { get; init; }
@@ -52,7 +50,6 @@ public sealed record CliContext
     internal Func<Stream> CreateScratchFile { get; private init; } = () =>
         throw new CliException(ExitCode.Failed, "this command is not allowed to write files or use the local Docker");
 
-    /// <inheritdoc cref="LocalDocker.RunAsync"/>
     internal Func<DockerCall, Stream, CancellationToken, Task<int>> RunDocker { get; init; } = (_, _, _) =>
         throw new CliException(ExitCode.Failed, "this command is not allowed to run programs: docker");
 
@@ -60,7 +57,6 @@ public sealed record CliContext
     internal Func<IReadOnlyList<string>, Stream> StartSsh { get; init; } = _ =>
         throw new CliException(ExitCode.Failed, "this command is not allowed to run programs: ssh");
 
-    /// <inheritdoc cref="HttpDownload.GetAsync"/>
     internal Func<Uri, CancellationToken, Task<byte[]>> Download { get; init; } = (_, _) =>
         throw new CliException(ExitCode.Failed, "this command is not allowed to download files");
 
@@ -94,10 +90,8 @@ public sealed record CliContext
 
     public Func<Stream> OpenInput { get; init; } = () => Stream.Null;
 
-    /// <summary>The binary counterpart of <see cref="Out"/>.</summary>
     public Func<Stream> OpenOutput { get; init; } = () => Stream.Null;
 
-    /// <summary>The binary counterpart of <see cref="Error"/>.</summary>
     public Func<Stream> OpenErrorOutput { get; init; } = () => Stream.Null;
 
     /// <summary>Prompts for input without echo. Returns null without a terminal.</summary>
@@ -106,7 +100,6 @@ public sealed record CliContext
     /// <summary>Opens a URL, which may contain a secret, in a browser. Returns false without a browser.</summary>
     public Func<string, bool> OpenInBrowser { get; init; } = _ => false;
 
-    /// <summary>Runs the host checks that need no daemon.</summary>
     public Func<Task<IReadOnlyList<FindingDto>>> CheckHost { get; init; } = () =>
         Task.FromResult<IReadOnlyList<FindingDto>>([]);
 
@@ -121,7 +114,6 @@ public sealed record CliContext
     /// <summary>Whether a command may use the process's descriptors, files, ports and signals directly.</summary>
     internal bool OwnsProcess { get; private init; }
 
-    /// <summary>Requires a terminal that is not dumb, and NO_COLOR unset (https://no-color.org).</summary>
     public bool OutIsColoured => OutIsTerminal && ColourAllowed;
 
     public bool ErrorIsColoured => ErrorIsTerminal && ColourAllowed;

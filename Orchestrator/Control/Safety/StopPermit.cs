@@ -27,7 +27,6 @@ public sealed class StopPermit
         return waiting is null ? new(budgets.State, cause, budgets.Now) : null;
     }
 
-    /// <summary>A permit for a cause that never has to wait.</summary>
     public static StopPermit Unconditional(StateSnapshot state, StopCause cause, DateTimeOffset now)
     {
         Invariant.Require(!StopRules.Of(cause).MayWait, $"a stop for {cause} passes the availability gate");
@@ -39,7 +38,6 @@ public sealed class StopPermit
         task.Desired < desired ? task with { Desired = desired, Meta = task.Meta.Touched(_now) } : task;
 
     /// <summary>Marks the task as evicted. The service's reconciliation then stops and replaces it.</summary>
-    /// <param name="reason">shown to users</param>
     /// <param name="preemptor">the waiting task that needs its resources</param>
     public ServiceTask Evict(ServiceTask task, string reason, TaskId? preemptor = null) => task with
     {

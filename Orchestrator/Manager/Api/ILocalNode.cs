@@ -34,7 +34,6 @@ public interface ILocalNode
     /// <exception cref="ApiException">the attempt failed and was rolled back</exception>
     Task JoinAsync(JoinCommand command, CancellationToken ct);
 
-    /// <summary>Starts a manager that autolock has locked.</summary>
     /// <exception cref="ApiException">the manager is not locked, or the key is wrong</exception>
     Task UnlockAsync(byte[] key, CancellationToken ct);
 
@@ -42,7 +41,6 @@ public interface ILocalNode
     /// <exception cref="ApiException">the disk cannot be written</exception>
     Task ApplyUnlockKeyAsync(CancellationToken ct);
 
-    /// <summary>Stops the local tasks and deletes the local cluster state.</summary>
     Task LeaveAsync(bool force, CancellationToken ct);
 
     /// <summary>Makes this host the only manager of the cluster that a backup holds.</summary>
@@ -61,7 +59,6 @@ public interface ILocalNode
 
 public enum LocalNodeRole
 {
-    /// <summary>Not part of a cluster.</summary>
     Inactive,
     Worker,
     Manager,
@@ -77,10 +74,8 @@ public sealed record LocalNodeStatus
     /// <summary>Null while inactive.</summary>
     public ClusterId? ClusterId { get; init; }
 
-    /// <summary>This manager waits for the unlock key.</summary>
     public bool IsLocked { get; init; }
 
-    /// <summary>IP address of this node.</summary>
     public string Address { get; init; } = "";
 
     public ImmutableArray<RemoteManager> Managers { get; init; } = [];
@@ -142,7 +137,6 @@ public sealed record RestoreCommand
     public string AdvertiseAddress { get; init; } = "";
 }
 
-/// <param name="NodeId">this host's new node id</param>
 /// <param name="FormerManagers">nodes that were managers and are workers now</param>
 public sealed record RestoredCluster(NodeId NodeId, DateTimeOffset TakenAt, int Services, int FormerManagers)
 {

@@ -69,7 +69,6 @@ internal static class ListeningPorts
     public static IEnumerable<uint> ListeningIn(IEnumerable<string> table) =>
         PortsOf(table, (state, _) => state == Listening);
 
-    /// <inheritdoc cref="ReadTable"/>
     private static HashSet<uint>? FindListening(int pid)
     {
         if (TcpListeners.In($"/proc/{pid}/ns/net") is { } listeners)

@@ -27,7 +27,6 @@ internal sealed record MeshRedirect(ImmutableHashSet<MeshTarget> Targets, bool H
 /// service mesh proxy. They apply in the router: the network namespace that forwards the tasks' traffic.</summary>
 internal static class ProxyRules
 {
-    /// <summary>The ports of the proxy's listeners in the router.</summary>
     internal const string HttpPort = "8000";
     internal const string HttpsPort = "8001";
     internal const string MeshPort = "8003";
@@ -78,7 +77,6 @@ internal static class ProxyRules
             : $"tcp dport {port} {divert}";
     }
 
-    /// <summary>Tests the kernel's support for the <c>socket</c> match, in a temporary network namespace.</summary>
     /// <exception cref="NetworkException">the kernel rejects the rules</exception>
     internal static Task ProbeSocketMatchAsync(NetworkTools tools, bool hasIpv6, CancellationToken ct) =>
         tools.RunAsync("", ["unshare", "--net", "--", "nft", "-f", "-"], $$"""

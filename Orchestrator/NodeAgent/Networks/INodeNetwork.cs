@@ -32,12 +32,10 @@ public interface INodeNetwork
     Task<PreparedNetworks> PrepareAsync(TaskNetworks task, CancellationToken ct);
 
     /// <summary>Connects a process's network namespace to the networks.</summary>
-    /// <param name="pid">the id of a process in that namespace</param>
     /// <param name="attachments">each a serialized <see cref="Attachment"/></param>
     /// <exception cref="NetworkException">the namespace cannot be connected</exception>
     Task JoinAsync(TaskId task, int pid, ImmutableArray<string> attachments, CancellationToken ct);
 
-    /// <summary>Removes the task's network resources, if it has any.</summary>
     Task ReleaseAsync(TaskId task, CancellationToken ct);
 
     /// <summary>The 12-character endpoint IDs of all engine containers that are on a network here.</summary>
@@ -71,7 +69,6 @@ public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> N
 /// <param name="ResolverFile">the task's <c>/etc/resolv.conf</c>; empty if it joins only the engine's networks</param>
 public sealed record PreparedNetworks(ImmutableArray<string> Attachments, string ResolverFile);
 
-/// <summary>The host ports that are forwarded to a local task.</summary>
 /// <param name="Ports">each with the number that is published</param>
 public sealed record PublishedTask(
     TaskId Task, ImmutableArray<NetworkAddress> Addresses, ImmutableArray<PortConfig> Ports);

@@ -3,16 +3,16 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Scheduling;
 
-/// <summary>Formats a placement decision: the nodes that fit the task, best first, then the rejected ones.</summary>
+/// <summary>Formats a placement decision: the feasible nodes, best first, then those that filters rejected.</summary>
 internal static class DecisionText
 {
-    /// <summary>The limit for the nodes that fit, and for each filter's rejected nodes. The rest are counted.</summary>
+    /// <summary>The limit for the feasible nodes, and for each filter's rejected nodes. The rest are counted.</summary>
     private const int MaxShown = 5;
 
     public static void Write(TextWriter output, PlacementDecisionDto decision)
     {
-        if (decision.Fitting > 0) // the number of nodes that fit
-            WriteNodesThatFit(output, decision);
+        if (decision.Fitting > 0) // the number of feasible nodes
+            WriteFeasible(output, decision);
         foreach (var rejectedByOneFilter in decision.Refusals)
             WriteRejected(output, rejectedByOneFilter);
     }
@@ -31,19 +31,19 @@ internal static class DecisionText
 
     public static string Percent(double percent) => percent.ToString("0.#", CultureInfo.InvariantCulture) + " %";
 
-    private static void WriteNodesThatFit(TextWriter output, PlacementDecisionDto decision)
+    private static void WriteFeasible(TextWriter output, PlacementDecisionDto decision)
     {
         output.WriteLine();
         output.WriteLine(
             $"{decision.Fitting} of {Count(decision.Nodes, "node")} fit, best first; strategy {decision.Strategy}, "
             + (decision.Strategy == "usage" ? "lowest load wins" : "criteria in order of priority"));
-        if (decision.Strategy == "usage")
+        if (decision.Strategy == "usage") // print the usage that the scheduler expects of the new task
             output.WriteLine(decision.TaskUsage is { } used
                 ? string.Create(CultureInfo.InvariantCulture, $"A task usually uses {used.Cpus:0.##} CPUs, ")
                     + $"{Amounts.OfBytes(used.MemoryBytes)} of memory and "
                     + $"{Amounts.OfBytes(used.NetworkBytesPerSecond)}/s of network"
                 : "The service has no samples yet: a task counts with its reservations, or as an average task");
-        NodeVerdictDto[] shown = [.. decision.Best.Take(MaxShown)];
+        var shown = decision.Best.Take(MaxShown).ToArray();
         var columns = ScoreColumns(decision.SpreadOver ?? []).Where(column => column.IsAlwaysShown
             || shown.Any(node => column.Value(node.Score!) is not ("" or "0" or "0 %"))).ToList();
         var table = new TextTable();

@@ -9,12 +9,10 @@ internal sealed class StackRequest(Invocation cli, string action, string name, F
 {
     public Invocation Cli => cli;
 
-    /// <inheritdoc cref="DeploymentRequestDto.Action"/>
     public string Action => action;
 
     public string Name { get; } = name;
 
-    /// <summary>Names the object in errors.</summary>
     public string Subject { get; init; } = name;
 
     public SourceLocation? Location { get; init; }
@@ -30,13 +28,10 @@ internal sealed class StackRequest(Invocation cli, string action, string name, F
 
     public string Phase { get; init; } = DeploymentPhases.Change;
 
-    /// <summary>Earlier requests that must precede this one.</summary>
     public IReadOnlyList<StackRequest> Prerequisites { get; set; } = [];
 
-    /// <inheritdoc cref="DeploymentRequestDto.Force"/>
     public bool IsForced { get; init; }
 
-    /// <summary>Selects the errors that do not stop the deployment.</summary>
     public Func<CliException, bool>? Tolerates { get; init; }
 
     /// <summary>Adds advice to an error, or gives it the exit code that scripts expect.</summary>

@@ -19,10 +19,8 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
     private bool AllowsAnyDomain => matchesSelf && !affinity.IsNegative
         && (affinity.Topology is null ? _nodes.Count : _domains.Count) == 0;
 
-    /// <summary>Whether the rule excludes every node that has no matching task.</summary>
     public bool RequiresMatch => !affinity.IsNegative && !affinity.IsSoft && !AllowsAnyDomain;
 
-    /// <summary>Whether a node that has no matching task satisfies the rule.</summary>
     public bool IsMetWithoutMatch => affinity.IsNegative || AllowsAnyDomain;
 
     public bool MatchesSelf => matchesSelf;
@@ -30,7 +28,6 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
     public bool IsMet(Candidate candidate) =>
         AllowsAnyDomain ? HasDomain(candidate) : Matches(candidate) != affinity.IsNegative;
 
-    /// <summary>Records that the node has a matching task.</summary>
     /// <returns>whether this is the first match in the node's domain, or on the node if there is no topology</returns>
     public bool Add(Candidate candidate)
     {

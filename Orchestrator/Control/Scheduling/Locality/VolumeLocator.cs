@@ -4,11 +4,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>The scheduler's volume binding, for one scheduling cycle. <see cref="Locate"/> finds the nodes that have a
-/// task's data. After a node is chosen, <c>Bind</c> records that the task's data is there.</summary>
-/// <remarks>A <see cref="Volume"/> is one node's copy of a named volume, and is active until it is replaced or removed.
-/// It lists the replicas (slots, such as <c>db.1</c>) that use it. Either each node has an independent copy, or one
-/// copy is bound: all tasks then run on its node, as with a local PersistentVolume.</remarks>
+/// <summary>Finds the nodes that a task requires or prefers because of its local data, for one scheduling cycle.
+/// A <see cref="Volume"/> is one node's copy of a named volume. A slot is a replica, such as <c>db.1</c>. A
+/// <see cref="HostPathPin"/> is a node affinity that keeps a service with the files of its bind mounts.</summary>
 internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
     private readonly VolumeChangeSet _changeSet = new(state, now); // the stored copies, plus those of this cycle
@@ -18,13 +16,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     private bool ClusterStoresVolumes => state.Format >= Formats.Volumes; // false while a manager runs an old version
 
-    private VolumeSharing Sharing => field ??= new(state);
+    private VolumeCopyFinder Finder => field ??= new(state, _changeSet);
 
-    private ILookup<string, Node> NodesByDockerVolume => field ??= (
-        from node in state.Nodes.Values
-        from volume in node.Description.Volumes?.Volumes ?? []
-        where volume.IsLocal
-        select (volume.Name, Node: node)).ToLookup(pair => pair.Name, pair => pair.Node, StringComparer.Ordinal);
+    private VolumeBinder Binder => field ??= new(state, _changeSet, Finder);
 
     /// <summary>The services that should keep their node, because a dependent has a local volume there. A dependent is
     /// a service that shares their network or volumes, and so must run on the same node.</summary>
@@ -59,9 +53,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return !IsGlobal(task) && AppliesTo(task.ServiceId, spec) ? LocateMounts(task, spec) : DataLocation.Anywhere;
     }
 
-    /// <summary>The failover policy says when a task may start without its data: never, if the node is lost, or always.
-    /// The nodes with the data are therefore required, or only preferred if the policy is Always. A task that has no
-    /// data yet, or may abandon it, prefers the nodes of the volume's other users.</summary>
+    /// <summary>Requires the nodes that have the task's data, or only prefers them if the failover policy is Always.
+    /// A task that has no data yet, or may abandon it, prefers the nodes of the volume's other users.</summary>
     private DataLocation LocateMounts(ServiceTask task, ServiceSpec spec)
     {
         var (policy, isRebalanced) = (VolumeFailover.Of(state, task.ServiceId), IsRebalanced(task));
@@ -69,9 +62,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         var (dataNodes, fallbackNodes) = (new List<NodeId>(), new List<NodeId>());
         foreach (var mount in VolumeMounts.Of(state, task))
         {
-            var location = LocationOf(task, mount, policy);
+            var location = ClusterStoresVolumes ? Finder.Locate(task, mount, policy) : LocationFromHistory(task, mount);
             if (location.Nodes.IsEmpty || location.Nodes.All(node => MayAbandonDataOn(node.Id)))
-                fallbackNodes.AddRange(NodesOfOtherUsers(task, mount, policy));
+                fallbackNodes.AddRange(Finder.NodesOfOtherUsers(task, mount, policy));
             else if (policy == FailoverPolicy.Always)
                 dataNodes.AddRange(location.Nodes.Select(node => node.Id));
             else
@@ -80,19 +73,30 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         if (policy != FailoverPolicy.Always && BindMountPinOf(spec) is { } pin && IsRequired(pin))
         {
             var path = new PathLocation(state, spec, pin);
-            required.Add(new(path.Source, [(pin.NodeId, path.Hostname)]) { Path = path });
+            required.Add(new VolumeLocation(path.Source, [(pin.NodeId, path.Hostname)]) { Path = path });
         }
         return new(required.ToImmutable(), isRebalanced ? [] : PreferredNodes(task, spec, dataNodes, fallbackNodes));
 
-        // A pin is unconfirmed until a task has run on its node, or a user has chosen the node. An unconfirmed pin is
-        // ignored if the node fails the placement constraints.
-        bool IsRequired(HostPathPin pin) => policy == FailoverPolicy.Never
-            ? pin.IsConfirmed || state.Node(pin.NodeId) is not { } node || NodeEligibility.Allows(node, spec)
-            : !MayAbandonDataOn(pin.NodeId);
+        bool IsRequired(HostPathPin pin) =>
+            policy == FailoverPolicy.Never ? !IsWrongGuess(pin, spec) : !MayAbandonDataOn(pin.NodeId);
 
         bool MayAbandonDataOn(NodeId id) =>
             policy != FailoverPolicy.Never && (isRebalanced || IsUnusable(id, task, spec));
     }
+
+    /// <summary>A cluster with an older manager stores no volumes, so only the task history shows the node.</summary>
+    private VolumeLocation LocationFromHistory(ServiceTask task, VolumeMount mount) =>
+        VolumeMounts.IsLocal(mount.Mount) && LastTaskOf(task) is { } last && state.Node(last.NodeId!.Value) is { } node
+            ? new VolumeLocation(mount.Name, [(node.Id, node.Description.Hostname)])
+            : new VolumeLocation(mount.Name, []);
+
+    /// <summary>The service's pin, reduced to the paths that this spec mounts; null if it mounts none.</summary>
+    private HostPathPin? BindMountPinOf(ServiceSpec spec) => HostPathPins.Of(state, spec);
+
+    /// <summary>A pin is only a guess until a task has run on its node, or a user has chosen the node. The guess is
+    /// wrong if the node fails the placement constraints.</summary>
+    private bool IsWrongGuess(HostPathPin pin, ServiceSpec spec) =>
+        !pin.IsConfirmed && state.Node(pin.NodeId) is { } node && !NodeEligibility.Allows(node, spec);
 
     /// <summary>Rebalancing evicted the slot's last task, or a task whose network or volumes it shared.</summary>
     private bool IsRebalanced(ServiceTask task) => LastTaskOf(task) is { } last
@@ -111,7 +115,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>Prefers a pinned node, or else the slot's last node if data may have been left there.</summary>
     private void AddPinnedOrLastNode(List<NodeId> preferred, ServiceTask task, ServiceSpec spec)
     {
-        // A service without bind mounts has a pin only if it shares volumes or a network stack with a pinned service.
+        // A pin without paths belongs to a service that shares volumes or a network stack with a pinned service.
         preferred.AddRange(HostPathPins.StoredFor(state, spec) is { Paths.IsEmpty: true } pin
             ? [pin.NodeId]
             : NodesOfPinnedDependents[task.ServiceId]);
@@ -121,6 +125,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             preferred.Add(lastNode);
     }
 
+    /// <summary>The node is removed, excluded by constraints, down, or drained without keeping this task.</summary>
     private bool IsUnusable(NodeId id, ServiceTask task, ServiceSpec spec)
     {
         if (state.Node(id) is not { } node || !NodeEligibility.Allows(node, spec))
@@ -143,7 +148,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
                 return Blocked(mount.Name, reason);
         return null;
 
-        static DataLocation Blocked(string volume, string? why) => new([new(volume, []) { LockReason = why }], []);
+        static DataLocation Blocked(string volume, string? why) =>
+            new(Required: [new VolumeLocation(volume, Nodes: []) { LockReason = why }], Preferred: []);
     }
 
     private Volume? LockedCopyOf(ServiceTask task, ImmutableArray<VolumeMount> mounts)
@@ -184,156 +190,19 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         : state.TasksOn(node).Values.Any(old => old.Slot == task.Slot && old.ServiceId != task.ServiceId
             && old.Status.State.HoldsResources() && ServiceNameOf(old) == ServiceNameOf(task));
 
+    /// <summary>Whether the slot has never run, and mounts a local volume that has no copy yet.</summary>
     public bool HasNewVolume(ServiceTask task) => ClusterStoresVolumes && LastTaskOf(task) is null
         && VolumeMounts.Of(state, task).Any(
             mount => VolumeMounts.IsLocal(mount.Mount) && _changeSet.CopiesOf(mount.Name).Count == 0);
 
-    /// <returns>the volume records to store in the same transaction as the task's placement</returns>
+    /// <summary>Records that the task's data is on the node. Store the result together with the placement.</summary>
     public ImmutableArray<Volume> Bind(ServiceTask task, Node node) => ClusterStoresVolumes
-        ? [.. VolumeMounts.Of(state, task).Select(mount => Bind(task, mount, node)).OfType<Volume>()]
+        ? [.. VolumeMounts.Of(state, task).Select(mount => Binder.Bind(task, mount, node)).OfType<Volume>()]
         : [];
-
-    private Volume? Bind(ServiceTask task, VolumeMount mount, Node node)
-    {
-        var volume = _changeSet.ActiveOn(mount.Name, node.Id);
-        if (volume is null && !mount.IsLocalOn(node))
-            return null;
-        if (VolumeMounts.SlotOf(state, task) is not { } slot) // a global task has no slot to record
-            return _changeSet.Put(volume ?? NewCopy(task, mount.Name, node));
-        var policy = VolumeFailover.Of(state, task.ServiceId);
-        if (LocationOf(task, mount, policy) is { Nodes.IsEmpty: false } location && !location.IsOn(node.Id))
-            volume = (volume ?? FailoverCopy(task, mount.Name, node)) with
-            {
-                Warning = $"task {slot}.{task.Id} fails over to node {node.Description.Hostname} without its data: "
-                    + location,
-            };
-        return _changeSet.Put(WithSlot(volume ?? NewCopy(task, mount.Name, node), slot, task, mount, policy));
-    }
-
-    /// <summary>Assigns the copy to the slot. The first copy in use becomes bound, unless each node gets one.</summary>
-    private Volume WithSlot(Volume volume, string slot, ServiceTask task, VolumeMount mount, FailoverPolicy policy)
-    {
-        if (_changeSet.OfSlot(mount.Name, slot) is not null)
-            return volume;
-        var becomesBound = !UsesCopyPerNode(task, mount, policy)
-            && !_changeSet.CopiesOf(mount.Name).Any(copy => copy.IsBound || IsUsedBySlots(copy));
-        return volume with { Slots = volume.Slots.Add(slot), IsPerNode = volume.IsPerNode && !becomesBound };
-    }
-
-    /// <summary>Never reuses an old copy's Docker volume name, because a task must start empty after a reset.</summary>
-    private Volume NewCopy(ServiceTask task, string name, Node node)
-    {
-        var copies = _changeSet.CopiesOf(name);
-        var volume = WithUnusedId(task, name, node) with { IsPerNode = true }; // WithSlot may make it bound
-        var isTaken = copies.Any(copy => copy.NodeId == node.Id && copy.EngineName == name)
-            || (copies.Any(copy => !copy.IsActive) && node.Description.Volumes?.Find(name) is not null);
-        return isTaken ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
-    }
-
-    /// <summary>IDs derive from the task, so they can collide if a cluster restore places the task again.</summary>
-    private Volume WithUnusedId(ServiceTask task, string name, Node node)
-    {
-        var volume = _changeSet.New(name, node, task.Key);
-        while (_changeSet.CopiesOf(name).Any(copy => copy.Id == volume.Id || copy.StoredDataId == volume.Id))
-            volume = _changeSet.New(name, node, volume.Id);
-        return volume;
-    }
-
-    /// <summary>A failover reuses the node's old copy, as Swarm mode does; otherwise copies would pile up. It skips a
-    /// copy that is being removed, is locked, or was left half written by a move or restore.</summary>
-    private Volume FailoverCopy(ServiceTask task, string name, Node node)
-    {
-        var stale = _changeSet.CopiesOf(name)
-            .Where(copy => copy.NodeId == node.Id && copy is { RemovalId: "", IsIncomplete: false, Lock: null })
-            .MaxBy(copy => copy.Meta.CreatedAt);
-        if (stale is null)
-            return NewCopy(task, name, node);
-        // The reused data is outdated, so it gets a new data ID, and backups treat it as different data.
-        var clusterStoresDataIds = state.Format >= Formats.Pods; // the state format version that added the field
-        var dataId = clusterStoresDataIds ? WithUnusedId(task, name, node).Id : "";
-        return stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [], StoredDataId = dataId };
-    }
-
-    /// <summary>Whether several replicas of the task's service mount this volume name, as opposed to one name per slot.
-    /// Uses the current replica count, which may differ from that of the task's revision.</summary>
-    private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
-        VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
-
-    /// <summary>Replicas that share a volume name each use their own node's copy. The exception is a volume that a
-    /// single-replica service mounts too: without failover, all tasks then use one bound copy.</summary>
-    private bool UsesCopyPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
-        IsSharedByReplicas(task, mount)
-        && (policy != FailoverPolicy.Never || !Sharing.HasSingleReplicaUser(mount.Name));
-
-    /// <summary>The nodes that have the task's data for one mount. The first rule that applies decides.</summary>
-    private VolumeLocation LocationOf(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
-    {
-        if (!ClusterStoresVolumes)
-            return LocationFromHistory(task, mount);
-        // 1. A replica returns to the copy that it has used before.
-        if (_changeSet.OfSlot(mount.Name, state.NameOf(task)) is { } ownCopy)
-            return LocationOfCopies(mount, [ownCopy]);
-        // 2. It uses the bound copy, unless its service's replicas share the volume name and may fail over.
-        var copies = _changeSet.CopiesOf(mount.Name);
-        var ignoresBoundCopy = policy != FailoverPolicy.Never && IsSharedByReplicas(task, mount);
-        if (!ignoresBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
-            return LocationOfCopies(mount, [bound]);
-        // 3. It may run anywhere if each node gets its own copy, or if the volume is not on a node's disk.
-        if (UsesCopyPerNode(task, mount, policy) || (copies.Count == 0 && !VolumeMounts.IsLocal(mount.Mount)))
-            return AnyNode(mount);
-        // 4. If no replica has ever used the volume, the task looks for an existing Docker volume of that name.
-        if (copies.All(copy => copy.IsActive && copy.Slots.IsEmpty))
-            return LocationOfUntrackedVolume(task, mount, policy);
-        // 5. One of several replicas that share the name may start a new copy. Any other task joins a copy in use.
-        return IsSharedByReplicas(task, mount) ? AnyNode(mount) : LocationOfCopies(mount, copies.Where(IsUsedBySlots));
-    }
-
-    /// <summary>A location without nodes, which lets the task create a copy wherever it is placed.</summary>
-    private VolumeLocation AnyNode(VolumeMount mount) => LocationOfCopies(mount, []);
-
-    /// <summary>A cluster with an older manager stores no volumes, so only the task history shows the node.</summary>
-    private VolumeLocation LocationFromHistory(ServiceTask task, VolumeMount mount) =>
-        VolumeMounts.IsLocal(mount.Mount) && LastTaskOf(task) is { } last && state.Node(last.NodeId!.Value) is { } node
-            ? new VolumeLocation(mount.Name, [(node.Id, node.Description.Hostname)])
-            : new VolumeLocation(mount.Name, []);
-
-    private VolumeLocation LocationOfCopies(VolumeMount mount, IEnumerable<Volume> copies) =>
-        new(mount.Name, [.. copies.Select(copy => (copy.NodeId, copy.Hostname))])
-        {
-            IsLost = copies.All(copy => state.Node(copy.NodeId) is not { IsReady: true }),
-        };
-
-    /// <summary>Adopts a volume that was created by hand, by Swarm mode or by an earlier version.</summary>
-    private VolumeLocation LocationOfUntrackedVolume(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
-    {
-        var nodes = NodesByDockerVolume[mount.Name]
-            .Where(node => NodeEligibility.Allows(node, state.SpecOf(task)) && !HasGlobalServiceCopy(node, mount.Name));
-        var found = new VolumeLocation(mount.Name, [.. nodes.Select(node => (node.Id, node.Description.Hostname))]);
-        return found with { IsAmbiguous = found.Nodes.Length > 1 && policy != FailoverPolicy.Always };
-    }
-
-    private bool HasGlobalServiceCopy(Node node, string name) => Sharing.HasGlobalUser(name)
-        && node.Description.Volumes!.Find(name)!.Id == _changeSet.ActiveOn(name, node.Id)?.Id;
-
-    /// <summary>For a task without its own copy: the nodes where the volume's other users run, or could run.</summary>
-    private IEnumerable<NodeId> NodesOfOtherUsers(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
-    {
-        if (!VolumeMounts.IsLocal(mount.Mount) || UsesCopyPerNode(task, mount, policy))
-            return [];
-        var active = _changeSet.CopiesOf(mount.Name).Where(copy => copy.IsActive).Select(copy => copy.NodeId).ToArray();
-        if (active.Length == 0)
-            return Sharing.NodesFor(mount.Name, _changeSet);
-        return IsSharedByReplicas(task, mount) ? [] : active;
-    }
-
-    /// <summary>The pin that keeps a service on the node with the files of its bind mounts; null if none.</summary>
-    private HostPathPin? BindMountPinOf(ServiceSpec spec) => HostPathPins.Of(state, spec);
 
     private string ServiceNameOf(ServiceTask task) => HostPathPins.KeyOf(state.SpecOf(task));
 
-    private static bool IsGlobal(ServiceTask task) => task.PinnedNode is not null; // created for one specific node
-
-    private static bool IsUsedBySlots(Volume copy) => copy is { IsActive: true, Slots.IsEmpty: false };
+    private static bool IsGlobal(ServiceTask task) => task.PinnedNode is not null; // unrelated to HostPathPin
 
     private bool MayFailOver(ServiceTask task) => VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
 

@@ -10,7 +10,6 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 /// <param name="Added">their expected usage on the target</param>
 internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
 {
-    /// <summary>A node with this score or more counts as overloaded.</summary>
     public const long HighLoad = 60 * NodeLoad.OnePercent;
 
     /// <summary>The minimum difference between the source's and the target's score. It exceeds sample noise.</summary>

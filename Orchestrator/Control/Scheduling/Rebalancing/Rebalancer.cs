@@ -20,17 +20,14 @@ public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves,
     public TimeSpan MinAge { get; init; } = TimeSpan.FromMinutes(1);
 }
 
-/// <param name="Why">the user-facing reason</param>
 public sealed record TaskMove(Service Service, ServiceTask Task, Node From, Node To, string Why)
 {
     /// <summary>The move is based on usage samples, so noise may have caused it.</summary>
     public bool DependsOnLoad { get; init; }
 }
 
-/// <param name="IsTemporary">whether a retry is worthwhile</param>
 public sealed record SkippedService(Service Service, string Why, bool IsTemporary);
 
-/// <param name="InProgress">the number of earlier moves still in progress</param>
 public sealed record RebalancePlan(
     ImmutableArray<TaskMove> Moves, ImmutableArray<SkippedService> SkippedServices, int InProgress)
 {

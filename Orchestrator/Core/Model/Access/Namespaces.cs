@@ -10,7 +10,6 @@ public static class Namespaces
 
     public const int MaxLength = 32;
 
-    /// <summary>For messages about <see cref="IsValid"/>.</summary>
     public const string Rule = "1 to 32 lower-case letters, digits and hyphens, with no hyphen at either end";
 
     /// <summary>A DNS label in lower case, so it contains no separator of qualified names.</summary>

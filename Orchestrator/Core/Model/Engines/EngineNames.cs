@@ -17,7 +17,6 @@ public static class EngineNames
             ? engineName[Prefix.Length..end]
             : "";
 
-    /// <summary>The name that users see, without the namespace prefix.</summary>
     public static string DisplayName(string engineName) => NamespaceOf(engineName) is { Length: > 0 } ns
         ? engineName[(Prefix.Length + ns.Length + 1)..]
         : engineName;

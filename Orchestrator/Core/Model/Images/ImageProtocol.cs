@@ -15,7 +15,6 @@ public sealed record ImageStreamRequest : StreamRequest
     /// <summary>Digests of the uncompressed layers, lowest first.</summary>
     [Key(2)] public ImmutableArray<string> Layers { get; init; } = [];
 
-    /// <inheritdoc cref="PushedImage.TaggedAt"/>
     [Key(3)] public long TaggedAt { get; init; }
 
     [Key(4)] public string Reason { get; init; } = "";
@@ -23,7 +22,6 @@ public sealed record ImageStreamRequest : StreamRequest
     /// <summary>Images that arrived more recently are not removed.</summary>
     [Key(5)] public TimeSpan MinAge { get; init; }
 
-    /// <inheritdoc cref="PushedImage.Signature"/>
     [Key(6)] public string Signature { get; init; } = "";
 
     /// <summary>Set if <see cref="Image"/> is a registry image that nodes copy to each other: its local tag.</summary>

@@ -21,7 +21,6 @@ public sealed record PluginStreamRequest : StreamRequest
 [MessagePackObject]
 public sealed record PluginReport
 {
-    /// <summary>The maximum size of a serialized report.</summary>
     public const int MaxBytes = 256 * 1024;
 
     [Key(0)] public required string Name { get; init; }

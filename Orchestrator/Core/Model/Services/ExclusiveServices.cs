@@ -22,7 +22,6 @@ public static class ExclusiveServices
     /// <summary>Whether the service is exclusive by the user's choice, not by an old client's default.</summary>
     public static bool IsRequested(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) && !IsSetByOldClient(spec);
 
-    /// <summary>The labels, without an exclusive label that an old client added by itself.</summary>
     public static ImmutableSortedDictionary<string, string> RequestedLabels(ServiceSpec spec) =>
         IsSetByOldClient(spec) ? spec.Labels.Remove(ServiceOptions.Exclusive.Label) : spec.Labels;
 

@@ -29,10 +29,8 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>Why the move waits, was interrupted or failed.</summary>
     [Key(9)] public string Message { get; init; } = "";
 
-    /// <summary>The number of transfers that were started.</summary>
     [Key(10)] public int Attempts { get; init; }
 
-    /// <summary>How often the tasks were stopped.</summary>
     [Key(11)] public int Stops { get; init; }
 
     /// <summary>Starts at 1 in each attempt. The first pass copies everything, and later ones the changes.</summary>

@@ -7,8 +7,7 @@ namespace Orchestrator.Manager.Api.ServiceNames;
 /// <summary>Moves a Kubernetes Service's published ports when the Service switches to another workload. The ports move
 /// in the same transaction as the switch, so they are never closed and keep their numbers. Only the port allocations
 /// change here. The deployment updates the specs of both workloads afterwards, in any order. Pure.</summary>
-/// <remarks>A published port that routes to one StatefulSet pod is named after that pod's slot. Any other port is
-/// created without a name, and is named after its Service when it moves.</remarks>
+/// <remarks>A Kubernetes Service is a <see cref="ServiceNameSpec"/>. A workload is a <see cref="Service"/>.</remarks>
 internal static class PortHandover
 {
     /// <summary>Requests a published port whose number the managers assign, like an automatic nodePort.</summary>
@@ -22,7 +21,7 @@ internal static class PortHandover
             || BackendOf(stored.Spec) == BackendOf(next))
             return [];
         var (kept, moved) = (oldWorkload.IngressPorts, ImmutableArray<PortConfig>.Empty);
-        var newName = PodPortNameOf(next) ?? next.Name;
+        var newName = PodPortNameOf(next) ?? next.Name; // a port's name records the pod or Service that owns it
         foreach (var port in next.Ports)
         {
             var toMove = PortsToMove(state, stored, next, oldWorkload with { IngressPorts = kept }, port);
@@ -77,16 +76,18 @@ internal static class PortHandover
         // The candidates lead to that target port, and have assigned numbers, which are not in the workload's spec.
         var candidates = workload.IngressPorts.Except(workload.Spec.Endpoint?.Ports ?? [])
             .Where(config => config.Protocol == port.Protocol && config.Target == targetPort).ToList();
-        if (CandidateNamed(service.Spec.Name) is { } ownPort) // an earlier switch has moved it for this Service
+        if (OwnPortOf(service.Spec) is { } ownPort)
             return ownPort;
         // Otherwise all Services with the same backend and target port share one port. It stays while one needs it.
         var isStillNeeded = state.All(StoredKinds.ServiceNames).Values.Any(other => other.Id != service.Id
             && other.Spec.Services.SequenceEqual(service.Spec.Services) && NeedsSharedPort(other.Spec));
-        return isStillNeeded ? null : CandidateNamed(PodPortNameOf(service.Spec) ?? "");
+        var sharedPortName = PodPortNameOf(service.Spec) ?? ""; // a whole workload's shared port has no name
+        return isStillNeeded ? null : candidates.Find(config => config.Name == sharedPortName);
 
-        PortConfig? CandidateNamed(string name) => candidates.Find(config => config.Name == name);
+        // A port that an earlier switch has moved for a Service is named after that Service.
+        PortConfig? OwnPortOf(ServiceNameSpec owner) => candidates.Find(config => config.Name == owner.Name);
 
-        bool NeedsSharedPort(ServiceNameSpec other) => CandidateNamed(other.Name) is null
+        bool NeedsSharedPort(ServiceNameSpec other) => OwnPortOf(other) is null
             && other.Ports.Any(mapped => mapped.Protocol == port.Protocol && mapped.TargetPort == targetPort
                 && Publishes(other, AutomaticNodePort, mapped));
     }

@@ -2,8 +2,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Derives the DNS records of Kubernetes Services, which the types call "names" (<see cref="RoutedName"/>).
-/// Each selects tasks of Swarm services as its backends. <c>IsPublished</c> means "ready for traffic". Pure.</summary>
+/// <summary>Derives the DNS records of Kubernetes Services (<see cref="RoutedName"/>). Pure.</summary>
 internal static class ServiceNameRecords
 {
     /// <summary>Groups the network's Services by <c>DNSNAME.NAMESPACE</c>, in order of precedence: first a Service
@@ -14,7 +13,7 @@ internal static class ServiceNameRecords
             .OrderByDescending(svc => svc.Spec.Name.Equals(svc.Spec.DnsName, StringComparison.OrdinalIgnoreCase))
             .ThenBy(svc => svc.CreatedAt)
             .GroupBy(svc => $"{svc.Spec.DnsName.ToLowerInvariant()}.{Namespaces.FromStored(svc.Namespace)}")
-            .ToDictionary(group => group.Key, group => group.Select(svc => Of(svc, network, backends)).ToArray());
+            .ToDictionary(group => group.Key, group => group.Select(svc => RecordOf(svc, network, backends)).ToArray());
 
     /// <summary>A task's host name is its last alias. Without one, its address is used, as in Kubernetes.</summary>
     internal static string HostOf(RoutedTask task, NetworkAddress address) =>
@@ -28,21 +27,23 @@ internal static class ServiceNameRecords
             .Select(endpoint => endpoint.PrimaryAddress).OfType<NetworkAddress>(),
     ];
 
+    private static bool IsReady(NameBackend endpoint) => endpoint.IsPublished;
+
     /// <summary>If a task and its replacement share the host name, the record prefers the ready one.</summary>
     private static DnsHost HostRecord(IEnumerable<NameBackend> backends, RoutedName svc, RoutedNetwork network)
     {
-        var best = backends.GroupBy(backend => DnsTables.Rank(backend.Task)).MinBy(ranked => ranked.Key)!;
-        var podSubdomain = best.First().Task.Subdomain; // reverse lookups prefer the Service with this name
-        return new DnsHost(DnsTables.ToDnsAddresses(best.Select(backend => backend.Address), network),
-            IsListed: best.First().IsPublished, // only ready endpoints are listed in SRV records
+        var readiest = backends.GroupBy(backend => DnsTables.Rank(backend.Task)).MinBy(ranked => ranked.Key)!;
+        var podSubdomain = readiest.First().Task.Subdomain; // reverse lookups prefer the Service with this name
+        return new DnsHost(DnsTables.ToDnsAddresses(readiest.Select(backend => backend.Address), network),
+            IsListed: IsReady(readiest.First()), // only ready endpoints are listed in SRV records
             HasSubdomain: podSubdomain.Equals(svc.Spec.DnsName, StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>A Service resolves to its virtual IP or, if it is headless, to its ready endpoints.</summary>
-    private static DnsServiceName Of(RoutedName svc, RoutedNetwork network, NameBackends backends)
+    private static DnsServiceName RecordOf(RoutedName svc, RoutedNetwork network, NameBackends backends)
     {
         var tasks = backends.TasksOf(svc).ToArray();
-        var hosts = tasks.Where(backend => backend.IsPublished || svc.Spec.PublishNotReady)
+        var hosts = tasks.Where(backend => IsReady(backend) || svc.Spec.PublishNotReady)
             .GroupBy(backend => HostOf(backend.Task, backend.Address))
             .ToDictionary(group => group.Key, group => HostRecord(group, svc, network));
         if (PrimariesOf(svc, backends) is [var primary]) // with several, the host name "primary" would be ambiguous
@@ -50,7 +51,7 @@ internal static class ServiceNameRecords
                 DnsTables.ToDnsAddresses([primary], network, isVirtual: true), IsListed: false, HasSubdomain: false));
         var addresses = svc.Address is { } address
             ? DnsTables.ToDnsAddresses([address], network, isVirtual: true)
-            : DnsTables.ToDnsAddresses(tasks.Where(task => task.IsPublished).Select(task => task.Address), network);
+            : DnsTables.ToDnsAddresses(tasks.Where(IsReady).Select(task => task.Address), network);
         var srvPorts = svc.Spec.Ports.Select(port => new DnsPort(
             $"_{port.Name.ToLowerInvariant()}._{ProtocolName.Of(port.Protocol)}",
             svc.Spec.Headless ? port.TargetPort : port.Port));

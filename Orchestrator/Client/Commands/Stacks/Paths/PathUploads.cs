@@ -5,9 +5,7 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>Replaces the bind mounts of relative paths such as <c>./data</c>, because the nodes lack those files. The
 /// local files are packed into a secret, which tasks use in one of two ways. A read-only upload mounts the secret in
-/// place of the path. A volume is writable, and the secret only seeds it with its initial files.</summary>
-/// <remarks>A <see cref="PathRoot"/> is one such upload or volume. Its <c>Name</c> is the relative path, its
-/// <c>Tree</c> has the local files, and its <c>Volume</c> is null for a read-only upload.</remarks>
+/// place of the path. A volume is writable, and the secret only populates it with its initial files.</summary>
 internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths deployed, List<ProjectMount> bindMounts)
 {
     public const string PopulateHint =
@@ -26,8 +24,7 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
 
     private static readonly string[] ConfigurationTargets = ["/etc/", "/usr/local/etc/", "/docker-entrypoint"];
 
-    private readonly List<PathRoot> _roots = [];
-    private readonly List<PathMount> _mounts = []; // the new mounts; Use is the bind mount that each one replaces
+    private readonly PathLayout _layout = new(cli, plan, deployed, bindMounts);
     private readonly Dictionary<PathRoot, PlannedFile> _secrets = [];
     private readonly List<(PathRoot Root, ComposeProblem Error)> _rejections = [];
     private readonly List<string> _warnings = [];
@@ -50,14 +47,8 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
     /// <summary>Reads the local files and plans each path. Changes and prints nothing.</summary>
     public PathUploads Prepare()
     {
-        // The first of three steps that applies to a path decides between a volume and a read-only upload.
-        KeepExistingVolumes();
-        AddVolumesForWriters();
-        foreach (var path in bindMounts.Select(bind => bind.Name).Distinct())
-            if (EnclosingVolume(path) is null) // step 3: any path outside the volumes becomes a read-only upload
-                _roots.Add(new PathRoot(plan.Name, path, Read(path), Volume: null));
-        _mounts.AddRange(bindMounts.SelectMany(MountsFor));
-        foreach (var group in _mounts.GroupBy(mount => mount.Root))
+        _layout.Plan(_warnings);
+        foreach (var group in _layout.Mounts.GroupBy(mount => mount.Root))
             if (SecretFor(group.Key, [.. group]) is { } secret)
                 _secrets[group.Key] = secret;
         return this;
@@ -74,14 +65,14 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
             cli.Error.WriteLine(string.Join("\n  ", paths.Prepend(paths.Key)));
         foreach (var bind in bindMounts)
             bind.Container.Mounts = [.. bind.Container.Mounts!.Where(mount => !ReferenceEquals(mount, bind.Mount))];
-        foreach (var mount in _mounts)
+        foreach (var mount in _layout.Mounts)
             mount.AddToContainer(_secrets.GetValueOrDefault(mount.Root)?.Name, OwnerOf(mount));
         var sources = bindMounts.Select(bind => bind.Source).ToHashSet();
         return plan with
         {
             Secrets = plan.Secrets.AddRange(_secrets.Values),
             PopulatedVolumes =
-                [.. _roots.Where(root => root.Tree.HasFiles).Select(root => root.Volume).OfType<string>()],
+                [.. _layout.Roots.Where(root => root.Tree.HasFiles).Select(root => root.Volume).OfType<string>()],
             ProjectPaths = plan.ProjectPaths.RemoveRange(sources),
             LocalFolders = plan.LocalFolders.RemoveAll(sources.Contains),
         };
@@ -92,109 +83,6 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
     private static bool IsConfigurationFolder(string target, LocalTree tree) =>
         ConfigurationTargets.Any(start => target.StartsWith(start, StringComparison.Ordinal))
         && tree.Templates.All(name => Path.Join(target, name).Contains("/templates/", StringComparison.Ordinal));
-
-    /// <summary>Step 1: a path that has a volume keeps it, unless all its writers have added <c>:ro</c>. Visits the
-    /// innermost paths first, because reading a folder skips the volumes inside it.</summary>
-    private void KeepExistingVolumes()
-    {
-        foreach (var path in deployed.OverlappingVolumePaths([.. bindMounts.Select(bind => bind.Name)])
-            .OrderByDescending(PathNames.DepthOf))
-        {
-            var tree = Read(path);
-            if (SwitchesToReadOnlyUpload(path, tree))
-                continue;
-            if (deployed.HasVolume(PathNames.FileVolumeOf(plan.Name, path))) // a volume that holds a single file
-                AddVolume(path, tree, isFile: true);
-            else if (!tree.IsFile) // ignore a folder volume that was created while this file was missing
-                AddVolume(path, tree, isFile: false);
-        }
-    }
-
-    /// <summary>Whether a path stops using its volume, which is not removed, and is uploaded instead.</summary>
-    private bool SwitchesToReadOnlyUpload(string path, LocalTree tree)
-    {
-        var (mounts, volume) = (bindMounts.FindAll(bind => bind.Name == path), deployed.VolumeOf(path)!);
-        var isWritten = bindMounts.Exists(bind => IsWritable(bind) && IsAtOrBelow(path, bind.Name));
-        if (mounts.Count == 0 || isWritten)
-            return false;
-        if (!deployed.IsMounted(volume)) // no service mounts it: an earlier deployment may have made the switch
-            return deployed.UploadsOf(path).Any();
-        var writers = deployed.NamesOfServicesWriting(volume).ToList();
-        var allWritersAddedRo = writers.Count > 0 && !writers.Except(mounts.Select(b => b.Service.Spec.Name)).Any();
-        var nestedWriterNeedsVolume = bindMounts.Exists(
-            bind => IsWritable(bind) && IsBelow(bind.Name, path) && !deployed.HasVolumeForPath(bind.Name));
-        if (!tree.HasFiles || !allWritersAddedRo || nestedWriterNeedsVolume)
-            return false;
-        _warnings.Add($"{path} is now a read-only upload. Volume {volume} keeps what tasks wrote there, and is "
-            + "mounted again if you remove :ro");
-        return true;
-    }
-
-    /// <summary>Step 2: a writable path gets a volume, unless it looks like configuration or remains an upload. Visits
-    /// the outermost paths first, because a nested path shares the volume that encloses it.</summary>
-    private void AddVolumesForWriters()
-    {
-        foreach (var writers in bindMounts.Where(IsWritable).GroupBy(bind => bind.Name)
-            .OrderBy(group => PathNames.DepthOf(group.Key)))
-        {
-            if (EnclosingVolume(writers.Key) is not null)
-                continue;
-            var tree = Read(writers.Key);
-            if (!IsConfiguration(plan, writers, tree) && !writers.All(bind => RemainsUpload(bind, tree)))
-                AddVolume(writers.Key, tree, tree.IsFile);
-        }
-    }
-
-    /// <summary>A single file or empty path that was uploaded to this target stays so, unless it has :rw.</summary>
-    private bool RemainsUpload(ProjectMount bind, LocalTree tree) => !plan.ExplicitlyWritable.Contains(bind.Source)
-        && (!tree.HasFiles || tree.IsFile)
-        && deployed.UploadsOf(bind.Name).Any(file => file.Name == UploadNames.Target + bind.Target);
-
-    private void AddVolume(string path, LocalTree tree, bool isFile) => _roots.Add(new PathRoot(plan.Name, path, tree,
-        isFile ? PathNames.FileVolumeOf(plan.Name, path) : PathNames.VolumeOrSecretOf(plan.Name, path)));
-
-    private PathRoot? EnclosingVolume(string path) => _roots
-        .Where(root => root.Volume is not null && IsAtOrBelow(path, root.Name))
-        .MaxBy(root => PathNames.DepthOf(root.Name));
-
-    private IEnumerable<(PathRoot Root, string Relative)> VolumesInside(string path) =>
-        from root in _roots.OrderBy(root => root.Name, StringComparer.Ordinal)
-        let relative = PathNames.RelativePath(path, root.Name)
-        where root.Volume is not null && relative is { Length: > 0 }
-        select (root, relative);
-
-    /// <summary>Reads a path's local files, starting from the closest overlapping mount's absolute source. The relative
-    /// path may be outdated: it stays the same after the Compose file has moved, so that it keeps its volume.</summary>
-    private LocalTree Read(string path)
-    {
-        var closest = bindMounts.Where(bind => PathNames.Overlap(bind.Name, path))
-            .MinBy(bind => Math.Abs(PathNames.DepthOf(bind.Name) - PathNames.DepthOf(path)))!;
-        var relative = PathNames.RelativePath(closest.Name, path) // null if the path is a parent of that mount
-            ?? string.Join('/', PathNames.RelativePath(path, closest.Name)!.Split('/').Select(_ => ".."));
-        var absolute = Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Join(closest.Source, relative)));
-        return LocalTree.Read(cli.Context, absolute, excluded: [.. VolumesInside(path).Select(item => item.Relative)]);
-    }
-
-    /// <summary>The bind mount's replacement, and a mount for each nested volume that no other mount covers.</summary>
-    private IEnumerable<PathMount> MountsFor(ProjectMount bind)
-    {
-        var outer = EnclosingVolume(bind.Name) ?? _roots.First(root => root.Name == bind.Name);
-        yield return new PathMount(bind, outer, bind.Target, PathNames.RelativePath(outer.Name, bind.Name)!);
-        var covered = bind.Container.Mounts!.Select(mount => mount.Target!.TrimEnd('/'))
-            .Where(target => IsBelow(target, bind.Target)).ToList();
-        foreach (var (nested, relative) in VolumesInside(bind.Name))
-        {
-            var target = Path.Join(bind.Target, relative);
-            if (!covered.Exists(other => IsAtOrBelow(target, other)))
-                yield return new PathMount(bind, nested, target, Subpath: "");
-        }
-    }
-
-    private static bool IsWritable(ProjectMount bind) => !bind.Mount.ReadOnly;
-
-    private static bool IsAtOrBelow(string inner, string outer) => PathNames.RelativePath(outer, inner) is not null;
-
-    private static bool IsBelow(string inner, string outer) => PathNames.RelativePath(outer, inner) is { Length: > 0 };
 
     /// <returns>a secret with the local files, a reference to the deployed secret, or null if there is none</returns>
     private PlannedFile? SecretFor(PathRoot root, List<PathMount> mounts)
@@ -207,7 +95,7 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
             : PlanVolume(root, location, wasUploaded);
         if (!needsFiles)
             return unchanged;
-        mounts.ForEach(mount => mount.AddMountPoints(_mounts));
+        mounts.ForEach(mount => mount.AddMountPoints(_layout.Mounts));
         if (root.Tree.Pack() is not { } archive) // too large or unreadable
         {
             ReportUploadFailure(root, location, wasUploaded);
@@ -222,12 +110,13 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
     private bool PlanReadOnlyUpload(PathRoot root, List<PathMount> mounts, bool wasUploaded)
     {
         var (path, tree) = (root.Name, root.Tree);
-        var keepsOldFiles = wasUploaded && !tree.HasFiles && tree.Root is null; // null: the local path does not exist
+        var isMissingLocally = !tree.HasFiles && tree.Root is null;
+        var keepsOldFiles = wasUploaded && isMissingLocally;
         if (keepsOldFiles)
             _warnings.Add($"{path} is missing here, so tasks keep the files that were uploaded before");
-        else if (!tree.HasFiles && (wasUploaded || !VolumesInside(path).Any()))
+        else if (!tree.HasFiles && (wasUploaded || !_layout.VolumesInside(path).Any()))
             _warnings.Add($"{path} is missing or empty here, so tasks get an empty folder");
-        else if (!wasUploaded && mounts.Exists(mount => IsWritable(mount.Use)))
+        else if (!wasUploaded && mounts.Exists(mount => PathLayout.IsWritable(mount.Use)))
             _notes.Add((ReadOnlyUploads, path));
         else
             _notes.Add((KnownPaths, $"{path} -> read-only upload"));
@@ -235,19 +124,20 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
     }
 
     /// <summary>Records the messages for a volume, and returns whether its local files must be sent.</summary>
-    private bool PlanVolume(PathRoot root, SourceLocation location, bool wasSeeded)
+    private bool PlanVolume(PathRoot root, SourceLocation location, bool wasUploaded)
     {
         var (path, tree, exists) = (root.Name, root.Tree, HasDeployedVolume(root));
         if (exists)
             _notes.Add((KnownPaths, $"{path} -> volume {root.Volume}"));
         else
             _notes.Add((tree.HasFiles ? PopulatedVolumes : EmptyVolumes, $"{path} -> {root.Volume}"));
-        if (tree.IsEmpty || (wasSeeded && !tree.HasFiles)) // empty subfolders alone do not replace an earlier seed
+        if (tree.IsEmpty || (wasUploaded && !tree.HasFiles)) // empty subfolders do not replace an earlier upload
             return false;
-        if (!exists || wasSeeded || !deployed.IsInUse(path))
+        var startedWithoutFiles = exists && !wasUploaded && deployed.IsInUse(path);
+        if (!startedWithoutFiles)
             return true;
 
-        // Services already mount this volume without a seed. It may have data, so it is never seeded later.
+        // Tasks may have written data to such a volume, so it is never populated later.
         var problem = $"the local files in {path} cannot be uploaded: volume {root.Volume} started without files";
         if (tree.Pack() is null) // a folder that is too large or unreadable is usually a developer's own database
             _warnings.Add($"{problem}, and keeps its data. To add files, use swarmnet cp.");
@@ -277,12 +167,13 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
     private FileTargetDto OwnerOf(PathMount mount)
     {
         var root = mount.Root;
-        var candidates = // a volume has one owner for all its writers
-            root.Volume is null ? [mount] : _mounts.FindAll(other => other.Root == root && IsWritable(other.Use));
+        var candidates = root.Volume is null // a volume has one owner for all its writers
+            ? [mount]
+            : _layout.Mounts.FindAll(other => other.Root == root && PathLayout.IsWritable(other.Use));
         var declared = candidates.Select(item => (item.Use.Container.User ?? "").Split(':')) // UID or UID:GID
             .FirstOrDefault(ids => ids.All(id => id.Length > 0 && id.All(char.IsAsciiDigit)));
         var earlier = deployed.UploadsOf(root.Name, mount.Use.Service.Spec.Name).FirstOrDefault();
-        var localStat = root.Tree.IsEmpty ? null : root.Tree.Root;
+        var localStat = root.Tree.IsEmpty ? null : root.Tree.Root; // the stat of the local path itself
         return new FileTargetDto
         {
             Uid = declared?[0] ?? earlier?.Uid ?? $"{(uint)(localStat?.User ?? 0)}",
