@@ -24,7 +24,6 @@ public sealed record MemberStatus
     /// <summary>The effective membership, which may be uncommitted.</summary>
     public required Membership Membership { get; init; }
 
-    /// <summary>The latest membership that this member knows to be committed.</summary>
     public Membership Committed { get; init; } = new() { Incarnation = 0 };
 
     /// <summary>The members whose removal is committed, and therefore permanent.</summary>
@@ -49,7 +48,6 @@ public sealed record MemberStatus
         && ReferenceEquals(Membership, other.Membership) && IsRemoved == other.IsRemoved;
 }
 
-/// <summary>Another member, as seen from here.</summary>
 /// <param name="Match">the peer's last durable index; 0 unless this member is the leader</param>
 /// <param name="IsReachable">connected; on the leader, the peer also responded within the election timeout</param>
 /// <param name="Problem">why the peer is unreachable; otherwise empty</param>

@@ -17,8 +17,6 @@ public static class StoredState
         Replay(opened, context);
     }
 
-    /// <summary>Applies the snapshot and all entries, including possibly uncommitted ones.</summary>
-    /// <exception cref="LogException">an entry cannot be applied</exception>
     internal static ReplicatedState Replay(OpenedStorage opened, RaftContext context)
     {
         var state = new ReplicatedState(context.Machine);

@@ -3,7 +3,6 @@ namespace Orchestrator.Client.Transport;
 /// <summary>Polls the cluster while a command waits.</summary>
 /// <remarks>A transient error (an outage) is retried, as the cluster's work outlives an election or a daemon restart.
 /// A command sends its first request outside the poller, so that a wrong address fails at once.</remarks>
-/// <param name="report">prints a line about an outage</param>
 internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<string>? report = null)
 {
     /// <summary>Covers the reboot of the only manager.</summary>
@@ -16,7 +15,6 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
     /// <summary>Null unless the last poll failed.</summary>
     private CliException? _outage;
 
-    /// <summary>If set, the interval doubles until it reaches this.</summary>
     public TimeSpan? MaxInterval { get; init; }
 
     /// <summary>A timeout that is checked between polls, so it cancels no request. Replaces the outage limit.</summary>
@@ -28,7 +26,6 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
     /// <summary>The duration of the wait without its outages, in which no progress can be expected.</summary>
     public TimeSpan ObservedTime { get; private set; }
 
-    /// <param name="poll">returns true to end the wait</param>
     /// <returns>false if <see cref="Limit"/> has passed</returns>
     public async Task<bool> UntilAsync(Func<Task<bool>> poll, CancellationToken ct)
     {

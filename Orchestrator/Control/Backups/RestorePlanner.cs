@@ -17,11 +17,9 @@ public sealed record RestoreOptions(
 
 /// <summary>Decides how and on which node a volume is restored, and records that in a BackupRun. Pure.</summary>
 /// <remarks>The source is the volume whose backup is read, and the target is the volume that gets the data. A copy
-/// (<see cref="Volume"/>) is the Docker volume that holds that data on one node. There are four kinds of restore:
-/// 1. Without a restore command, the backup's files are written to a node: <see cref="Place"/>.
-/// 2. With a command, a task that mounts the target loads a database dump: <see cref="PlaceDump"/>.
-/// 3. In a replicated database, one replica loads the dump for all of them: <see cref="PlaceReplicaDump"/>.
-/// 4. If no service mounts the target, a temporary service loads the dump: <see cref="InTemporaryService"/>.</remarks>
+/// (<see cref="Volume"/>) is the Docker volume that holds that data on one node. A restore either writes files, or runs
+/// a restore command that loads a database dump. The caller uses the public methods in the order of this file, and
+/// ends with either <see cref="InTemporaryService"/> or <see cref="Place"/>.</remarks>
 /// <param name="target">a volume name, or a slot template for all replicas, such as <c>db-{{.Task.Slot}}</c></param>
 public sealed class RestorePlanner(StateSnapshot state, string ns, string target, RestoreOptions options)
 {
@@ -30,9 +28,6 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     private readonly Volume[] _targetCopies = BackupCatalog.ActiveCopies(state, ns, target);
     private readonly BackupCatalog _catalog = new(state);
     private readonly VolumeUsers _users = new(state);
-
-    /// <summary>By default, a restore reads the target's own backup from the repository of its backup policy.</summary>
-    private bool RequestsOtherBackup => options.HasSource || options.HasRepository;
 
     public void RequireNoConflict()
     {
@@ -88,13 +83,15 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
 
     private BackupPolicy? PolicyForCommand(string source, ServiceTask? taskToClone)
     {
-        // The target's command does not apply to another backup, except for a slot template, which always needs one.
-        if (RequestsOtherBackup && !BackupPolicy.IsTemplate(target))
-            return taskToClone is null ? null : _catalog.PolicyOf(ns, source); // a temporary service runs the command
+        // If the request picks the backup, the target's policy may not match its format. Use the source's command if a
+        // temporary service can run it, or else restore files. A slot template is exempt: it always needs a command.
+        if ((options.HasSource || options.HasRepository) && !BackupPolicy.IsTemplate(target))
+            return taskToClone is null ? null : _catalog.PolicyOf(ns, source);
         var sourcePolicy = _catalog.PolicyOf(ns, source);
         return _catalog.PolicyOf(ns, target) ?? sourcePolicy;
     }
 
+    /// <summary>Loads a dump into a target that no service mounts.</summary>
     public BackupRun InTemporaryService(BackupRun run, ServiceTask sourceTask)
     {
         // Prefer the source task's node: it has the image, and also the repository if that is a local folder.
@@ -105,79 +102,52 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
 
     public BackupRun Place(BackupRun run)
     {
-        var backupName = _catalog.BackupNameOf(ns, target); // a slot template if one replica's dump backs up all
-        var restoresFilesOfOneReplica = backupName != target && options is { HasSource: true, HasCommand: false };
-        if (BackupPolicy.IsTemplate(backupName) && !restoresFilesOfOneReplica)
-            return PlaceReplicaDump(run, backupName);
+        var backupName = _catalog.BackupNameOf(ns, target);
+        if (NeedsDumpForAllReplicas(backupName))
+            return new ReplicaRestorePlanner(state, _catalog, ns, target, backupName, options).Place(run);
         var restoresFiles = run.Settings.Command.IsEmpty;
         return restoresFiles ? run with { NodeId = ChooseNode().Id } : PlaceDump(run);
     }
 
-    /// <summary>Loads a dump into one database replica, which replicates it to the others.</summary>
-    private BackupRun PlaceReplicaDump(BackupRun run, string slotTemplate)
+    /// <summary>A replicated database is backed up as one dump, which is stored under its slot template.</summary>
+    private bool NeedsDumpForAllReplicas(string backupName)
     {
-        var namesOneReplica = target != slotTemplate;
-        RequireDumpAndCommand(run, slotTemplate, namesOneReplica);
-        options.RequireFormat(Formats.DataSafety, "restores into a slot template");
-        var runs = _catalog.Runs[BackupPolicy.KeyOf(ns, slotTemplate)];
-        if (runs.Any(other => other is { IsRestore: true, IsFinished: false }))
-            throw StorageException.InUse($"volume {slotTemplate} is already being restored");
-        run = run with
-        {
-            Volume = slotTemplate, Source = options.HasSource ? run.Source : slotTemplate,
-            Replica = new() { Volume = namesOneReplica ? target : "" },
-            NodeId = options.Node is { Length: > 0 } node ? options.FindNode(node).Id : null,
-        };
-        // Fail early unless a replica can load the dump. This is a dry run: the choice is made when the restore starts.
-        var dryRun = new ReplicaRun(state, run).Assign();
-        var chosenCopy = new ReplicaRun(state, dryRun).RequireCopy();
-        if (namesOneReplica && chosenCopy.DisplayName != target)
-            throw WholeServiceError(slotTemplate);
-        CommandTargets.Find(state, run, chosenCopy); // throws if no task can run the command
-        return run;
+        if (!BackupPolicy.IsTemplate(backupName))
+            return false;
+        var targetsAllReplicas = target == backupName;
+        var requestsFilesOfSource = options.HasSource && !options.HasCommand; // possible only for a single replica
+        return targetsAllReplicas || !requestsFilesOfSource;
     }
 
-    private void RequireDumpAndCommand(BackupRun run, string slotTemplate, bool namesOneReplica)
-    {
-        var hasCommand = !run.Settings.Command.IsEmpty; // from the request or from the policy
-        var isAssumedDump = hasCommand && RequestsOtherBackup; // the target's policy does not describe another backup
-        if (!isAssumedDump && _catalog.PolicyOf(ns, slotTemplate) is not { Settings.DumpsOneReplica: true })
-            throw StorageException.Invalid(VolumeErrors.TemplateProblem(state, ns, slotTemplate));
-        if (namesOneReplica && !options.HasCommand) // the policy's command alone must not overwrite all replicas
-            throw WholeServiceError(slotTemplate);
-        if (!hasCommand)
-            throw StorageException.Invalid(
-                $"the backups of {slotTemplate} are dumps: give the command that reads one (--command)");
-    }
-
-    /// <summary>A user who names one replica may not expect the others to lose their newer data.</summary>
-    private StorageException WholeServiceError(string template) =>
-        StorageException.Conflict($"volume {target} is a replica, and a dump replaces the data of all members. To do "
-            + $"that: swarmnet volume restore {BackupCatalog.Arguments(ns, template)}; to let only this member copy "
-            + $"the data from the others: swarmnet volume reset {BackupCatalog.Arguments(ns, target)}");
-
-    /// <summary>Chooses the Docker volume that receives the dump. If the data is lost, or the request names a node and
-    /// no task is ready, that is a new, empty volume. Otherwise it is a duplicate with the current volume's files,
-    /// so that a failure can be undone. If no duplicate is possible, the dump is loaded in place.</summary>
     private BackupRun PlaceDump(BackupRun run)
     {
-        if (_targetCopies is [var copy] && (state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy)))
+        if (_targetCopies is [var copy] && IsLost(copy))
             return IntoEmptyVolume(run, copy);
-        if (options.Node is not null)
-            return _targetCopies is [var damaged] && !_users.UsersOf(damaged).Any(task => task.Status.IsServing)
-                ? IntoEmptyVolume(run, damaged)
-                : throw StorageException.Invalid("a dump is restored on the volume's node, so --node does not apply");
+        if (options.Node is null)
+            return OnCurrentNode(run);
+        // With --node, the user abandons the current data, which is allowed only if no ready task uses it.
+        if (_targetCopies is [var abandoned] && !_users.UsersOf(abandoned).Any(task => task.Status.IsServing))
+            return IntoEmptyVolume(run, abandoned);
+        throw StorageException.Invalid("a dump is restored on the volume's node, so --node does not apply");
+    }
+
+    private bool IsLost(Volume copy) => state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy);
+
+    /// <summary>Loads the dump into a staging volume that starts with the current files, so that a failure can be
+    /// undone. If staging is impossible, the dump is loaded in place.</summary>
+    private BackupRun OnCurrentNode(BackupRun run)
+    {
         var current = _targetCopies.FirstOrDefault() ?? throw VolumeErrors.NotFound(target);
         if (!_users.UsersOf(current).Any(task => task.Status.State == TaskState.Running))
             throw StorageException.Conflict(
                 $"{CommandTargets.NoTaskMessage(target)}. {LoadReadiness.EmptyCopyAdvice(current)}");
-        return CanDuplicate(current, CommandTargets.Find(state, run, current))
+        return CanStage(current, CommandTargets.Find(state, run, current))
             ? run with { NodeId = current.NodeId, LoadsIntoNewVolume = true, CopiesFiles = true }
             : run;
     }
 
     /// <summary>False for a database replica, which must stay connected to its peers to replicate the dump.</summary>
-    private bool CanDuplicate(Volume copy, ServiceTask writer)
+    private bool CanStage(Volume copy, ServiceTask writer)
     {
         var node = state.Node(copy.NodeId)!.Description;
         var isSupported =

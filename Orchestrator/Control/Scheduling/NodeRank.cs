@@ -1,7 +1,6 @@
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>A node's score, cached for all tasks with the same requirements. Lower is better, field by field.</summary>
-/// <param name="SoftViolations">the number of violated soft constraints</param>
 /// <param name="LoadScore">the fractions of the node's CPU and memory that are reserved after placement, summed, in
 /// millionths. Negated for the binpack strategy. For the usage strategy, the node's load after placement.</param>
 /// <param name="Tasks">the number of tasks on the node; negated for the binpack strategy</param>
@@ -40,7 +39,6 @@ internal readonly record struct NodeRank(int SoftViolations, long LoadScore, int
     public static long CpuAfter(SchedulingRequest request, Candidate candidate) => ShareOf(
         request.NanoCpus, candidate.Allocated.NanoCpus, candidate.Capacity.NanoCpus);
 
-    /// <inheritdoc cref="CpuAfter"/>
     public static long MemoryAfter(SchedulingRequest request, Candidate candidate) => ShareOf(
         request.MemoryBytes, candidate.Allocated.MemoryBytes, candidate.Capacity.MemoryBytes);
 
@@ -72,7 +70,6 @@ internal readonly record struct GroupRank(int Failures, int SoftViolations, int 
 }
 
 /// <summary>The rank of a topology domain of a spread preference, such as a zone.</summary>
-/// <param name="Tasks">the service's task count in the domain</param>
 internal readonly record struct TopologyRank(GroupRank Best, int Tasks) : IComparable<TopologyRank>
 {
     public int CompareTo(TopologyRank other)

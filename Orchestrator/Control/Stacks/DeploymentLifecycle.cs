@@ -1,7 +1,6 @@
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Stacks;
 
@@ -9,15 +8,14 @@ namespace Orchestrator.Control.Stacks;
 /// is Running until its services are ready, then Pruning while it deletes the objects that the stack no longer defines,
 /// and then Succeeded. It may instead end as Failed, or as Superseded. Running and Pruning count as active.</summary>
 /// <remarks>As in Helm, a stack's history is a list of revisions. Each holds a snapshot of the stack's objects, and the
-/// deployment that rolls them out. An external revision records drift, such as a <c>service update</c>.
-/// Redeploying the same objects reuses their revision. A revision that was ready once never counts as failed.
+/// deployment that rolls them out. External changes are those made outside a deployment, as by <c>service update</c>.
+/// They are recorded in an external revision. A revision that was ready once never counts as failed.
 /// Pure: the methods return the writes to commit. Every state parameter is scoped to the stack's namespace.</remarks>
 public static class DeploymentLifecycle
 {
     /// <summary>Polling detects changes that trigger no reconciliation, such as the end of a restore.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Whether an active deployment waits for the service to become ready.</summary>
     public static bool IsAwaited(StateSnapshot state, Service service) => StackObjects.StackOf(service) is { } stack
         && new StackRevisions(state.In(service.Namespace), stack).Active
             .Any(revision => revision.Deployment!.Services.Contains(service.Spec.Name));
@@ -38,7 +36,7 @@ public static class DeploymentLifecycle
         return new([], requeueAt);
     }
 
-    /// <summary>Records drift in an external revision, or deletes the history of a removed stack.</summary>
+    /// <summary>Records external changes in a revision, or deletes the history of a removed stack.</summary>
     public static ImmutableArray<Change> RecordChanges(ReconcileContext context, string stack)
     {
         var (state, objects) = (context.State, new StackObjects(context.State, stack));
@@ -79,12 +77,13 @@ public static class DeploymentLifecycle
     public static (ulong Number, ImmutableArray<Change> Changes) Start(ReconcileContext context, StackRevision incoming)
     {
         var history = new StackRevisions(context.State, incoming.Stack);
+        // Record only fills in the stack's current objects. The writes come from Store.
         var snapshot = history.Record(incoming with { Number = StackRevisions.NumberAfter(history.All) });
-        if (history.Newest is not { } newest || !IsRedeployment(newest, snapshot, context.State))
+        if (history.Newest is not { } newest || !Redeployments.IsRedeployment(newest, snapshot, context.State))
             return Append(history.All, snapshot);
         // A redeployment replaces the newest revision instead of adding one.
-        var redeployed = MergeIntoNewest(newest, snapshot);
-        if (IsRedundant(context, newest, redeployed))
+        var redeployed = Redeployments.MergeIntoNewest(newest, snapshot);
+        if (Redeployments.ChangesNothing(context, newest, redeployed))
             return (newest.Number, []);
         return Append(history.All.SkipLast(1), redeployed);
 
@@ -126,8 +125,9 @@ public static class DeploymentLifecycle
         if (deployment.State == DeploymentState.Pruning)
             return new(Pruning.Next(context, revision), null);
         var status = DeploymentProgress.Of(context, revision);
-        var isOvertakenByDrift = status.Stage == RolloutStage.Replaced; // another command changed or removed a service
-        if (isOvertakenByDrift && history.Newest != revision && !history.HasExternalChanges) // the drift is recorded
+        var wasChangedExternally = status.Stage == RolloutStage.Replaced;
+        // The external revision supersedes this one, but only once it has recorded all external changes.
+        if (wasChangedExternally && history.Newest != revision && !history.HasExternalChanges)
             return Updated(Superseded(revision, history.Newest!.Number));
         var next = ApplyStatus(revision, status);
         return ReferenceEquals(next, revision)
@@ -159,84 +159,37 @@ public static class DeploymentLifecycle
         Deployment = revision.Deployment! with { State = DeploymentState.Superseded, Successor = successor },
     };
 
-    /// <summary>Whether the incoming revision only redeploys the newest one: both have the same objects, and the
-    /// incoming one does not wait for a service that the newest one prunes.</summary>
-    private static bool IsRedeployment(StackRevision newest, StackRevision incoming, StateSnapshot state)
-    {
-        if (newest.Deployment is not { IsActive: true } ongoing)
-            return StackRevisions.HaveSameObjects(newest, incoming);
-        var pruned = ongoing.Removals.Select(removal => state.Services.GetValueOrDefault(removal.Key)?.Spec.Name);
-        if (incoming.Deployment!.Services.Intersect(pruned).Any())
-            return false;
-        var incomingAfterPruning = new StackObjects(state, incoming.Stack)
-            .RecordIn(incoming, omitted: ongoing.Removals.Union(incoming.Deployment.Removals));
-        return StackRevisions.HaveSameObjects(newest, incomingAfterPruning);
-    }
-
-    /// <summary>Gives the newest revision the incoming deployment, which inherits any unfinished work.</summary>
-    private static StackRevision MergeIntoNewest(StackRevision newest, StackRevision incoming)
-    {
-        var deployment = incoming.Deployment! with { WasReady = newest.HasSucceeded };
-        if (newest.Deployment is { IsActive: true } ongoing)
-            deployment = deployment with
-            {
-                StartedAt = ongoing.StartedAt,
-                Services = [.. ongoing.Services.Union(deployment.Services)],
-                Removals = [.. ongoing.Removals.Union(deployment.Removals)],
-            };
-        var names = newest.Services.Select(item => item.Spec.Name).ToHashSet(StringComparer.Ordinal);
-        return newest with
-        {
-            HasFailed = false, Deployment = deployment, BuiltImages = incoming.BuiltImages,
-            Services = incoming.Services.RemoveAll(item => !names.Contains(item.Spec.Name)),
-        };
-    }
-
-    private static bool IsRedundant(ReconcileContext context, StackRevision newest, StackRevision merged)
-    {
-        // After a success, it is redundant if it prunes nothing, has the same builds, and its services are ready.
-        if (newest.Deployment is { State: DeploymentState.Succeeded, Warnings.IsEmpty: true })
-            return merged.Deployment!.Removals.IsEmpty && newest.BuiltImages.SequenceEqual(merged.BuiltImages)
-                && DeploymentProgress.Of(context, merged).Stage == RolloutStage.Ready;
-        // Otherwise both revisions must be equal. IsRedeployment has already compared the specs of their services.
-        return Canonical.Same(newest with { Services = [] }, merged with { Services = [] })
-            && newest.Services.Select(FieldsExceptSpec).SequenceEqual(merged.Services.Select(FieldsExceptSpec));
-    }
-
-    private static (ulong, string, string?) FieldsExceptSpec(RecordedService service) =>
-        (service.Revision, service.RegistryAuth, service.RolledBackImage);
-
-    /// <summary>Returns the history, with a new external revision at its end if the stack has drifted. That revision
+    /// <summary>Returns the history, with a new external revision at its end if there are external changes. It
     /// replaces the previous external one if the latter is still rolling out the same task templates.</summary>
     private static List<StackRevision> WithExternalRevision(ReconcileContext context, StackRevisions history)
     {
         var revisions = history.WithCurrentState(context.Now); // appends a revision for any unrecorded changes
-        if (revisions is not [.., { Meta.Version: 0, IsExternal: true } drift]) // version 0: not stored yet
+        if (revisions is not [.., { Meta.Version: 0, IsExternal: true } added]) // version 0: not stored yet
             return revisions;
         revisions.RemoveAt(revisions.Count - 1);
         var last = revisions.LastOrDefault();
-        drift = drift with { Author = AuthorOf(context.State, last, drift) };
-        if (last is { IsExternal: true, Deployment.State: DeploymentState.Running } && KeepsTaskTemplates(drift, last))
+        added = added with { Author = AuthorOf(context.State, last, added) };
+        if (last is { IsExternal: true, Deployment.State: DeploymentState.Running } && KeepsTaskTemplates(added, last))
         {
             revisions.RemoveAt(revisions.Count - 1);
-            drift = drift with { Number = last.Number, Meta = last.Meta };
+            added = added with { Number = last.Number, Meta = last.Meta };
         }
-        return [.. revisions, WithDeployment(drift with { HasFailed = false }, revisions, context.Now)];
+        return [.. revisions, WithDeployment(added with { HasFailed = false }, revisions, context.Now)];
     }
 
     /// <summary>Every service that the last deployment waits for still has the same task template.</summary>
-    private static bool KeepsTaskTemplates(StackRevision drift, StackRevision last)
+    private static bool KeepsTaskTemplates(StackRevision added, StackRevision last)
     {
-        var specs = drift.Services.ToDictionary(item => item.Spec.Name, item => item.Spec, StringComparer.Ordinal);
+        var specs = added.Services.ToDictionary(item => item.Spec.Name, item => item.Spec, StringComparer.Ordinal);
         return last.Services.IntersectBy(last.Deployment!.Services, old => old.Spec.Name).All(old =>
             specs.TryGetValue(old.Spec.Name, out var spec) && TemplateIdentity.AreSameVersion(old.Spec, spec));
     }
 
     /// <summary>The author of the latest service change since the last revision; empty if unknown.</summary>
-    private static string AuthorOf(StateSnapshot state, StackRevision? last, StackRevision drift)
+    private static string AuthorOf(StateSnapshot state, StackRevision? last, StackRevision added)
     {
         var known = (last?.Services ?? []).Select(item => (item.Spec.Name, item.Revision));
-        return drift.Services.ExceptBy(known, item => (item.Spec.Name, item.Revision))
+        return added.Services.ExceptBy(known, item => (item.Spec.Name, item.Revision))
             .Select(item => state.Revision(state.ServiceNamed(item.Spec.Name)!.Id, item.Revision))
             .MaxBy(revision => revision?.Meta.CreatedAt)?.Author ?? "";
     }

@@ -49,10 +49,8 @@ public static class Suspensions
         return [.. evicted.DistinctBy(task => task.Id).Select(Change.Update)];
     }
 
-    /// <summary>The node has reported that none of the suspended task's containers runs.</summary>
     public static bool IsStopped(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) == SuspensionPhase.Stopped;
 
-    /// <summary>The node has resumed the task although the suspension has not ended.</summary>
     public static bool HasResumed(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) == SuspensionPhase.Resumed;
 
     /// <summary>The task has not ended, and need not stop now. A graceful eviction stops it only later.</summary>

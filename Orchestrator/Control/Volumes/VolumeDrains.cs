@@ -18,7 +18,6 @@ internal static class VolumeDrains
         node is { IsReady: true, Description.RuntimeError.Length: 0 } && (KeepsTask(state, node, task)
             || (node.Spec.Availability != Availability.Drain && ReplacesEvictedTask(state, node, task)));
 
-    /// <summary>The task uses the network or volumes of another task that stays.</summary>
     private static bool SharesWithKeptTask(StateSnapshot state, Node node, ServiceTask task) =>
         (task.Allocation?.Shared ?? []).Any(shared => state.Task(shared.TaskId) is { } owner
             && KeepsTask(state, node, owner));

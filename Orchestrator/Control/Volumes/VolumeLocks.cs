@@ -77,7 +77,6 @@ public static class VolumeLocks
         task is { Status.State: < TaskState.Running, Restart: { } restart }
         && state.Task(restart.Replaces) is { } old && EvictedByLock(old);
 
-    /// <summary>The copy's node is ready, reports all users as ended or suspended, and has resumed none.</summary>
     public static bool AreUsersStopped(StateSnapshot state, Volume copy) =>
         copy.Lock is { StopsTasks: true, IsBroken: false }
         && state.Node(copy.NodeId) is { IsReady: true } && UsersOf(state, copy).All(Suspensions.IsStopped);
@@ -113,12 +112,10 @@ public static class VolumeLocks
                 + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
     });
 
-    /// <summary>Whether the operation that locked the copy has finished or was deleted.</summary>
     public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Lock is { } volumeLock
         && StoredKinds.Of(volumeLock.Table).Find(state.AllNamespaces, volumeLock.Operation)
             is null or IVolumeOperation { IsFinished: true };
 
-    /// <summary>The task mounts the copy itself, or gets it from another task by <c>--volumes-from</c>.</summary>
     private static bool Uses(StateSnapshot state, ServiceTask task, Volume copy) =>
         VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name)
         || (task.Allocation?.Shared ?? []).Any(shared => SharesVolumesOf(state, task, shared)

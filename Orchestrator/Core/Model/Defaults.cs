@@ -14,10 +14,8 @@ public static class Defaults
     /// <summary>A run this long resets the count of consecutive failures.</summary>
     public static readonly TimeSpan StableRun = TimeSpan.FromMinutes(1);
 
-    /// <summary>The number of consecutive failures that <c>service ps</c> reports as a crash loop.</summary>
     public const int CrashLoopFailures = 3;
 
-    /// <summary>How long a new task of an update is watched for failure.</summary>
     public static readonly TimeSpan UpdateMonitor = TimeSpan.FromSeconds(5);
 
     /// <summary>Each task leaves a drained node once its replacement runs. After this time the rest stop.</summary>
@@ -44,7 +42,6 @@ public static class Defaults
 
     public const int ClusterPort = 2377;
 
-    /// <summary>The TLS port of the API, as in Docker.</summary>
     public const int ApiPort = 2376;
 
     /// <summary>In every manager's API certificate, so that a client can verify it under any address.</summary>

@@ -3,10 +3,8 @@ namespace Orchestrator.Core.Names;
 /// <summary>How a spec refers to the project files that a client has uploaded.</summary>
 public static class UploadNames
 {
-    /// <summary>
-    /// Prefixes the target of a secret that holds a file bundle. The rest of the target is a path in the container. If
-    /// a volume is mounted at that path, the files are copied into it. Otherwise they are mounted read-only.
-    /// </summary>
+    /// <summary>Prefixes the target of a secret that holds a file bundle. The rest is a path in the container. If a
+    /// volume is mounted at that path, the files are copied into it. Otherwise they are mounted read-only.</summary>
     public const string Target = "swarmnet.files:";
 
     /// <summary>Labels a volume or secret with the project path that it replaces, such as <c>./data</c>.</summary>

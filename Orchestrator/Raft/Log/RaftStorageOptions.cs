@@ -17,10 +17,8 @@ internal sealed record RaftStorageOptions
     /// <summary>Encrypts the key file while autolock is on.</summary>
     public DiskEncryption? Encryption { get; init; }
 
-    /// <summary>A new segment begins when the last one has this many bytes.</summary>
     public long SegmentBytes { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>The step by which a segment is preallocated.</summary>
     public long ReserveBytes { get; init; } = 1024 * 1024;
 
     /// <summary>How many entries covered by the latest snapshot are still loaded at startup.</summary>

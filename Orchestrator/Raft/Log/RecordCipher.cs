@@ -18,7 +18,6 @@ internal sealed class RecordCipher(AtRestCipher? cipher) : IDisposable
     private readonly byte[] _nonce = new byte[AtRestCipher.NonceSize];
     private uint _left;
 
-    /// <summary>Creates a cipher that can also seal. Other instances can only read.</summary>
     public static RecordCipher ForWriting(AtRestCipher cipher, Action<Span<byte>> random)
     {
         var result = new RecordCipher(cipher) { _left = uint.MaxValue };

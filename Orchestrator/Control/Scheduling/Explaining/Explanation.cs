@@ -19,14 +19,12 @@ public sealed record Explanation
 
     public required int Nodes { get; init; }
 
-    /// <summary>The number of eligible nodes: those that pass all scheduler filters.</summary>
     public required int EligibleCount { get; init; }
 
     /// <summary>The number of nodes that are equally likely to be chosen. It is 1, except with the random strategy,
     /// where all nodes that tie on soft constraints count.</summary>
     public required int Tied { get; init; }
 
-    /// <summary>The eligible nodes, best first.</summary>
     public required ImmutableArray<EligibleNode> Best { get; init; }
 
     /// <summary>Sorted by the number of rejected nodes, descending.</summary>
@@ -42,11 +40,8 @@ public sealed record EligibleNode(Node Node, NodeScore Score) : NodeVerdict(Node
 
 /// <param name="Filter">the first filter that rejected the node</param>
 /// <param name="Detail">the requirement and the node's actual value</param>
-/// <param name="Remedy">how to make the node eligible</param>
 public sealed record RejectedNode(Node Node, string Filter, string Detail, string Remedy) : NodeVerdict(Node);
 
-/// <param name="Summary">the text used in a pending task's status</param>
-/// <param name="RetryTriggers">describes the events that trigger a retry</param>
 public sealed record FilterRejections(
     string Filter, int Nodes, string Summary, string RetryTriggers, ImmutableArray<RejectedNode> Shown);
 

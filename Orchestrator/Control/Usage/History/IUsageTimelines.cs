@@ -4,7 +4,6 @@ namespace Orchestrator.Control.Usage.History;
 public interface IUsageTimelines : IUsageHistory
 {
     /// <summary>Returns every step that overlaps the range, including an incomplete last one.</summary>
-    /// <param name="key">the key of a <see cref="HistoryRow"/></param>
     /// <param name="from">in Unix seconds, like <paramref name="until"/></param>
     /// <param name="step">in seconds, a multiple of the finest step</param>
     UsageTimeline ReadTimeline(ulong key, long from, long until, int step);

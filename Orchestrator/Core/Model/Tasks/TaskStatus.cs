@@ -147,7 +147,6 @@ public sealed record TaskStatus
     }
 }
 
-/// <summary>The runtime's status of a task's main container.</summary>
 [MessagePackObject]
 public sealed record ContainerStatus
 {

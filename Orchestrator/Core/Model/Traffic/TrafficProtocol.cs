@@ -10,7 +10,6 @@ public sealed record TrafficStreamRequest : StreamRequest
     [Key(0)] public ImmutableArray<ServiceId> AttemptsOf { get; init; } = [];
 }
 
-/// <summary>The counters of all proxies of one node.</summary>
 [MessagePackObject]
 public sealed record NodeTraffic
 {

@@ -5,7 +5,6 @@ namespace Orchestrator.Core.Model;
 /// <param name="TaskName"><c>service.slot.taskid</c></param>
 public sealed record TaskResourceUsage(TaskId TaskId, string ServiceName, string TaskName, ContainerStats Stats)
 {
-    /// <inheritdoc cref="INamespaced.Namespace"/>
     public string Namespace { get; init; } = "";
 }
 

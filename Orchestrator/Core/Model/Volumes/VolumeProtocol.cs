@@ -8,7 +8,6 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record VolumeReference
 {
-    /// <inheritdoc cref="Volume.DisplayName"/>
     [Key(0)] public required string Name { get; init; }
 
     [Key(1)] public required string EngineName { get; init; }

@@ -35,10 +35,8 @@ public sealed record HostDiagnostics
 public sealed record DisconnectionDiagnostics(string Manager, string Error, bool IsClone);
 
 /// <summary>An active ufw or firewalld.</summary>
-/// <param name="Commands">the commands that add the missing rules</param>
 public sealed record FirewallDiagnostics(string Name, IReadOnlyList<string> Commands);
 
-/// <summary>The disk that holds the data directory.</summary>
 public sealed record DiskDiagnostics
 {
     public required string Directory { get; init; }
@@ -55,7 +53,6 @@ public sealed record DiskDiagnostics
     public string Error { get; init; } = "";
 }
 
-/// <summary>The task runtime and the kernel.</summary>
 public sealed record EngineDiagnostics
 {
     /// <summary><c>docker</c> or <c>process</c>; empty when none could be chosen.</summary>
@@ -79,7 +76,6 @@ public sealed record EngineDiagnostics
 
 public sealed record CertificateDiagnostics(DateTimeOffset NotBefore, DateTimeOffset NotAfter);
 
-/// <summary>This member's view of the Raft group.</summary>
 public sealed record GroupDiagnostics
 {
     public int Voters { get; init; }
@@ -95,7 +91,6 @@ public sealed record GroupDiagnostics
     public ImmutableArray<PeerDiagnostics> Peers { get; init; } = [];
 }
 
-/// <summary>Another manager.</summary>
 public sealed record PeerDiagnostics
 {
     public required string Address { get; init; }
@@ -109,7 +104,6 @@ public sealed record PeerDiagnostics
     public PeerProbeResult? Probe { get; init; }
 }
 
-/// <param name="ReachesUs">the peer has a connection to this manager</param>
 /// <param name="ClockOffset">how far the peer's clock is ahead of this host's, assuming symmetric latency</param>
 /// <param name="RoundTrip">the probe's round-trip time; the clock offset is accurate to half of it</param>
 public sealed record PeerProbeResult(bool ReachesUs, TimeSpan ClockOffset, TimeSpan RoundTrip);

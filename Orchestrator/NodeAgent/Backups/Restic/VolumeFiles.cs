@@ -28,10 +28,8 @@ internal static class VolumeFiles
             throw Failure($"cannot flush {directory}");
     }
 
-    /// <summary>
-    /// Makes restic read recently modified files again, by updating their ctime. A write through a memory mapping, or
-    /// within one clock tick, may have followed the first backup pass without changing a timestamp.
-    /// </summary>
+    /// <summary>Makes restic read recently modified files again, by updating their ctime. A write through a memory
+    /// mapping, or within one clock tick, may have followed the first pass without changing a timestamp.</summary>
     public static void MarkChanged(string directory, DateTimeOffset since, CancellationToken ct)
     {
         var recent = new FileSystemEnumerable<string>(directory, (ref entry) => entry.ToFullPath(), WithoutLinks)

@@ -70,7 +70,6 @@ internal sealed class ClientNamespaces(string dnsTableFile)
         Directory.Exists(_directory) ? Directory.GetFileSystemEntries(_directory, pattern) : [];
 }
 
-/// <param name="Address">the address of the entry that was looked up</param>
 /// <param name="Addresses">all addresses of the namespace: an attached container has one per network</param>
 internal sealed record ClientNamespace(string Path, IPAddress Address, ImmutableArray<IPAddress> Addresses)
 {

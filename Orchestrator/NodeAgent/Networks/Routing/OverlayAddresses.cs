@@ -28,7 +28,6 @@ internal static class OverlayAddresses
     /// <summary>The VNI of the single VXLAN network that connects all routers.</summary>
     internal const int Vxlan = 29550;
 
-    /// <summary>Checks both the default and the fallback address ranges of the veth pair.</summary>
     internal static bool IsDnatTarget(IPAddress address) => UplinkRange.All.Any(range => range.IsDnatTarget(address));
 
     /// <param name="index">an index below <see cref="MaxDnatTargets"/></param>
