@@ -17,7 +17,6 @@ public sealed record AgentOptions
 
     public ImmutableSortedDictionary<string, string> EngineLabels { get; init; } = StringMap.Empty;
 
-    /// <summary>Reserved for the host itself.</summary>
     public NodeResources Reserved { get; init; } = new();
 
     /// <summary>In addition to those that the runtime reports.</summary>
@@ -66,18 +65,14 @@ public sealed record AgentOptions
     /// <summary>Called once when the managers report this node's removal. The agent does not reconnect.</summary>
     public Action NodeRemoved { get; init; } = static () => { };
 
-    /// <summary>Encrypts the agent's state file while autolock is on.</summary>
     public DiskEncryption Encryption { get; init; } = DiskEncryption.None;
 
-    /// <summary>
-    /// Whether the node may follow a CA rotation to these roots yet. A manager waits until its snapshot has them:
-    /// otherwise another manager could not verify its certificates after a restart without a quorum.
-    /// </summary>
+    /// <summary>Whether the node may follow a CA rotation to these roots yet. A manager waits until its snapshot has
+    /// them: otherwise another manager could not verify its certificates after a restart without a quorum.</summary>
     public Func<ImmutableArray<string>, bool> MayTrust { get; init; } = static _ => true;
 
     /// <summary>Stores a renewed identity; called before it is used.</summary>
     public Action<NodeIdentity> SaveIdentity { get; init; } = static _ => { };
 
-    /// <summary>Called when the renewed identity is in use.</summary>
     public Action IdentityChanged { get; init; } = static () => { };
 }

@@ -3,7 +3,6 @@ namespace Orchestrator.Client.Stacks;
 /// <summary>The planner's options, and its only access to the client's files and environment.</summary>
 public sealed record ComposeInput
 {
-    /// <summary>The stack name, which prefixes the names of the stack's objects.</summary>
     public required string Name { get; init; }
 
     /// <summary>Later files override earlier ones. Relative paths start from the first file's folder.</summary>
@@ -18,7 +17,6 @@ public sealed record ComposeInput
     /// <summary><c>COMPOSE_FILE</c> selected the files, so the working directory's <c>.env</c> comes first.</summary>
     public bool IsSelectedByVariable { get; init; }
 
-    /// <summary>The images of services with a <c>build</c> section will be built.</summary>
     public bool Builds { get; init; }
 
     /// <summary>Whether the stack runs an earlier build with this generated <c>name:tag</c>.</summary>
@@ -27,7 +25,6 @@ public sealed record ComposeInput
     /// <summary>The working directory.</summary>
     public required string Folder { get; init; }
 
-    /// <summary>The expansion of <c>~</c>.</summary>
     public required string Home { get; init; }
 
     /// <summary>Reads an environment variable; null if it is not set.</summary>

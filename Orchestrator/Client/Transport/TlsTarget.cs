@@ -19,7 +19,6 @@ internal sealed record TlsTarget(IReadOnlyList<string> Hosts, string CaCertifica
     /// <summary>Called for each request, because tokens are renewed.</summary>
     public Func<CancellationToken, Task<string?>> Token { get; init; } = _ => Task.FromResult<string?>(null);
 
-    /// <summary>Explains how to replace a rejected credential.</summary>
     public string? CredentialHint { get; init; }
 
     /// <summary>A cheap route that succeeds only on a manager with a quorum.</summary>

@@ -2,10 +2,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>
-/// Orders an operation that stops the replicas of a database one by one. The primary waits for the standbys (the other
-/// replicas), so the role moves only once. Pure; one instance for each decision.
-/// </summary>
+/// <summary>Orders an operation that stops the replicas of a database one by one. The primary waits for the standbys
+/// (the other replicas), so the role moves only once. Pure; one instance for each decision.</summary>
 /// <param name="isPending">whether the operation has yet to finish with this standby</param>
 internal sealed class PrimaryLast(StateSnapshot state, Func<ServiceTask, bool> isPending)
 {

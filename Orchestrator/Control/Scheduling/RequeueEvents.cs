@@ -12,10 +12,8 @@ public enum RequeueEvents
     /// <summary>A task ends or leaves its node, or an address or a port is released.</summary>
     TaskEnds = 2,
 
-    /// <summary>A node's capacity changes.</summary>
     Capacity = 4,
 
-    /// <summary>A node's name, labels, address or other attributes change.</summary>
     NodeLabels = 8,
 
     /// <summary>A task is placed or stops being pending, or a service's labels change.</summary>

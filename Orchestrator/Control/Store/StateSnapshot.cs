@@ -30,7 +30,6 @@ public sealed class StateSnapshot
     /// Changes that need a higher version are proposed only after it has risen; see <see cref="Formats"/>.</summary>
     public int Format { get; internal init; } = Formats.Lowest;
 
-    /// <summary>The <see cref="SortedMap{T}"/> of each kind, indexed by table number.</summary>
     internal ImmutableArray<object> Tables { get; init; } = EmptyTables;
 
     public SortedMap<Cluster> Clusters => (SortedMap<Cluster>)Tables[(int)Table.Clusters];
@@ -46,7 +45,6 @@ public sealed class StateSnapshot
 
     public SortedMap<SwarmNetwork> Networks => Visible((SortedMap<SwarmNetwork>)Tables[(int)Table.Networks]);
 
-    /// <summary>The network attachments of standalone containers.</summary>
     public SortedMap<AttachedContainer> Containers =>
         Visible((SortedMap<AttachedContainer>)Tables[(int)Table.Containers]);
 
@@ -146,11 +144,9 @@ public sealed class StateSnapshot
     /// <summary>The routing mesh's network; null if it was removed or never created.</summary>
     public SwarmNetwork? IngressNetwork => Networks.Values.FirstOrDefault(static network => network.Spec.Ingress);
 
-    /// <summary>
-    /// The overlay networks on which the service and its tasks get addresses. Without any in the spec, it is
+    /// <summary>The overlay networks on which the service and its tasks get addresses. Without any in the spec, it is
     /// <c>ingress</c> if the service has ingress ports or a domain, or if the engine's default bridge would connect the
-    /// tasks to another namespace. Empty for tasks that share another task's network.
-    /// </summary>
+    /// tasks to another namespace. Empty for tasks that share another task's network.</summary>
     public ImmutableArray<SwarmNetwork> NetworksOf(ServiceSpec spec)
     {
         var named = spec.Template.Networks;
@@ -186,10 +182,8 @@ public sealed class StateSnapshot
         return revision.Spec;
     }
 
-    /// <summary>
-    /// The stop grace period of the service's tasks; null = <see cref="Defaults.StopGracePeriod"/>. The newest
-    /// revision applies to all tasks, so a longer period also covers the tasks that its own update stops.
-    /// </summary>
+    /// <summary>The stop grace period of the service's tasks; null = <see cref="Defaults.StopGracePeriod"/>. The newest
+    /// revision applies to all tasks, so a longer period also covers the tasks that its own update stops.</summary>
     public TimeSpan? StopGraceOf(ServiceId service) =>
         RevisionsOf(service).LastOrDefault()?.Spec.Template.Container.StopGracePeriod;
 

@@ -43,6 +43,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     public IEnumerable<Change> PinPaths(IReadOnlyList<ServicePaths> services)
     {
+        // A service with failover may start on any node, without its data, so it needs no pin.
         var withoutFailover = services.Where(service => !service.AllowsFailover).ToList();
         var unpinnable = withoutFailover.Where(service => service.NeedsSeveralNodes && !service.Paths.IsEmpty);
         foreach (var service in unpinnable.Where(item => state.Nodes.Count > 1 && IsNew(item)))
@@ -61,6 +62,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     private bool IsNew(ServicePaths service) => state.ServiceNamed(service.Spec.Name) is null;
 
+    /// <summary>Whether the service's stored pin includes a path that this spec mounts.</summary>
     private static bool HasPinForMountedPath(StateSnapshot state, ServiceSpec spec) =>
         HostPathPins.Of(state, spec) is not null;
 
@@ -88,7 +90,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     /// <summary>Whether the service already runs without a pin. It gets none, as its data may be on any node.</summary>
     private bool StaysUnpinned(ServicePaths service)
     {
-        if (NodesWrittenWithoutPin(service.Spec).Skip(1).Any())
+        if (NodesWithUnpinnedData(service.Spec).Skip(1).Any())
             return true; // its data is already on several nodes
         if (state.ServiceNamed(service.Spec.Name)?.Spec is not { } stored)
             return false;
@@ -128,14 +130,16 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     private (List<PlacementRecord> SharingWrites, IEnumerable<PlacementRecord> SharingReads) OtherServicesOnSamePaths(
         ServicePaths service)
     {
-        var ownPaths = PinTo(origin) with { Paths = service.Paths }; // ShareData takes pins, but ignores their nodes
         var stored = HostPathPins.RecordsIn(state, service.Spec.Namespace)
             .Where(record => record.Pin!.IsConfirmed || state.ServiceNamed(record.DisplayName) is not null);
         var byEitherWrites = _newRecords.Values.UnionBy(stored, record => record.Key) // this deployment's records win
             .Where(record => record.Key != service.Key && record.Pin!.Paths.Any(service.Overlaps))
-            .ToLookup(record => HostPathPins.ShareData(ownPaths, record.Pin!));
+            .ToLookup(record => EitherWritesCommonPath(service, record.Pin!));
         return (byEitherWrites[true].ToList(), byEitherWrites[false]);
     }
+
+    private static bool EitherWritesCommonPath(ServicePaths service, HostPathPin other) =>
+        HostPathPins.ShareData(other with { Paths = service.Paths }, other);
 
     private void AddWarnings(ServicePaths service, HostPathPin pin, List<PlacementRecord> sharingWrites)
     {
@@ -181,13 +185,14 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             .OrderBy(node => node.Id != origin.Id),
     ];
 
-    /// <summary>Pins to the nodes that have the service's local volumes, or its writes to unpinned paths.</summary>
+    /// <summary>Candidate pins: the nodes that have the service's volumes, or its data from unpinned runs.</summary>
     private IEnumerable<HostPathPin> PinsToDataOf(ServicePaths service) => service.LocalVolumeNames
-        .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(pair => pair.Value.IsBound)
+        .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(pair => pair.Value.IsBound) // node-local
         .Select(pair => state.Node(pair.Value.NodeId)).OfType<Node>()
-        .Concat(NodesWrittenWithoutPin(service.Spec)).Select(PinTo);
+        .Concat(NodesWithUnpinnedData(service.Spec)).Select(PinTo);
 
-    private IEnumerable<Node> NodesWrittenWithoutPin(ServiceSpec spec)
+    /// <summary>The nodes where the service last ran with a writable host path, but without a confirmed pin.</summary>
+    private IEnumerable<Node> NodesWithUnpinnedData(ServiceSpec spec)
     {
         var writes = HostPathPins.HostPathsOf(state.ServiceNamed(spec.Name)?.Spec ?? spec)
             .Any(path => path.IsWritable && MountSources.MayContainData(path.Source));

@@ -8,7 +8,6 @@ public static class PrivateImages
 {
     /// <param name="ns">the namespace's name as users see it, also for the default namespace</param>
     /// <param name="image">without a digest</param>
-    /// <returns><c>name:tag</c></returns>
     public static string NameOf(string ns, string image)
     {
         var names = ImageName.NamesOf(image);
@@ -35,6 +34,5 @@ public static class PrivateImages
     public static bool MayReuseLayers(string image, params IEnumerable<string> names) => OwnerOf(image) is not { } owner
         || names.Any(name => !name.StartsWith('<') && (OwnerOf(name) ?? owner) == owner);
 
-    /// <summary>The canonical form of an image's name, without tag and digest.</summary>
     public static string RepositoryOf(string image) => ImageName.NamesOf(image)[0];
 }

@@ -3,11 +3,9 @@ using System.Security.Cryptography;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>
-/// References to images that were pushed to the nodes instead of a registry: <c>app:1@sha256:…</c>. The digest is that
-/// of the image's configuration, with its last 16 digits replaced by a marker. The reference alone therefore identifies
-/// a pushed image, and survives every client that copies or pins the image of a service.
-/// </summary>
+/// <summary>References to images that were pushed to the nodes instead of a registry: <c>app:1@sha256:…</c>. The digest
+/// is that of the image's configuration, with its last 16 digits replaced by a marker. The reference alone therefore
+/// identifies a pushed image, and survives every client that copies or pins the image of a service.</summary>
 public static class PushedReference
 {
     private const string Algorithm = "sha256:";

@@ -2,10 +2,8 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Executable.DaemonHost;
 
-/// <summary>
-/// Returns memory to the kernel while the process has little to do. The garbage collector sizes the heap for
-/// throughput and runs only on allocation, so a process would keep what its busiest minute needed.
-/// </summary>
+/// <summary>Returns memory to the kernel while the process has little to do. The garbage collector sizes the heap for
+/// throughput and runs only on allocation, so a process would keep what its busiest minute needed.</summary>
 internal static class IdleMemory
 {
     /// <summary>Bytes allocated per period. A rolling update in a small cluster stays below this limit.</summary>
@@ -25,10 +23,8 @@ internal static class IdleMemory
     /// <summary>Bounds on how many bytes must be allocated before memory is returned again.</summary>
     private const long MinGarbage = 3 << 20, MaxGarbage = 24 << 20;
 
-    /// <summary>
-    /// glibc allows eight malloc arenas per core. Work moves between the pool's threads, so each arena would slowly
-    /// grow to the peak use. Call this before the pool starts them.
-    /// </summary>
+    /// <summary>glibc allows eight malloc arenas per core. Work moves between the pool's threads, so each arena would
+    /// slowly grow to the peak use. Call this before the pool starts them.</summary>
     public static void LimitMallocArenas()
     {
         const int ArenaMax = -8; // from malloc.h
@@ -58,7 +54,6 @@ internal static class IdleMemory
     }
 
     /// <param name="before">bytes allocated until the period began</param>
-    /// <param name="now">bytes allocated until now</param>
     /// <param name="collected">bytes allocated until memory was last returned</param>
     /// <param name="heap">bytes that survived the last collection of any generation</param>
     internal static bool ShouldCollect(long before, long now, long collected, long heap, long lightLoad) =>

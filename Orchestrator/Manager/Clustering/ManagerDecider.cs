@@ -5,12 +5,10 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Manager.Clustering;
 
 /// <summary>Reconciles the Raft membership: one voter for each node with the manager role, and no others.</summary>
-/// <remarks>
-/// No step may leave fewer reachable voters than the new quorum. Such a step waits until unreachable voters return or
-/// are removed. Even a forced demotion waits, because Raft could not commit the removal; forcing only changes the
-/// desired role. Removing an unreachable voter never reduces fault tolerance. An unreachable learner does not affect
-/// the quorum, so it stays until its node is demoted or removed, or rejoins as another member.
-/// </remarks>
+/// <remarks>No step may leave fewer reachable voters than the new quorum. Such a step waits until unreachable voters
+/// return or are removed. Even a forced demotion waits, because Raft could not commit the removal; forcing only changes
+/// the desired role. Removing an unreachable voter never reduces fault tolerance. An unreachable learner does not
+/// affect the quorum, so it stays until its node is demoted or removed, or rejoins as another member.</remarks>
 internal static class ManagerDecider
 {
     private const string NoLongerManager = "its node is no longer a manager";
@@ -94,7 +92,6 @@ internal sealed record ManagerView
         Membership.Members.All(member => member.IsVoter && IsDesired(member) && !OtherMembersOfNode(member).Any())
         && Nodes.Values.Count(node => node.Spec.Role == NodeRole.Manager) == Membership.Voters();
 
-    /// <summary>Other members of the same node, which exist after it lost its disk and rejoined.</summary>
     public IEnumerable<Member> OtherMembersOfNode(Member member) =>
         Membership.Members.Where(other => other.Node == member.Node && other.Id != member.Id);
 

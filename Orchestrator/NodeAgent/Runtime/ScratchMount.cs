@@ -17,6 +17,5 @@ public sealed record ScratchMount(string Directory, string StagingPath, string T
     /// <summary>The group that owns the volume, which then has the setgid bit.</summary>
     public int? Group { get; init; }
 
-    /// <summary>The path that an engine mounts.</summary>
     public string Source => Subpath.Length == 0 ? Directory : StagingPath;
 }

@@ -8,7 +8,6 @@ public abstract record Message(MemberId From, MemberId To, ulong Term)
     public bool IsAllowedAfterRemoval() => this is AppendReply or TimeoutNow;
 
     /// <summary>Checks whether the receiver would grant a vote. The reply is not binding.</summary>
-    /// <param name="Last">end of the candidate's log</param>
     internal sealed record PreVote(MemberId From, MemberId To, ulong Term, LogPosition Last) : Message(From, To, Term);
 
     internal sealed record PreVoteReply(MemberId From, MemberId To, ulong Term, bool Granted) : Message(From, To, Term);
@@ -44,14 +43,12 @@ public abstract record Message(MemberId From, MemberId To, ulong Term)
     }
 
     /// <summary>InstallSnapshot: one chunk, for a member whose next entry has been compacted.</summary>
-    /// <param name="Position">the last entry that the snapshot includes</param>
     /// <param name="Offset">the chunk's offset in bytes</param>
     /// <param name="Total">bytes of the whole snapshot</param>
     internal sealed record SnapshotChunk(
         MemberId From, MemberId To, ulong Term, LogPosition Position, long Offset, long Total,
         ReadOnlyMemory<byte> Bytes) : Message(From, To, Term)
     {
-        /// <summary>The members as of <see cref="Position"/>.</summary>
         public required Membership Membership { get; init; }
 
         public bool IsLast => Offset + Bytes.Length == Total;
@@ -70,11 +67,9 @@ public abstract record Message(MemberId From, MemberId To, ulong Term)
     internal sealed record Forward(MemberId From, MemberId To, ulong Term, ReadOnlyMemory<byte> Command)
         : Message(From, To, Term)
     {
-        /// <summary>Chosen by the sender to correlate a <see cref="ForwardRejected"/>.</summary>
         public ulong RequestId { get; init; }
     }
 
-    /// <summary>The command was rejected and is not in the log.</summary>
     internal sealed record ForwardRejected(
         MemberId From, MemberId To, ulong Term, ulong RequestId, ProposeResult Reason) : Message(From, To, Term);
 
@@ -93,16 +88,12 @@ internal enum ProposeResult
     /// <summary>Appended to the leader's log. It takes effect only once committed.</summary>
     Accepted = 0,
 
-    /// <summary>This member is not the leader and knows of none.</summary>
     NoLeader = 1,
 
-    /// <summary>More than <see cref="RaftOptions.MaxEntryBytes"/>.</summary>
     TooLarge = 2,
 
-    /// <summary>Too many bytes wait for a quorum.</summary>
     Overloaded = 3,
 
-    /// <summary>A leadership transfer is in progress; retry.</summary>
     Transferring = 4,
 
     /// <summary>Membership only: another change is pending, or no entry of the leader's term is committed.</summary>

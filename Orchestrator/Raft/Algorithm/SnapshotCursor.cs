@@ -1,7 +1,6 @@
 namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>The progress of a snapshot transfer to one peer.</summary>
-/// <param name="Position">identifies the snapshot</param>
 /// <param name="Offset">bytes that the peer has received</param>
 /// <param name="Awaits">the event that must occur before the next chunk is sent</param>
 internal readonly record struct SnapshotCursor(LogPosition Position, long Offset, SnapshotAwaits Awaits)
@@ -14,7 +13,6 @@ internal enum SnapshotAwaits
 {
     Nothing,
 
-    /// <summary>The leader is reading a chunk from disk.</summary>
     Read,
 
     /// <summary>A chunk is in flight, or the peer is writing it.</summary>

@@ -10,7 +10,6 @@ public sealed class LogException(LogFailure failure, string message, Exception? 
 
 public enum LogFailure
 {
-    /// <summary>Another process has locked the directory.</summary>
     InUse,
 
     NewerVersion,
@@ -27,10 +26,8 @@ public enum LogFailure
 
     DiskFull,
 
-    /// <summary>A write, rename, delete or read failed.</summary>
     InputOutput,
 
-    /// <summary>fsync or fdatasync failed.</summary>
     FlushFailed,
 
     /// <summary>A disk operation timed out while the node was stopping.</summary>

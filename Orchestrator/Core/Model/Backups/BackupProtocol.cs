@@ -44,7 +44,6 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>Sent instead of <see cref="Forget"/> by managers older than 0.4.</summary>
     [Key(9)] public BackupRetention Retention { get; init; } = new();
 
-    /// <summary>restic is stopped when it makes no progress for this long.</summary>
     [Key(10)] public TimeSpan StallLimit { get; init; }
 
     /// <summary>The IDs for <c>restic forget</c>. The agent needs <see cref="AgentCapabilities.DataSafety"/>.</summary>
@@ -60,7 +59,6 @@ public sealed record ResticStreamRequest : StreamRequest
     /// compares the files' total size with it instead. 0 for no limit.</summary>
     [Key(13)] public long MinDumpBytes { get; init; }
 
-    /// <summary>The volume whose files <see cref="ResticOperation.CopyVolume"/> reads.</summary>
     [Key(14)] public VolumeReference? Source { get; init; }
 
     /// <summary>The part of the data that <see cref="ResticOperation.Verify"/> reads, as <c>N/TOTAL</c>.</summary>
@@ -72,7 +70,6 @@ public sealed record ResticStreamRequest : StreamRequest
 
 public enum ResticOperation
 {
-    /// <summary>Only checks that a supported version of restic is installed.</summary>
     Check = 0,
 
     List = 1,
@@ -174,7 +171,6 @@ public sealed record ResticResult
     /// <summary>The backup failed because the data appears to have been wiped. No snapshot was created.</summary>
     [Key(9)] public bool IsEmptied { get; init; }
 
-    /// <summary>Informational text for the user, such as a dump command's standard error.</summary>
     [Key(10)] public string Note { get; init; } = "";
 }
 
@@ -184,7 +180,6 @@ public sealed record ResticSnapshot
     /// <summary>A listing omits any further tags. This is enough to name each volume of a consistency group.</summary>
     public const int MaxTags = 128;
 
-    /// <summary>The tag of every snapshot that swarmnet creates.</summary>
     public const string Tag = "swarmnet";
 
     /// <summary>The node adds this tag if the volume contains only directories.</summary>

@@ -113,7 +113,6 @@ public sealed record UpdateStatus
     /// <summary>The number of canary tasks, after which the update waits for promotion; 0 = no canary.</summary>
     [Key(6)] public int Canary { get; init; }
 
-    /// <summary>The update is paused because new tasks failed.</summary>
     [Key(7)] public bool HasFailed { get; init; }
 
     /// <summary>None while a manager may run version 0.4 or earlier, so use <see cref="Reason"/> instead.</summary>
@@ -124,7 +123,6 @@ public sealed record UpdateStatus
 
     public UpdateReason Reason => StoredReason == UpdateReason.None ? LegacyMessages.ReasonOf(this) : StoredReason;
 
-    /// <summary>Tasks are being replaced, or will be.</summary>
     public bool IsInProgress => State is UpdateState.Updating or UpdateState.RollbackStarted;
 
     /// <summary>No further task is replaced until the update is resumed or rolled back.</summary>
@@ -139,10 +137,8 @@ public enum UpdateReason
 {
     None = 0,
 
-    /// <summary>A user has requested the rollback.</summary>
     Requested = 1,
 
-    /// <summary>The canary analysis has no result yet.</summary>
     CanaryAnalysis = 2,
 
     CanaryPromoted = 3,

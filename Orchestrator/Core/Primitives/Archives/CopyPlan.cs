@@ -9,7 +9,6 @@ public enum PathKind
     Directory,
     Link,
 
-    /// <summary>A device, socket or named pipe.</summary>
     Special,
 }
 

@@ -12,10 +12,9 @@ internal static class SingleReplicas
         && state.ReplicasOf(service) <= 1 && service.Spec.Labels.ContainsKey(StackLabels.Namespace)
         && !service.Spec.Labels.ContainsKey(WorkloadLabels.Origin);
 
-    /// <summary>
-    /// The task that DNS returns while no task is ready: members of a clustered application may become healthy only
-    /// after their peers have reached them. Null if the service has a readiness probe, which must withhold traffic.
-    /// </summary>
+    /// <summary>The task that DNS returns while no task is ready: members of a clustered application may become healthy
+    /// only after their peers have reached them. Null if the service has a readiness probe, which must withhold
+    /// traffic.</summary>
     public static TaskId? StartingTaskOf(StateSnapshot state, Service service)
     {
         if (!IsSingle(state, service) || ProbeOptions.DelaysReadiness(service.Spec.Labels))

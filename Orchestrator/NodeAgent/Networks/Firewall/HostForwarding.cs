@@ -4,10 +4,8 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 
 /// <summary>Enables IP forwarding without turning the host into a router: a filter is installed first. An address
 /// family for which the host already forwards packets is left unchanged.</summary>
-/// <remarks>
-/// The nftables filter is saved in a file on tmpfs, which lasts until a reboot, like the sysctl. The file tells a
-/// restarted daemon that swarmnet enabled forwarding, not the host's administrator.
-/// </remarks>
+/// <remarks>The nftables filter is saved in a file on tmpfs, which lasts until a reboot, like the sysctl. The file
+/// tells a restarted daemon that swarmnet enabled forwarding, not the host's administrator.</remarks>
 internal sealed class HostForwarding(NetworkTools tools, NodeNetworkSettings settings)
 {
     private const string Table = "swarmnet_forward";
@@ -116,7 +114,6 @@ internal sealed class HostForwarding(NetworkTools tools, NodeNetworkSettings set
         (await tools.RunAsync(settings.HostNetns, ["sh", "-c", $"cd /proc/sys/net || exit 1\n{script}"], "", ct))
             .Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
 
-    /// <param name="Name">the family's name in nftables</param>
     /// <param name="DeviceSysctl">enables forwarding for one device while <paramref name="Sysctl"/> is 0</param>
     private sealed record Family(string Name, int Version, string Sysctl, string DeviceSysctl);
 }

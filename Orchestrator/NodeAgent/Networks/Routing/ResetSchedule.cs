@@ -28,7 +28,6 @@ internal sealed class ResetSchedule(TimeSpan delay)
     /// <param name="flows">the open connections to track; any others are dropped from the schedule</param>
     /// <param name="willReset">whether the connection is known to be dead, so that the firewall resets it</param>
     /// <param name="now">the time of a monotonic clock</param>
-    /// <returns>the connections whose clients to challenge now</returns>
     internal List<Flow> Advance(IEnumerable<Flow> flows, Func<Flow, bool> willReset, TimeSpan now)
     {
         var before = _entries;

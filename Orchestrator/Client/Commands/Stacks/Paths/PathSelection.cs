@@ -15,15 +15,14 @@ internal sealed record ProjectMount(string Name, PlannedService Service, Contain
 }
 
 /// <summary>Decides which project paths stay bind mounts on the nodes, and which are converted to a volume or to an
-/// upload (a secret that holds the local files). For each path, the first matching rule applies:
-/// 1. A path that is already converted, or lies inside a mounted volume, is converted, so that its data stays in use.
-/// 2. A path that was deployed as a bind mount stays one, for the same reason.
-/// 3. A new path stays a bind mount if its files are expected on the nodes.
-/// 4. A path that contains or lies inside a bind mount stays one too, because both must show the same files.
-/// 5. Any other path is converted.</summary>
+/// upload (a secret that holds the local files). It collects the bind paths in steps:
+/// 1. Start with the paths that were deployed as bind mounts, so that their data stays in use.
+/// 2. Add each new path whose files are expected on the nodes.
+/// 3. Add each path that contains or lies inside a bind path, because both must show the same files.
+/// 4. Convert the paths that overlap no bind path. An already converted path stays so, to keep its data.</summary>
 internal static class PathSelection
 {
-    /// <param name="earlier">the bind mounts of earlier deployments</param>
+    /// <param name="earlier">the bind-mounted paths of earlier deployments, each with its service</param>
     /// <returns>the mounts to convert</returns>
     public static async Task<List<ProjectMount>> ChooseAsync(
         Invocation cli, StackPlan plan, DeployedPaths deployed, IEnumerable<BoundPathDto> earlier, CancellationToken ct)
@@ -34,10 +33,11 @@ internal static class PathSelection
         var hasLocalFiles = cli.Context.PathExists(plan.Folder); // false in the web UI
         var bindsNewPaths = !hasLocalFiles || (isCliOnNode && mayBind && !deployed.HasUploadsOrVolumes);
         var pathsWithVolume = deployed.OverlappingVolumePaths([.. mounts.Select(mount => mount.Name)]);
-        var bindPaths = ExistingBindPaths(plan, mounts, deployed, earlier); // rule 2
-        foreach (var mount in mounts) // rule 3
+        var bindPaths = ExistingBindPaths(plan, mounts, deployed, earlier); // step 1
+        foreach (var mount in mounts) // step 2
         {
-            var isKnownPath = deployed.IsInUse(mount.Name) || bindPaths.Contains(mount.Name)
+            var hasMountedUploadOrVolume = deployed.IsInUse(mount.Name);
+            var isKnownPath = hasMountedUploadOrVolume || bindPaths.Contains(mount.Name)
                 || pathsWithVolume.Exists(path => PathNames.Overlap(path, mount.Name)); // even an unmounted volume
             if (isKnownPath)
                 continue;
@@ -50,21 +50,20 @@ internal static class PathSelection
                 bindPaths.Add(mount.Name);
             }
         }
-        // Rule 4 needs two passes: a bind mount of ./a/b forces one of its parent ./a, which then forces one of ./a/c.
-        bindPaths.UnionWith(mounts.FindAll(StaysBindMount).Select(mount => mount.Name));
-        return mounts.FindAll(mount => !StaysBindMount(mount));
+        // Step 3: a bind mount of ./a/b adds its parent ./a. Step 4 then leaves ./a/c a bind mount too.
+        var overlapping = mounts.FindAll(mount => OverlapsBindPath(mount) && !IsAlreadyConverted(mount.Name));
+        bindPaths.UnionWith(overlapping.Select(mount => mount.Name));
+        return mounts.FindAll(mount => !OverlapsBindPath(mount) || IsAlreadyConverted(mount.Name)); // step 4
 
-        bool StaysBindMount(ProjectMount mount) => bindPaths.Any(path => PathNames.Overlap(path, mount.Name))
-            && !IsAlreadyConverted(mount.Name, deployed, pathsWithVolume); // rule 1
+        bool OverlapsBindPath(ProjectMount mount) => bindPaths.Any(path => PathNames.Overlap(path, mount.Name));
+
+        // A deployed service mounts the path's upload or volume, or the volume of a parent.
+        bool IsAlreadyConverted(string path) => deployed.IsInUse(path)
+            || pathsWithVolume.Exists(root => PathNames.RelativePath(root, path) is not null && deployed.IsInUse(root));
     }
 
-    /// <summary>Whether a deployed service mounts the path's upload or volume, or the volume of a parent.</summary>
-    private static bool IsAlreadyConverted(string path, DeployedPaths deployed, List<string> pathsWithVolume) =>
-        deployed.IsInUse(path)
-        || pathsWithVolume.Exists(root => PathNames.RelativePath(root, path) is not null && deployed.IsInUse(root));
-
-    /// <summary>Whether a removed service of the same name may have written to this path on a node. A path that looks
-    /// like configuration files is assumed to hold no data.</summary>
+    /// <summary>Whether a removed service of the same name had writable bind mounts, and so may have left data at this
+    /// path on a node. A path that looks like configuration files is assumed to hold no data.</summary>
     private static bool MayHaveOldData(Invocation cli, StackPlan plan, DeployedPaths deployed, ProjectMount mount) =>
         !mount.Mount.ReadOnly && deployed.Bindings.RemovedWriters.Contains(mount.Service.Spec.Name)
         && !PathUploads.IsConfiguration(plan, [mount], LocalTree.Read(cli.Context, mount.Source, []));

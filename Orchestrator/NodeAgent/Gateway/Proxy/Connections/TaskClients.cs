@@ -6,10 +6,9 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 /// <param name="Node">the node address that the task dialled</param>
 internal sealed record TaskOrigin(IPAddress Address, IPAddress Node);
 
-/// <summary>
-/// Applies a domain's IP allow-list to gateway clients. Overlay networks use the same private ranges as offices and
-/// VPNs, so a local task could match the list by accident. Connections from tasks therefore get extra checks. Pure.
-/// </summary>
+/// <summary>Applies a domain's IP allow-list to gateway clients. Overlay networks use the same private ranges as
+/// offices and VPNs, so a local task could match the list by accident. Connections from tasks therefore get extra
+/// checks. Pure.</summary>
 internal sealed class TaskClients(ImmutableArray<ProxyNetwork> networks)
 {
     private readonly (AddressRanges Subnets, ProxyNetwork Network)[] _networks =

@@ -1,0 +1,129 @@
+using Orchestrator.NodeAgent.Pods;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+public abstract record Step
+{
+    private Step()
+    {
+    }
+
+    /// <summary>A runtime call. It may be queued by the concurrency limit, and may fail.</summary>
+    public abstract record Call : Step;
+
+    /// <summary>Create the container without starting it.</summary>
+    public sealed record Prepare : Call;
+
+    public sealed record Start(string ContainerId) : Call;
+
+    /// <param name="Unhealthy">the stop is due to a failed health check, not to the desired state</param>
+    /// <remarks>Stops all containers of a pod, as <see cref="Remove"/> deletes them all.</remarks>
+    public sealed record Stop(string ContainerId, TimeSpan Grace, bool Unhealthy) : Call
+    {
+        /// <inheritdoc cref="PodRecord.FinalStatus"/>
+        public TaskStatus? FinalStatus { get; init; }
+    }
+
+    /// <summary>Kill and delete the container.</summary>
+    public sealed record Remove(string ContainerId) : Call;
+
+    public sealed record Inspect(string ContainerId) : Call;
+
+    /// <summary>The agent's own port check, which tests whether a running container is listening.</summary>
+    /// <param name="Ports">TCP ports in its own network</param>
+    public sealed record Probe(ContainerObservation Container, ImmutableArray<uint> Ports, DateTimeOffset At) : Call
+    {
+        public bool AnyPortSuffices { get; init; }
+    }
+
+    /// <summary>One poll of a <see cref="ConnectionDrain"/>: checks for inbound connections, and closes none.</summary>
+    /// <param name="OnlyUnread">count only unaccepted or unread connections; others may stay idle forever</param>
+    public sealed record Drain(ContainerObservation Container, DateTimeOffset At, bool OnlyUnread) : Call
+    {
+        /// <summary>Count only the HTTP requests that came through a proxy.</summary>
+        public bool OnlyProxied { get; init; }
+
+        /// <summary>Count requests that came through a proxy, although their connections look idle.</summary>
+        public bool WaitsForProxies { get; init; }
+
+        /// <summary>Unless it is empty, only the proxied requests from these remote addresses count.</summary>
+        public ImmutableArray<string> OnlyPeers { get; init; } = [];
+
+        public ImmutableArray<string> ExceptPeers { get; init; } = [];
+    }
+
+    /// <summary>Find the container whose id is not known, if there is one.</summary>
+    public sealed record Locate : Call;
+
+    /// <summary>Adopt this status and report it to the managers. Each property that is not null replaces the property
+    /// of the same name in the <see cref="TaskRecord"/>.</summary>
+    public sealed record Report(TaskStatus Status) : Step
+    {
+        public DateTimeOffset? RestartAt { get; init; }
+
+        public int? ShortRuns { get; init; } // consecutive early exits, for the restart backoff
+
+        public LongRequests? LongRequests { get; init; }
+
+        public DateTimeOffset? DrainingSince { get; init; }
+    }
+
+    /// <summary>Wait for an event, or until the given time.</summary>
+    public sealed record Wait(DateTimeOffset? Until) : Step
+    {
+        /// <summary>The runtime is responsive, so a container event ends the wait with an inspection.</summary>
+        public bool IsWatching { get; init; }
+    }
+
+    public sealed record Forget : Step;
+}
+
+/// <summary>The last observation of a task's container.</summary>
+public abstract record InspectResult
+{
+    private InspectResult()
+    {
+    }
+
+    /// <summary>The container has not been inspected since it may have changed.</summary>
+    public static InspectResult Unknown { get; } = new NotInspected();
+
+    public static InspectResult Absent { get; } = new None();
+
+    /// <summary>The other containers of a pod; null unless they were inspected together with the main one.</summary>
+    public ImmutableArray<ContainerObservation>? PodContainers { get; init; }
+
+    public bool AnyRunning => this is Present { Container.State: ContainerState.Running }
+        || (PodContainers is { } others && others.Any(container => container.State == ContainerState.Running));
+
+    public static InspectResult Of(ContainerObservation? container) =>
+        container is null ? Absent : new Present(container);
+
+    /// <param name="listed">a possibly stale list entry; a difference calls for an inspection</param>
+    public bool DiffersFrom(ContainerObservation? listed) => this switch
+    {
+        Present { Container: var known } => listed is null
+            || known.State != listed.State
+            || known.Health != listed.Health
+            || (listed.Pid != 0 && known.Pid != listed.Pid), // an engine lists no process ids
+        None => listed is not null,
+        _ => false, // the runner inspects it anyway
+    };
+
+    public sealed record Present(ContainerObservation Container) : InspectResult
+    {
+        /// <summary>The time of the last port check or connection check; null if there was none.</summary>
+        public DateTimeOffset? ProbedAt { get; init; }
+
+        /// <summary>That check's result: the container is listening or, while it drains, has connections.</summary>
+        public bool IsActive { get; init; }
+
+        /// <summary>The remote addresses of the proxied requests that the last connection check has found.</summary>
+        public ImmutableArray<string> Requests { get; init; } = [];
+    }
+
+    public sealed record NotInspected : InspectResult;
+
+    public sealed record None : InspectResult;
+}
