@@ -3,19 +3,15 @@ using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Traffic;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
-using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Services;
 
 /// <summary>Maintains a service's revision history. Every change of the spec adds a revision. The template revision is
 /// the one that up-to-date tasks run, like a Deployment's current ReplicaSet.</summary>
-/// <remarks>There are two rollback targets. A manual rollback returns to <see cref="Service.PreviousRevision"/>. The
-/// automatic rollback of a failed update returns to <see cref="UpdateStatus.From"/>. A test of <c>state.Format</c> is a
-/// feature gate: it leaves a field unset until all managers can store it. Current clusters pass every gate.</remarks>
+/// <remarks>A manual rollback returns to <see cref="Service.PreviousRevision"/>. The automatic rollback of a failed
+/// update returns to <see cref="UpdateStatus.From"/>.</remarks>
 public static class Revisions
 {
     public const string InProgress = "update in progress";
@@ -47,71 +43,13 @@ public static class Revisions
         var revision = NewRevision(old.Id, old.Revision + 1, next.Spec, ObjectMeta.New(now));
         var equivalent = TemplateIdentity.Find(state, old.Id, next.Spec); // a revision with the same task template
         var templateRevision = equivalent?.Number ?? revision.Number;
-        var continuesUpdate = ContinuesUpdate(old, next, templateRevision, isDeployment);
-        var continuedStatus = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
-        var replacesNoTask = updateState == UpdateState.Updating && templateRevision == old.TemplateRevision;
-        var keepsManualTarget = continuesUpdate || KeepsManualTarget(state, old, replacesNoTask);
-        var previousAuth = keepsManualTarget ? old.PreviousRegistryAuth : old.RegistryAuth;
-        yield return Change.Update(next with
-        {
-            Meta = old.Meta.Touched(now),
-            Revision = revision.Number,
-            TemplateRevision = templateRevision,
-            PreviousRevision = keepsManualTarget ? old.PreviousRevision : old.Revision,
-            PreviousRegistryAuth = state.Format < Formats.Images ? "" : previousAuth,
-            Job = JobRuns.AfterUpdate(old, next.Spec, templateRevision, now),
-            // The tasks, such as a migration, that the update waits for. A new template discards them.
-            AwaitedTasks = templateRevision == old.TemplateRevision ? old.AwaitedTasks : [],
-            // The routes whose maintenance page a user turned on, as opposed to a deployment or a rollback.
-            ManualMaintenance = state.Format < Formats.Version05
-                ? []
-                : MaintenancePages.ManualAfter(old, next.Spec, updateState == UpdateState.Updating && !isDeployment),
-            UpdateStatus = continuesUpdate
-                ? continuedStatus
-                : StatusOfNewUpdate(state, old, next, templateRevision, updateState, message, now),
-        });
+        var transition = new ServiceTransition(state, old, next, templateRevision, updateState, isDeployment, now);
+        yield return Change.Update(transition.Apply(revision.Number, message));
         yield return Change.Create(revision);
         if (equivalent is not null)
             yield return Change.Precondition(equivalent);
         foreach (var precondition in PreconditionsOnReferences(state, next.Spec))
             yield return precondition;
-    }
-
-    /// <summary>Whether the change, such as scaling, joins an unfinished update instead of starting one.</summary>
-    private static bool ContinuesUpdate(Service old, Service next, ulong templateRevision, bool isDeployment)
-    {
-        var isUnfinished = old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsInProgress: true });
-        if (!isUnfinished || templateRevision != old.TemplateRevision)
-            return false;
-        if (isDeployment || CanaryAnalysis.Applies(old)) // a new update would promote the canary
-            return true;
-        // Resubmitting the unchanged spec starts a new update, which is how users get a paused one going again.
-        // Restrictions are derived from the caller's permissions, so they do not count as a change.
-        return !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions });
-    }
-
-    /// <summary>Resumes a failed update and resets its failures. A canary stage restarts its analysis.</summary>
-    private static UpdateStatus? Resumed(UpdateStatus? status, DateTimeOffset now) => status switch
-    {
-        { State: UpdateState.Paused, HasFailed: true } or { State: UpdateState.RollbackPaused } =>
-            status.WithMessage(InProgress) with { State = UpdateState.Updating, StartedAt = now, HasFailed = false },
-        _ => status,
-    };
-
-    private static UpdateStatus? StatusOfNewUpdate(
-        StateSnapshot state, Service old, Service next, ulong templateRevision, UpdateState updateState, string message,
-        DateTimeOffset now)
-    {
-        if (old.Spec.Mode.IsJob || (updateState == UpdateState.Updating && state.Format < Formats.UpdateProgress))
-            return null;
-        var reason = updateState == UpdateState.RollbackStarted ? UpdateReason.Requested : UpdateReason.None;
-        var initial = InitialStatus(state, old, templateRevision, updateState, message, now, reason);
-        if (updateState != UpdateState.Updating || state.Format < Formats.Lifecycle)
-            return initial;
-        if (templateRevision != old.TemplateRevision)
-            return initial with { Canary = ServiceOptions.UpdateCanary.Of(next.Spec) };
-        var hasOutdatedReplicas = initial.Slots > 0;
-        return hasOutdatedReplicas ? initial : null; // as in Docker, scaling is not an update
     }
 
     public static UpdateStatus InitialStatus(
@@ -120,18 +58,25 @@ public static class Revisions
     {
         var status = FormatRules.ToStore(
             new UpdateStatus { State = updateState, StartedAt = now }.WithMessage(message, reason), state.Format);
-        if (state.Format < Formats.Lifecycle)
+        if (state.Format < Formats.Lifecycle) // older managers cannot store the fields below
             return status;
-        // An unfinished update's template is unproven, so it does not become the automatic rollback target.
-        var isUnfinished = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
-        var repeatsRollback = templateRevision == service.TemplateRevision
-            && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackPaused };
-        var keepsAutomaticTarget = updateState == UpdateState.Updating ? isUnfinished : repeatsRollback;
         return status with
         {
-            From = (keepsAutomaticTarget ? service.UpdateStatus!.From : null) ?? service.TemplateRevision,
+            From = AutomaticRollbackTarget(service, templateRevision, isUpdate: updateState == UpdateState.Updating),
             Slots = CountOutdatedSlots(state, service, templateRevision),
         };
+    }
+
+    /// <summary>Normally the current template revision. An update that supersedes an unfinished one inherits its
+    /// target, because the current template is unproven. A repeated rollback also keeps its target.</summary>
+    private static ulong AutomaticRollbackTarget(Service service, ulong templateRevision, bool isUpdate)
+    {
+        if (service.UpdateStatus is not { From: { } existingTarget } existing)
+            return service.TemplateRevision;
+        var supersedesUpdate = isUpdate && existing.State is UpdateState.Updating or UpdateState.Paused;
+        var repeatsRollback = !isUpdate && templateRevision == service.TemplateRevision
+            && existing.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
+        return supersedesUpdate || repeatsRollback ? existingTarget : service.TemplateRevision;
     }
 
     /// <summary>Also counts replicas with no task yet: a concurrent write may give them the old template.</summary>
@@ -144,16 +89,6 @@ public static class Revisions
             return outdated;
         return outdated + Math.Max(0, int.CreateSaturating(state.ReplicasOf(service)) - slots.Count);
     }
-
-    /// <summary>A paused update never becomes the manual rollback target. A change that replaces no task, such as
-    /// scaling, keeps a target with another task template, so that the user can still undo the last rollout.</summary>
-    private static bool KeepsManualTarget(StateSnapshot state, Service old, bool replacesNoTask) =>
-        old.UpdateStatus is { State: UpdateState.Paused, From: not null }
-        || (replacesNoTask && ManualTargetHasOtherTemplate(state, old));
-
-    private static bool ManualTargetHasOtherTemplate(StateSnapshot state, Service service) =>
-        service.PreviousRevision is { } number && state.Revision(service.Id, number) is { } before
-        && TemplateIdentity.Find(state, service.Id, before.Spec)?.Number != service.TemplateRevision;
 
     /// <summary>Whether the service's task template was rolled back because its update failed or was aborted.</summary>
     public static bool WasRolledBack(Service service) => service is

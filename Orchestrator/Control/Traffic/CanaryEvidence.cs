@@ -24,10 +24,8 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     /// from load balancing and gets few requests, so its failures would barely change the total.</summary>
     internal CanarySample SinceSuccess { get; init; }
 
-    /// <summary>The canary tasks that failed and were restarted.</summary>
     public ImmutableHashSet<TaskId> Crashed { get; init; } = [];
 
-    /// <summary>Nodes that did not respond to the last poll.</summary>
     public int MissingNodes { get; init; }
 
     /// <summary>The end of the warm-up. Only intervals between polls that start at or after it are counted.</summary>
@@ -37,7 +35,6 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     private ImmutableDictionary<NodeId, NodeTotals> Totals { get; init; } =
         ImmutableDictionary<NodeId, NodeTotals>.Empty;
 
-    /// <summary>Adds the attempts since the previous poll.</summary>
     /// <param name="poll">one report for each node that is not down</param>
     public CanaryEvidence With(
         StateSnapshot state, Service service, IReadOnlyDictionary<NodeId, NodeTraffic> poll, DateTimeOffset pollStart)

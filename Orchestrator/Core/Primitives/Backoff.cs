@@ -1,14 +1,12 @@
 namespace Orchestrator.Core.Primitives;
 
 /// <summary>Exponential delays with jitter, as a pure function of the attempt and a random number.</summary>
-/// <param name="First">the delay after the first failure</param>
 /// <param name="Cap">no delay is longer than this, jitter included</param>
 /// <param name="Jitter">the largest fraction by which a delay is randomly shortened, 0..1</param>
 public readonly record struct Backoff(TimeSpan First, TimeSpan Cap, double Jitter = 0.25)
 {
     private const int MaxDoublings = 30;
 
-    /// <param name="failures">consecutive failures so far, 1 or more</param>
     /// <param name="random">a random number in [0, 1)</param>
     public TimeSpan Delay(int failures, double random)
     {

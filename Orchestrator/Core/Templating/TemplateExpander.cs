@@ -84,7 +84,6 @@ public static class TemplateExpander
         return found;
     }
 
-    /// <inheritdoc cref="HasPodFields(ContainerSpec)"/>
     public static bool HasPodFields(string text)
     {
         var found = false;

@@ -13,7 +13,6 @@ namespace Orchestrator.Core.Transport;
 /// </remarks>
 public sealed class PushContent(Func<Stream, CancellationToken, Task> write) : HttpContent
 {
-    /// <summary>After the server stops reading the body, the response must end within this time.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
 
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
@@ -26,7 +25,6 @@ public sealed class PushContent(Func<Stream, CancellationToken, Task> write) : H
     /// <summary>Writes the request body until <paramref name="ct"/> or <paramref name="bodyClosed"/> is cancelled. Only
     /// then does it stop the response reader: at once if the writer has failed or <paramref name="ct"/> is cancelled,
     /// and after <see cref="ResponseTimeout"/> if the server has stopped reading.</summary>
-    /// <param name="reading">this method cancels it to stop the response reader</param>
     /// <param name="bodyClosed">cancelled when the server stops reading the body</param>
     public static async Task WriteBodyAsync(
         Func<CancellationToken, Task> write, CancellationTokenSource reading, CancellationToken bodyClosed,

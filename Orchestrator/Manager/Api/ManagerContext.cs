@@ -16,7 +16,6 @@ using Orchestrator.Manager.Leader;
 namespace Orchestrator.Manager.Api;
 
 /// <summary>The components that only an active manager has, and the caller whose request they serve.</summary>
-/// <param name="Group">the managers' Raft group</param>
 public sealed record ManagerContext(
     StateStore Store, IProposer Proposer, IManagerGroup Group, ITaskLogs Logs, TimeProvider Time, IdSource Ids)
 {
@@ -34,7 +33,6 @@ public sealed record ManagerContext(
     /// <summary>This manager's time series of resource usage; null where none are kept.</summary>
     public IUsageTimelines? History { get; init; }
 
-    /// <summary>Resolves the host names of services' domains in DNS, for diagnosis.</summary>
     public HostResolver Resolver { get; init; } = HostLookup.WithSystemAsync;
 
     /// <inheritdoc cref="Sessions.DispatchingContext.ProbeDataPaths"/>
@@ -57,7 +55,6 @@ public sealed record ManagerContext(
     /// <summary>The copy stages a real deployment. All its writes are later committed as one transaction.</summary>
     internal bool IsSubmission { get; init; }
 
-    /// <summary>Set for each request by <see cref="ApiContext.RequireManager"/>.</summary>
     internal Caller Caller { get; init; } = Caller.Local;
 
     internal string UserAgent { get; private init; } = UserAgents.Swarmnet;

@@ -21,7 +21,6 @@ public interface IContainerRuntime : IAsyncDisposable
     /// <exception cref="RuntimeException">Pending: a task whose network or volumes it shares is not running</exception>
     Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct);
 
-    /// <summary>Does nothing if the container is already running.</summary>
     Task StartAsync(string containerId, CancellationToken ct);
 
     /// <summary>Restarts an exited container, keeping its ID, mounts and log.</summary>
@@ -82,7 +81,6 @@ public sealed record RuntimeTask(
     string Name,
     ContainerSpec Container)
 {
-    /// <inheritdoc cref="INamespaced.Namespace"/>
     public string Namespace { get; init; } = "";
 
     public ResourceLimits Limits { get; init; } = new();
@@ -93,7 +91,6 @@ public sealed record RuntimeTask(
     /// <summary>A task with networks listens on these target ports itself; the runtime publishes none.</summary>
     public ImmutableArray<PortConfig> NetworkPorts { get; init; } = [];
 
-    /// <summary>Paths of the host devices assigned to this task.</summary>
     public ImmutableArray<string> Devices { get; init; } = [];
 
     public DriverConfig? LogDriver { get; init; }
@@ -131,10 +128,8 @@ public sealed record RuntimeTask(
 
     public PullPolicy Pull { get; init; }
 
-    /// <inheritdoc cref="Assignment.OffersPeerImages"/>
     public bool OffersPeerImages { get; init; }
 
-    /// <inheritdoc cref="Assignment.RequiredVolumes"/>
     public ImmutableArray<VolumeReference> RequiredVolumes { get; init; } = [];
 
     /// <summary>Receives user-visible notices about non-fatal problems during preparation.</summary>
@@ -159,10 +154,8 @@ public sealed record RuntimeNetwork(NetworkId Id, string Name, string Attachment
     /// <summary>The engine network that holds the configuration of an engine-managed network.</summary>
     public string ConfigFrom { get; init; } = "";
 
-    /// <summary>Options of an engine-managed network.</summary>
     public ImmutableSortedDictionary<string, string> Options { get; init; } = StringMap.Empty;
 
-    /// <summary>The service's driver options for its tasks' endpoints.</summary>
     public ImmutableSortedDictionary<string, string> DriverOptions { get; init; } = StringMap.Empty;
 }
 
@@ -202,7 +195,6 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>The last line that a failed health check wrote. It may contain secrets.</summary>
     public string HealthOutput { get; init; } = "";
 
-    /// <summary>The runtime's error message if it could not run the container.</summary>
     public string Error { get; init; } = "";
 
     /// <summary>The host or engine event that ended the container, whatever its exit code; otherwise null.</summary>
@@ -263,7 +255,6 @@ public sealed class RuntimeException(RuntimeFailure failure, string message, Exc
 {
     public RuntimeFailure Failure { get; } = failure;
 
-    /// <summary>For the task's status, if the failure ends the task.</summary>
     public TaskError Details { get; init; } = TaskError.Other;
 
     internal static RuntimeException WaitingFor(Dependency dependency) => new(

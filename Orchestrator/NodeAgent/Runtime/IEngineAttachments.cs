@@ -6,7 +6,6 @@ namespace Orchestrator.NodeAgent.Runtime;
 /// </summary>
 public interface IEngineAttachments
 {
-    /// <summary>Ids of all endpoints that the engine has on these networks.</summary>
     Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct);
 
     /// <summary>The DNS names of each started container by endpoint ID. The container's name comes first.</summary>

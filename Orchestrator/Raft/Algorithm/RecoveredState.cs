@@ -19,7 +19,4 @@ internal sealed record RecoveredState
 }
 
 /// <summary>The durable and verified prefix of a snapshot that is being received.</summary>
-/// <param name="Position">the last entry that the snapshot includes</param>
-/// <param name="Bytes">bytes received so far</param>
-/// <param name="Total">bytes of the whole snapshot</param>
 internal readonly record struct ReceivedPart(LogPosition Position, long Bytes, long Total);

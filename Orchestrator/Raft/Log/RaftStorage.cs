@@ -26,10 +26,8 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     /// <remarks>Two more snapshots with <see cref="RemoveThrough"/> and one new entry remove all such files.</remarks>
     public bool HasOldKeys => context.Env.Keys.HasOld;
 
-    /// <summary>The ID of the key that encrypts new files.</summary>
     public ulong KeyId => context.Env.Keys.Active.Id;
 
-    /// <summary>When a key was last created or deleted.</summary>
     public DateTimeOffset KeysChangedAt => context.Env.Keys.ChangedAt;
 
     /// <summary>Whether the directory contains member state, which then determines the member's identity.</summary>
@@ -188,6 +186,5 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     }
 }
 
-/// <param name="State">the initial state of the Raft core</param>
 /// <param name="Snapshot">the initial state of the state machine; null for an empty one</param>
 internal sealed record OpenedStorage(RaftStorage Storage, RecoveredState State, StoredSnapshot? Snapshot);

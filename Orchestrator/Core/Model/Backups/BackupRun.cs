@@ -11,7 +11,6 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
-    /// <inheritdoc cref="BackupPolicy.Namespace"/>
     [Key(2)] public string Namespace { get; init; } = "";
 
     /// <summary>The volume's name without a namespace prefix; empty for the cluster state.</summary>
@@ -26,7 +25,6 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(7)] public DateTimeOffset PhaseStartedAt { get; init; }
 
-    /// <summary>The number of attempts to execute the current phase.</summary>
     [Key(8)] public int Attempts { get; init; }
 
     /// <summary>The node that runs restic. Null if the leader does, and for a backup that is still queued.</summary>
@@ -36,7 +34,6 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// prefix, or an empty string for the newest snapshot.</summary>
     [Key(10)] public string Snapshot { get; init; } = "";
 
-    /// <summary>The parent snapshot of an incremental backup, as with restic's <c>--parent</c>.</summary>
     [Key(11)] public string Parent { get; init; } = "";
 
     /// <summary>The time of the first pass, while the tasks still ran. Files modified since are read again.</summary>
@@ -72,13 +69,11 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>Set by <c>--accept</c>: the volume's current data supersedes that of its earlier snapshots.</summary>
     [Key(23)] public bool AcceptsData { get; init; }
 
-    /// <summary>The restore skips the other volumes of the consistency group.</summary>
     [Key(24)] public bool SkipsSiblingVolumes { get; init; }
 
     /// <summary>Other volumes of the same tasks that the user may not restore, without namespace prefixes.</summary>
     [Key(25)] public ImmutableArray<string> ForbiddenVolumes { get; init; } = [];
 
-    /// <inheritdoc cref="ResticResult.IsOnNetworkStorage"/>
     [Key(26)] public bool IsOnNetworkStorage { get; init; }
 
     /// <summary>The replica that runs the dump command; null unless each replica has its own volume.</summary>
@@ -96,13 +91,10 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>The snapshots that the retention policy has deleted, with short IDs and without tags.</summary>
     [Key(31)] public ImmutableArray<ResticSnapshot> Removed { get; init; } = [];
 
-    /// <inheritdoc cref="ResticResult.Note"/>
     [Key(32)] public string Note { get; init; } = "";
 
-    /// <summary>The phase in which a restore has failed.</summary>
     [Key(33)] public BackupPhase? FailedIn { get; init; }
 
-    /// <summary>The <see cref="Error"/> is a cancellation by a user.</summary>
     [Key(34)] public bool IsCancelled { get; init; }
 
     /// <summary>Only the first run of a consistency group prepares and prunes the repository.</summary>
@@ -122,7 +114,6 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     public bool IsFinished => Phase is BackupPhase.Succeeded or BackupPhase.Failed;
 
-    /// <summary>Identifies the data that is backed up or restored: one volume, or the cluster state.</summary>
     public string TargetKey => BackupPolicy.KeyOf(Namespace, Volume);
 
     public BackupRun WithWarning(string warning) =>
@@ -137,7 +128,6 @@ public enum BackupPhase
     Preparing = 1,
     Precopying = 2, // a first pass while the tasks still run, which shortens the downtime
 
-    /// <summary>Waits until the tasks that use the volume have stopped.</summary>
     Stopping = 3,
 
     Saving = 4,

@@ -40,7 +40,6 @@ public sealed record NodeTls
 
     [Key(1)] public string Issuer { get; init; } = "";
 
-    /// <summary>The CAs that the node trusts.</summary>
     [Key(2)] public ImmutableArray<string> Roots { get; init; } = [];
 }
 

@@ -7,7 +7,6 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record ClusterEvent
 {
-    /// <summary>The attribute that events of objects outside the default namespace have.</summary>
     public const string NamespaceAttribute = "namespace";
 
     [Key(0)] public required EventCursor Cursor { get; init; }
@@ -15,7 +14,6 @@ public sealed record ClusterEvent
     /// <summary>Never earlier than the previous event's time.</summary>
     [Key(1)] public required DateTimeOffset At { get; init; }
 
-    /// <summary>The object's kind: <c>service</c>, <c>node</c>, <c>task</c>, ….</summary>
     [Key(2)] public required string Type { get; init; }
 
     /// <summary><c>create</c>, <c>update</c> or <c>remove</c>; for a task, its new state.</summary>
@@ -31,7 +29,6 @@ public sealed record ClusterEvent
 [MessagePackObject]
 public sealed record EventCursor
 {
-    /// <summary>Before all events.</summary>
     public static EventCursor Start { get; } = new();
 
     /// <summary>The index of the log entry that caused the event.</summary>
@@ -40,7 +37,6 @@ public sealed record EventCursor
     /// <summary>The event's position within that entry, from 0.</summary>
     [Key(1)] public int Number { get; init; }
 
-    /// <summary>The cursor after all events of the entry.</summary>
     public static EventCursor After(ulong index) => new() { Index = index, Number = int.MaxValue };
 
     /// <returns>null if the text is not a valid cursor</returns>
@@ -50,7 +46,6 @@ public sealed record EventCursor
         && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var at)
             ? new EventCursor { Index = entry, Number = at } : null;
 
-    /// <summary>The cursor from which reading starts with this event.</summary>
     public EventCursor JustBefore => new() { Index = Index, Number = Number - 1 };
 
     public bool IsAfter(EventCursor other) => Index == other.Index ? Number > other.Number : Index > other.Index;

@@ -47,10 +47,8 @@ public sealed record SwarmNetwork : IStoreObject, INamespaced
 [MessagePackObject]
 public sealed record NetworkSpec
 {
-    /// <summary>The only driver whose networks span the nodes.</summary>
     public const string Overlay = "overlay";
 
-    /// <summary>The option that encrypts traffic between hosts, unless its value is <c>false</c>.</summary>
     public const string Encryption = "encrypted";
 
     [Key(0)] public required string Name { get; init; }
@@ -87,10 +85,8 @@ public sealed record NetworkSpec
 [MessagePackObject]
 public sealed record AddressPool
 {
-    /// <summary><c>10.0.1.0/24</c></summary>
     [Key(0)] public string Subnet { get; init; } = "";
 
-    /// <summary>The part of the subnet from which tasks get addresses.</summary>
     [Key(1)] public string Range { get; init; } = "";
 
     [Key(2)] public string Gateway { get; init; } = "";
@@ -134,7 +130,6 @@ public sealed record NetworkAddress
 [MessagePackObject]
 public sealed record AttachedContainer : IStoreObject
 {
-    /// <summary>The engine's ID of the container's network endpoint.</summary>
     [Key(0)] public required string Endpoint { get; init; }
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();

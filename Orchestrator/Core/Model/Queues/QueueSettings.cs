@@ -45,10 +45,8 @@ public sealed record QueueSettings
 [MessagePackObject]
 public sealed record ResourceGuarantee
 {
-    /// <summary>The relative amount of the whole cluster.</summary>
     public const long FullShare = 10_000;
 
-    /// <summary>See <see cref="ResourceNames"/>.</summary>
     [Key(0)] public required string Resource { get; init; }
 
     /// <summary>In the resource's unit, or in basis points of the cluster if <see cref="IsRelative"/>.</summary>
@@ -65,7 +63,6 @@ public enum ReclaimPolicy
 {
     Never = 0,
 
-    /// <summary>Up to its guarantee.</summary>
     Guarantee = 1,
 
     /// <summary>Up to its guarantee, and beyond that up to its fair share.</summary>

@@ -12,7 +12,6 @@ public sealed record Suspension
     /// <summary>The sequence number. After a node has resumed the task, it ignores this suspension.</summary>
     [Key(0)] public int Number { get; init; }
 
-    /// <summary>For example <c>volume data is being backed up</c>.</summary>
     [Key(1)] public required string Reason { get; init; }
 
     /// <summary>When the suspension was requested, by the leader's clock.</summary>
@@ -40,7 +39,6 @@ public sealed record SuspensionStatus
     /// <summary>When the node began to stop the task, by the node's clock.</summary>
     [Key(2)] public DateTimeOffset Since { get; init; }
 
-    /// <summary>The main container did not exit within its stop grace period.</summary>
     [Key(3)] public bool WasKilled { get; init; }
 }
 

@@ -88,7 +88,6 @@ public sealed record Volume : IStoreObject, INamespaced
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
-/// <summary>A node's report on the named volumes in its engine.</summary>
 [MessagePackObject]
 public sealed record VolumeInventory
 {
@@ -133,7 +132,6 @@ public sealed record EngineVolume
     /// <summary>The <see cref="Volume.Id"/> in its label; empty without one.</summary>
     [Key(1)] public string Id { get; init; } = "";
 
-    /// <inheritdoc cref="VolumeDrivers.IsLocal"/>
     [Key(2)] public bool IsLocal { get; init; }
 
     /// <inheritdoc cref="VolumeDrivers.Fingerprint"/>

@@ -54,7 +54,6 @@ public readonly record struct TaskFrame(TaskFrameKind Kind, ReadOnlyMemory<byte>
     /// <summary>The flow-control credit it uses. The fixed part limits how many tiny frames can be queued.</summary>
     public int Cost => Payload.Length + 64;
 
-    /// <exception cref="InvalidDataException">the payload is not a number</exception>
     public int Number => Payload.Length == sizeof(int)
         ? BinaryPrimitives.ReadInt32BigEndian(Payload.Span)
         : throw new InvalidDataException($"a frame of the kind {Kind} must hold 4 bytes, not {Payload.Length}");
@@ -93,7 +92,6 @@ public readonly record struct TaskFrame(TaskFrameKind Kind, ReadOnlyMemory<byte>
     }
 }
 
-/// <summary>A failure that travels as a frame of the kind <see cref="TaskFrameKind.Error"/>.</summary>
 public sealed class TaskAccessException(TaskFailure failure, string message) : IOException(message)
 {
     public TaskFailure Failure => failure;

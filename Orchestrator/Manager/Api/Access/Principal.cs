@@ -17,7 +17,6 @@ internal sealed record Principal(string Name, ImmutableArray<RoleBinding> Bindin
     /// <summary>For requests that select no namespace; null for the namespace of the first binding.</summary>
     public string? Namespace { get; init; }
 
-    /// <param name="selected">the namespace that the request selects, if any</param>
     public Caller ToCaller(StateSnapshot state, string? selected) => new(
         Name, [new Grant(AccessRole.Authenticated, Namespaces.All), .. RoleBindings.GrantsOf(state, Bindings)])
     {

@@ -7,17 +7,17 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>Avoids downtime while a gateway domain moves between two services of a stack in several steps. Docker's
-/// client and clients before version 0.5 need several requests for that, and a deployment may have to remove the old
+/// client and clients before version 0.5 need several API calls for that, and a deployment may have to remove the old
 /// owner first. Deployments that move a domain in one step use <see cref="RouteCutovers"/> instead.</summary>
 /// <remarks>A move has two phases, each with a timeout. This record says which phase one service is in.
 /// 1. A domain has no owner yet, so nodes keep serving the old routes. The stack's old and new owners are all in this
 ///    phase, so that swapped domains change together.
-/// 2. <c>HasNewOwner</c>: nodes queue requests until a task is listening. Only new owners are in this phase.</remarks>
+/// 2. <c>HasNewOwner</c>: nodes queue HTTP requests until a task listens. Only new owners are in this phase.</remarks>
 internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
 {
-    public static readonly TimeSpan NewOwnerTimeout = TimeSpan.FromSeconds(5); // phase 1
+    public static readonly TimeSpan NewOwnerTimeout = TimeSpan.FromSeconds(5); // phase 1: the wait for a new owner
 
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1); // phase 2
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1); // phase 2: the wait for its task
 
     /// <summary>The cutovers of the next route table, by service ID.</summary>
     /// <param name="changed">IDs of the changed services, and of all services in <c>before.Cutovers</c></param>
@@ -62,11 +62,15 @@ internal sealed record DomainCutover(DateTimeOffset Since, bool HasNewOwner)
         ids.Select(id => before.Cutovers.GetValueOrDefault(id))
             .FirstOrDefault(existing => existing is { HasNewOwner: false }) ?? new(now, HasNewOwner: false);
 
-    /// <summary>During a deployment, more requests follow, so any route without an owner may still get one. If the
-    /// client has recorded no deployment, more requests are expected only if routes were merely dropped.</summary>
-    private static bool ExpectsNewOwner(List<RouteMove> moves, bool isDeploying) => isDeploying
-        ? moves.Any(move => move.To is null)
-        : moves.All(move => move is { To: null, IsOwnerDeletedOrRerouted: false });
+    /// <summary>Whether a later API call is likely to give an orphaned route its new owner.</summary>
+    private static bool ExpectsNewOwner(List<RouteMove> moves, bool isDeploying)
+    {
+        if (isDeploying)
+            return moves.Any(move => move.To is null);
+        // Docker's client does not announce its deployments, so guess from the change. Only dropping routes looks like
+        // the first half of a move. Deleting the service or giving it another route looks like a complete change.
+        return moves.All(move => move is { To: null, IsOwnerDeletedOrRerouted: false });
+    }
 
     /// <summary>False after the timeout, and if the clock was set back.</summary>
     private bool IsActive(DateTimeOffset now) =>

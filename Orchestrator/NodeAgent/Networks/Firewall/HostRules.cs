@@ -15,31 +15,30 @@ internal static class HostRules
     private static readonly ImmutableArray<string> Sets =
         ["set ports", "map at4", "map at6", "set single4", "set single6", "set except4", "set except6"];
 
-    /// <summary>Engines before 28 let forwarded traffic reach the unpublished ports on their default bridge.</summary>
+    /// <summary>Docker Engine before 28 lets forwarded traffic reach unpublished ports on its default bridge.</summary>
     private const string ProtectDefaultBridgeRule = """
         add rule inet swarmnet onward iifname "sn0" oifname "docker0" ct state new ct status & dnat == 0 reject
 
         """;
 
     // Sets and maps. The suffix 4 or 6 is the IP version.
-    //   ports    Ports that are published on every host address.
-    //   except   Host addresses to skip for those ports, because a host program already uses the port there.
-    //   single   Ports that are published on one host address.
-    //   at       The DNAT target of each port in "single".
-    // Chains, with their netfilter hooks. None is nested in another, despite the indentation.
-    //   late     prerouting   Drops external packets to a loopback address, which NAT (Docker's too) would translate
-    //                         before the kernel checks it. Drops invalid (late or out-of-window) packets: they skip
-    //                         NAT, so the host would send a reset. See RouterRules.
-    //   arrive   prerouting   DNAT of incoming packets to the router. Its rules are in the chain "up".
-    //   own      output       The same DNAT for locally generated packets.
-    //   alias    forward      Moves the destination into Docker's default subnet just before iptables' FORWARD chain.
-    //                         Firewalls such as ufw-docker expect a container's private address; the router has none.
-    //   unalias  forward      Restores the destination just after that chain, so routing and conntrack never see the
-    //                         alias. Each /25 maps back to one of the two subnets that sn0 can use (UplinkRange).
-    //   inward   input        Drops UDP packets with the routers' own VXLAN header, whatever the port: a task could use
-    //                         them to enter any cluster network. The rule is in the chain "frames".
-    //   onward   forward      Drops those too, connections to the router itself, and spoofed trusted SNAT addresses.
-    //   leave    postrouting  SNAT of packets from the router, and of the host's own packets to the router.
+    //   @ports   Ports that are published on every host address.
+    //   @except  Host addresses to skip for those ports, because a host program already uses the port there.
+    //   @single  Ports that are published on one host address. The map @at has the DNAT target of each.
+    // Chains, in the order of the script. All are top-level chains.
+    //   Prerouting filter ("late"): drops external packets to a loopback address, which NAT (Docker's too) would
+    //     translate before the kernel checks it. Drops invalid (late or out-of-window) packets: they skip NAT, so the
+    //     host would send a reset. See RouterRules.
+    //   Prerouting and output DNAT ("arrive", "own"): both jump to "up", which sends published ports to the router.
+    //   Forward rewrite ("alias"): moves the destination into Docker's default subnet just before iptables' FORWARD
+    //     chain. Firewalls such as ufw-docker expect a container's private address; the router has none.
+    //   Forward rewrite ("unalias"): restores the destination just after that chain, so routing and conntrack never see
+    //     the alias. Each /25 maps back to one of the two subnets that sn0 can use (UplinkRange).
+    //   VXLAN filter ("frames"): drops UDP packets with the routers' VXLAN header, whatever the port: a task could use
+    //     them to enter any cluster network. @th,64,64 is the 8 bytes after the UDP header: flags 0x08, VNI 0x736e.
+    //   Input filter ("inward"): applies the VXLAN filter.
+    //   Forward filter ("onward"): applies it too. Drops connections to the router, and spoofed trusted SNAT addresses.
+    //   Postrouting SNAT ("leave"): masquerades packets from the router, and the host's own packets to the router.
     private static string Chains(UplinkRange range4, UplinkRange range6) => $$"""
         table inet swarmnet {
           set ports { type inet_proto . inet_service; }

@@ -51,7 +51,6 @@ internal static class NamespaceThread
     /// <summary>Opens a socket in that namespace, usable on any thread. A direct system call, because the threads that
     /// .NET starts for its first socket would inherit the namespace, and put all later sockets there.</summary>
     /// <param name="type">a raw socket is for ICMP</param>
-    /// <exception cref="NetworkException">the socket cannot be created</exception>
     internal static Socket OpenSocket(string netns, SocketType type) => new(
         new SafeSocketHandle(Open(netns, LibC.AF_INET, type, type == SocketType.Raw ? Icmp : 0), ownsHandle: true));
 
@@ -68,7 +67,6 @@ internal static class NamespaceThread
         new SafeFileHandle(Open(netns, NetlinkFamily, SocketType.Raw, protocol), ownsHandle: true),
         FileAccess.ReadWrite, bufferSize: 0);
 
-    /// <inheritdoc cref="OpenNetlink"/>
     internal static SafeSocketHandle OpenNetlinkSocket(string netns, int protocol) =>
         new(Open(netns, NetlinkFamily, SocketType.Raw, protocol), ownsHandle: true);
 

@@ -21,18 +21,15 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
     /// <summary>Leaves two characters of <see cref="IdLength"/> for the index of the task's network.</summary>
     private const int TaskIdLength = 10;
 
-    /// <summary>The kernel's limit for an interface alias, in bytes.</summary>
     private const int MaxAliasBytes = 255;
 
     /// <summary>The inner interface's MAC address. As in Docker, the default is derived from its IP address.</summary>
     internal string Mac { get; init; } =
         "02:42:" + string.Join(':', Attachment.Address.GetAddressBytes().Select(part => $"{part:x2}"));
 
-    /// <summary>The pair for a container's endpoint, named after the engine's endpoint id.</summary>
     internal static VethPair OfContainer(string endpoint, int host, Attachment attachment) =>
         new(OuterName(endpoint), InnerName(endpoint), host, attachment);
 
-    /// <param name="index">the index among the task's networks, from 0</param>
     internal static VethPair OfProcess(TaskId task, int index, int pid, Attachment attachment) =>
         new(OuterName(task) + index.ToString("00", CultureInfo.InvariantCulture), $"eth{index}", pid, attachment);
 
