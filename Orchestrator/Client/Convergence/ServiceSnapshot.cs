@@ -8,7 +8,6 @@ internal enum ServiceKind
     GlobalJob,
 }
 
-/// <summary>One task that runs the current specification, or ran it.</summary>
 internal sealed record ObservedTask(int Slot, string NodeId, string State, string DesiredState)
 {
     /// <summary>Why the task is not running; "" if there is no error.</summary>
@@ -25,7 +24,6 @@ internal sealed record ServiceSnapshot(string Name, ServiceKind Kind, int Desire
 
     public string UpdateMessage { get; init; } = "";
 
-    /// <inheritdoc cref="UpdateStatusDto.Code"/>
     public string? UpdateCode { get; init; }
 
     /// <summary>The update is paused at its canary stage, not by a failure.</summary>
@@ -41,19 +39,15 @@ internal sealed record ServiceSnapshot(string Name, ServiceKind Kind, int Desire
 
     public IReadOnlyList<ObservedTask> Tasks { get; init; } = [];
 
-    /// <summary>Tasks of earlier specs that have yet to be replaced or removed.</summary>
     public IReadOnlyList<ObservedTask> Outdated { get; init; } = [];
 
     /// <summary>Names of the nodes that are not down, by id.</summary>
     public IReadOnlyDictionary<string, string> Nodes { get; init; } = ImmutableDictionary<string, string>.Empty;
 
-    /// <summary>The update waits for a job; <see cref="UpdateMessage"/> names it.</summary>
     public bool WaitsForJob => UpdateCode == UpdateStatusDto.Held;
 
-    /// <summary>No task has run the new version; <see cref="UpdateMessage"/> has the reason.</summary>
     public bool IsUnverified => UpdateCode == UpdateStatusDto.Unverified;
 
-    /// <summary><see cref="UpdateMessage"/> has the progress or the result of the canary analysis.</summary>
     public bool IsAnalyzed => UpdateCode is UpdateStatusDto.CanaryAnalysis or UpdateStatusDto.CanaryPromoted;
 
     public bool IsJob => Kind is ServiceKind.ReplicatedJob or ServiceKind.GlobalJob;

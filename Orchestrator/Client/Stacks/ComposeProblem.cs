@@ -1,7 +1,6 @@
 namespace Orchestrator.Client.Stacks;
 
 /// <param name="Path">absolute</param>
-/// <param name="Name">as shown in messages</param>
 /// <param name="Folder">where its relative paths start</param>
 public sealed record ComposeFile(string Path, string Name, string Folder);
 
@@ -11,20 +10,16 @@ public readonly record struct SourceLocation(ComposeFile Source, int Line)
     public override string ToString() => Line == 0 ? Source.Name : $"{Source.Name}:{Line}";
 }
 
-/// <summary>An error or warning in a file, with a suggested fix.</summary>
-/// <param name="IsError">the problem blocks the deployment</param>
 public sealed record ComposeProblem(SourceLocation Location, string Text, bool IsError)
 {
     /// <summary>The key or field that <see cref="Text"/> starts with, before a colon; may be empty.</summary>
     public string Subject { get; init; } = "";
 
-    /// <summary>The text without its subject. Warnings with the same detail are shown as one.</summary>
     public string Detail => Subject.Length == 0 ? Text : Text[(Subject.Length + 2)..];
 
     public override string ToString() => $"{Location}: {(IsError ? "" : "warning: ")}{Text}";
 }
 
-/// <summary>The files cannot be deployed. Contains all problems, including warnings.</summary>
 public sealed class ComposeException(ImmutableArray<ComposeProblem> problems) : Exception(string.Join('\n', problems))
 {
     public ImmutableArray<ComposeProblem> Problems { get; } = problems;

@@ -2,7 +2,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Autoscaling;
 
-/// <summary>One metric of a service at one moment.</summary>
 /// <param name="Total">in the target's unit: the sum over the measured replicas for CPU and memory, otherwise the
 /// service's value; NaN without data</param>
 /// <param name="Measured">replicas that are ready and, for CPU and memory, have a sample</param>
@@ -61,7 +60,6 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
             : DesiredReplicas(dampedRatio, count, current);
     }
 
-    /// <summary>A metric above its target never lowers the count, and one below it never raises it.</summary>
     private static int DesiredReplicas(double ratio, int count, int current)
     {
         var replicas = int.CreateSaturating(Math.Ceiling(ratio * count - Epsilon));

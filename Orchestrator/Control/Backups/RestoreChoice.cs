@@ -5,9 +5,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Chooses the restic snapshot to restore: the requested one, or else the newest valid one. The other volumes
-/// of its consistency group (siblings) are restored too if the same tasks still write to them. Pure.</summary>
-/// <remarks>Several clusters may write to one repository. By default, this cluster's snapshots are preferred, then
-/// those of the clusters that it was restored from (its ancestors), and then those of unrelated clusters.</remarks>
+/// that were backed up while the same tasks were stopped (siblings) are restored too, if the same tasks still write
+/// to them. Pure.</summary>
 public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
 {
     private readonly VolumeSiblings _siblings = new(state, run.Namespace);
@@ -19,23 +18,21 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
 
     private bool SkipsSiblings => run.SkipsSiblingVolumes || !IsFromSameVolume;
 
-    private BackupOwners Owners => history.Owners;
-
     /// <returns>the run with its chosen snapshot, followed by a new run for each sibling volume</returns>
     /// <exception cref="StorageException">no snapshot fits, or a sibling volume cannot be restored</exception>
     public BackupRun[] Decide()
     {
         var snapshot = run.Snapshot.Length > 0 ? RequestedSnapshot() : DefaultSnapshot();
         if (run.Snapshot.Length == 0)
-            RequireUnambiguous(snapshot);
+            new RestoreAmbiguity(state, run, history).RequireUnambiguous(snapshot);
         var isDump = SnapshotNames.KindOf(snapshot) == SnapshotNames.Dump;
         RequireMatchingCommand(snapshot, isDump);
         var siblings = SkipsSiblings ? [] : SiblingsToRestore(snapshot);
         var mainRun = run with
         {
             Snapshot = snapshot.Id,
-            // A lineage ID identifies a volume's data: a move keeps it, and a wipe changes it. The restored volume gets
-            // the ID that later backups accept, so that they do not mistake the restore for a wipe.
+            // A lineage ID identifies a volume's data, and a wipe changes it. A backup is marked as suspect if the ID
+            // differs from that of the last good snapshot, so the restored volume gets an ID that passes this check.
             LineageId = IsFromSameVolume ? history.AcceptanceOf(run.Source).LineageIdAfterRestoreOf(snapshot) : "",
             Group = siblings.Count > 0 ? run.Id : "",
         };
@@ -53,7 +50,8 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             throw StorageException.Conflict($"snapshot {snapshot.Id[..8]} is a dump: give volume restore the command "
                 + "that reads it with --command, or store that command: swarmnet volume backup --restore-command "
                 + $"COMMAND {BackupCatalog.Arguments(run.Namespace, run.Source)}");
-        // The policy's restore command is not an error here: the snapshot may predate the policy's use of dumps.
+        // Command is this run's command, and RestoreCommand is its default from the backup policy. With such a default,
+        // a snapshot of files is no error: it may predate the policy's use of dumps.
         if (!isDump && run.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true })
             throw StorageException.Conflict(
                 $"snapshot {snapshot.Id[..8]} holds files, not a dump: restore it without --command");
@@ -98,74 +96,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
                 + $"{WhyInvalid(newest)}. To restore it anyway, add --snapshot {newest.Id[..8]}"
             : $"the repository has no snapshot of volume {run.Source}");
 
-    /// <summary>Rejects the default snapshot if newer data may exist, because only the user can choose.</summary>
-    private void RequireUnambiguous(ResticSnapshot chosen)
-    {
-        var chosenOption = $"--snapshot {chosen.Id[..8]} for the data of {TimeOf(chosen)}";
-        if (LaterSnapshotAfterDataLoss(chosen) is { } suspect)
-            throw StorageException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
-                + $"{WhyInvalid(suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, "
-                + $"or {chosenOption}");
-        if (SnapshotOfDivergedAncestor(chosen) is { } diverged)
-            throw StorageException.Conflict("the original of a restored cluster has continued its backups. Add "
-                + $"--snapshot {diverged.Id[..8]} for the original's data of {TimeOf(diverged)}, or {chosenOption}");
-        if (AlternativeDueToRestoreDrill(chosen) is { } other && !Owners.IsOwn(chosen))
-            throw StorageException.Conflict("the newer snapshot is from a restored cluster, which may have been a "
-                + $"rehearsal. Add --snapshot {other.Id[..8]} for the data of {TimeOf(other)}, or {chosenOption}");
-        if (NewerCopyThan(chosen) is { } copy)
-            throw StorageException.Conflict($"node {copy.Hostname} has a copy of the volume that is newer than its "
-                + $"backup. To use it, scale the service to 0, and run swarmnet volume reset --node {copy.NodeId} "
-                + $"--copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}; or add {chosenOption}");
-    }
-
-    /// <summary>A later snapshot that is invalid because a volume was replaced or emptied, maybe on purpose.</summary>
-    private ResticSnapshot? LaterSnapshotAfterDataLoss(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
-        .SkipWhile(s => s.Id != chosen.Id).Skip(1)
-        .LastOrDefault(s => !IsOfLessPreferredCluster(s, chosen) && history.IsAfterDataLoss(run.Source, s));
-
-    /// <summary>A valid snapshot that an ancestor took after a cluster was restored from it, so both kept running. If
-    /// this cluster took the chosen snapshot, only a newer one counts.</summary>
-    private ResticSnapshot? SnapshotOfDivergedAncestor(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
-        .Where(s => Owners.HasDiverged(s) && IsOfLessPreferredCluster(s, chosen))
-        .LastOrDefault(s => IsValid(s) && (s.Time > chosen.Time || !Owners.IsOwn(chosen)));
-
-    private bool IsOfLessPreferredCluster(ResticSnapshot snapshot, ResticSnapshot other) =>
-        Owners.RankOf(snapshot) < Owners.RankOf(other);
-
-    /// <summary>Suppose that A was restored elsewhere as B, and that B took the newer snapshot. After a real recovery,
-    /// B has the right data. After a restore drill, A has. Returns the candidate that was not chosen.</summary>
-    private ResticSnapshot? AlternativeDueToRestoreDrill(ResticSnapshot chosen)
-    {
-        var ofOtherClusters = history.SnapshotsOf(run.Source)
-            .Where(s => IsValid(s) && SnapshotNames.OwnerOf(s) != SnapshotNames.OwnerOf(chosen));
-        return Owners.IsOfUnrelatedRestore(chosen)
-            ? ofOtherClusters.LastOrDefault() // B's snapshot was chosen, so offer A's
-            : ofOtherClusters.LastOrDefault(s => Owners.IsOfUnrelatedRestore(s) && s.Time > chosen.Time); // offer B's
-    }
-
-    private bool IsValid(ResticSnapshot snapshot) => WhyInvalid(snapshot) is null;
-
     private string? WhyInvalid(ResticSnapshot snapshot) => history.DefectOf(run.Source, snapshot);
-
-    /// <summary>Finds a stale copy that was still in use after the snapshot, if the active copy is on a down node or
-    /// has other data after a failover. A stale copy's <c>Generation</c> is about when it was replaced.</summary>
-    private Volume? NewerCopyThan(ResticSnapshot snapshot)
-    {
-        if (!IsFromSameVolume || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var active])
-            return null;
-        var lineageId = SnapshotNames.LineageIdOf(snapshot);
-        var hasFailedOver = active.Warning.Length > 0 && active.LineageId != lineageId; // a failover sets Warning
-        if (!hasFailedOver && state.Node(active.NodeId) is { IsDown: false })
-            return null;
-        return state.Volumes.StartingWith($"{active.Name}/").Select(pair => pair.Value)
-            .Where(copy => copy is { IsStale: true, IsIncomplete: false, IsCreated: true, RemovalId.Length: 0 })
-            .Where(copy => copy.LineageId == lineageId && state.Node(copy.NodeId) is { IsDown: false })
-            .Where(copy => copy.Generation > snapshot.Time.ToUnixTimeMilliseconds())
-            .MaxBy(copy => copy.Generation);
-    }
-
-    private static string TimeOf(ResticSnapshot snapshot) =>
-        FormattableString.Invariant($"{snapshot.Time.UtcDateTime:u}");
 
     private BackupRun SiblingRunOf(string volume, ResticSnapshot chosen)
     {
@@ -196,7 +127,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
 
     private IEnumerable<string> WarningsOf(ResticSnapshot snapshot)
     {
-        var isFromUnrelatedCluster = Owners.RankOf(snapshot) == 0;
+        var isFromUnrelatedCluster = history.Owners.RankOf(snapshot) == 0; // not this cluster or an ancestor
         if (isFromUnrelatedCluster && SnapshotNames.OwnerOf(snapshot) is { } other)
             yield return $"snapshot {snapshot.Id[..8]} was taken by another cluster, {other}";
         var nodeIds = BackupCatalog.ActiveCopies(state, run.Namespace, run.Source).Select(copy => copy.NodeId);
@@ -204,12 +135,12 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         if (unreported.Count > 0 && IsFromSameVolume)
             yield return "a newer copy may be on a node that has not connected since the cluster was restored: "
                 + string.Join(", ", unreported.Take(5).Select(node => node.Description.Hostname));
-        // A safety snapshot exists to undo a restore, so choosing one needs no warning.
+        // A safety snapshot is taken automatically before a restore, to undo it. Choosing one needs no warning.
         if (!SnapshotNames.IsSafetySnapshot(snapshot) && WhyInvalid(snapshot) is { } defect)
             yield return $"snapshot {snapshot.Id[..8]} {defect}";
         var newest = history.SnapshotsOf(run.Source).LastOrDefault(s => !SnapshotNames.IsSafetySnapshot(s), snapshot);
         if (run.Snapshot.Length == 0 && WhyInvalid(newest) is { } reason)
-            yield return $"the restored data is from {TimeOf(snapshot)}, "
+            yield return $"the restored data is from {RestoreAmbiguity.TimeOf(snapshot)}, "
                 + $"because the newest snapshot {reason}. To restore that one, add --snapshot {newest.Id[..8]}";
     }
 
@@ -222,7 +153,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             yield return $"the same tasks write to volume {volume}, which is not part of this restore";
         var elsewhere = _siblings.MountedWith(run.Volume).Except(restored)
             .SelectMany(volume => BackupCatalog.ActiveCopies(state, run.Namespace, volume))
-            .Where(copy => copy.IsBound && copy.NodeId != run.NodeId);
+            .Where(copy => copy.IsBound && copy.NodeId != run.NodeId); // a bound copy pins its tasks to its node
         foreach (var copy in elsewhere)
             yield return $"the same tasks mount volume {copy.DisplayName} on node {copy.Hostname}, and will wait until "
                 + "both volumes are on one node: restore or move that one too";

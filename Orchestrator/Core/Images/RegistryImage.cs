@@ -1,7 +1,5 @@
 namespace Orchestrator.Core.Images;
 
-/// <summary>The descriptor that an image name currently resolves to.</summary>
-/// <param name="Digest">the manifest's digest, <c>sha256:…</c></param>
 /// <param name="Size">the manifest's size in bytes</param>
 public sealed record RegistryImage(string MediaType, string Digest, long Size)
 {

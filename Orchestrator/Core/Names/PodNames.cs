@@ -3,13 +3,10 @@ namespace Orchestrator.Core.Names;
 /// <summary>Reserved names that carry pod features through fields which Docker clients preserve.</summary>
 public static class PodNames
 {
-    /// <summary>The default name of the main container.</summary>
     public const string Main = "main";
 
-    /// <summary>
-    /// The volume driver of scratch volumes. They start empty with mode 0777, last as long as the task, and are shared
-    /// by its containers that mount the same source.
-    /// </summary>
+    /// <summary>The volume driver of scratch volumes. They start empty with mode 0777, last as long as the task, and
+    /// are shared by its containers that mount the same source.</summary>
     public const string ScratchDriver = "swarmnet.scratch";
 
     /// <summary>Driver option: <c>disk</c> (default) or <c>memory</c>.</summary>

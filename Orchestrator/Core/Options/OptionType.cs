@@ -31,7 +31,6 @@ public abstract record OptionType(string Name)
     /// <summary>Only line breaks separate the items.</summary>
     public bool AllowsCommas { get; init; }
 
-    /// <summary>All valid values, if the type is an enumeration.</summary>
     public ImmutableArray<string> Choices { get; init; } = [];
 
     /// <summary>Converts the argument of a flag to a label value. An empty result removes the label.</summary>

@@ -2,7 +2,6 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Plugins;
 
-/// <summary>The plugin processes of this daemon.</summary>
 public interface IPlugins
 {
     /// <summary>Yields this node's enabled plugins by name, now and after each change. Manager code with a state
@@ -20,10 +19,8 @@ public interface IPlugins
     ILocalPlugin StartLocal(string name, ExtensionPoints point, IReadOnlyDictionary<string, string> settings);
 }
 
-/// <summary>A plugin process that runs from local settings until it is disposed.</summary>
 public interface ILocalPlugin : IAsyncDisposable
 {
-    /// <inheritdoc cref="IPlugins.CallAsync"/>
     Task<PluginResponse> CallAsync(PluginCall request, CancellationToken ct);
 }
 

@@ -8,11 +8,9 @@ namespace Orchestrator.Core.Plugins;
 [SupportedOSPlatform("linux")]
 internal sealed class PluginProcess : IDisposable
 {
-    /// <summary>
-    /// The subshell waits for EOF on a pipe that only the daemon holds open, and then kills the process group. So no
-    /// process survives the daemon, even after SIGKILL, and the group ID is not reused while the daemon may signal
-    /// it. The plugin does not inherit the daemon's protection from the OOM killer.
-    /// </summary>
+    /// <summary>The subshell waits for EOF on a pipe that only the daemon holds open, and then kills the process group.
+    /// So no process survives the daemon, even after SIGKILL, and the group ID is not reused while the daemon may
+    /// signal it. The plugin does not inherit the daemon's protection from the OOM killer.</summary>
     private const string Launcher = """
         exec 3<&0 </dev/null 2>&1
         (trap '' HUP INT TERM; read -r _ <&3; kill -s KILL 0) >/dev/null 2>&1 &
@@ -22,7 +20,6 @@ internal sealed class PluginProcess : IDisposable
 
     private readonly ChildProcess _process;
 
-    /// <param name="command">the program's full path and its arguments</param>
     /// <exception cref="System.ComponentModel.Win32Exception">the process cannot be started</exception>
     public PluginProcess(IEnumerable<string> command, string folder, string socket)
     {
@@ -43,13 +40,11 @@ internal sealed class PluginProcess : IDisposable
 
     public Task Exited { get; }
 
-    /// <summary>Standard output and standard error.</summary>
     public TextReader Output => _process.Output;
 
     /// <summary>128 plus the number of a fatal signal. Valid after <see cref="Exited"/>.</summary>
     public int ExitCode => _process.ExitCode;
 
-    /// <summary>Sends SIGTERM to the group, and SIGKILL after the program's exit or the grace period.</summary>
     public async Task StopAsync(TimeSpan grace, TimeProvider time)
     {
         _ = LibC.kill(-_process.Id, LibC.SIGTERM);

@@ -3,11 +3,9 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Core.Transport;
 
 /// <summary>Releases the caller soon after a streaming call is over, even if the call never completes.</summary>
-/// <remarks>
-/// If a connection breaks while a body ends, the HTTP/2 client may hold an internal lock forever, so reading,
-/// cancelling and disposing never return. <see cref="PushContent"/> avoids the known causes. A call that still hangs
-/// is abandoned, which leaks one thread.
-/// </remarks>
+/// <remarks>If a connection breaks while a body ends, the HTTP/2 client may hold an internal lock forever, so reading,
+/// cancelling and disposing never return. <see cref="PushContent"/> avoids the known causes. A call that still hangs is
+/// abandoned, which leaks one thread.</remarks>
 public sealed class CallWatchdog(TimeProvider clock)
 {
     /// <summary>Longer than any orderly shutdown: see <see cref="PushContent"/>.</summary>
@@ -30,7 +28,6 @@ public sealed class CallWatchdog(TimeProvider clock)
 
     /// <param name="call">disposes its own resources; abandoned if it does not complete in time</param>
     /// <param name="ct">cancelling it starts the time limit, and cancels the call's own token asynchronously</param>
-    /// <exception cref="IOException">the call was abandoned</exception>
     public async Task RunAsync(Func<CancellationToken, Task> call, CancellationToken ct)
     {
         // A separate token, cancelled on another thread, so that a hung call cannot block the canceller.

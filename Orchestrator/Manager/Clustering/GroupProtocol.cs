@@ -19,7 +19,6 @@ public static class GroupPaths
     public const string Process = "/swarmnet/v1/raft/process";
 }
 
-/// <summary>A manager's request to join the group at this address. Its certificate identifies the node.</summary>
 [MessagePackObject]
 public sealed record RaftJoinRequest
 {
@@ -36,7 +35,6 @@ public sealed record RaftJoinRequest
     [Key(3)] public int Format { get; init; } = Formats.Lowest;
 }
 
-/// <summary>The group that a new member's log begins with.</summary>
 [MessagePackObject]
 public sealed record RaftGroup
 {

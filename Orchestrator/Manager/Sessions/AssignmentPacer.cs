@@ -1,9 +1,8 @@
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>
-/// Rate-limits assignment messages during a long scale-up of a large cluster, so that each carries several tasks.
-/// Otherwise each task needs its own assignment, status report and ack, which cost more than placing and storing it.
-/// </summary>
+/// <summary>Rate-limits assignment messages during a long scale-up of a large cluster, so that each carries several
+/// tasks. Otherwise each task needs its own assignment, status report and ack, which cost more than placing and storing
+/// it.</summary>
 /// <remarks>This limits messages, not tasks: a session woken for any reason sends all pending assignments.</remarks>
 internal sealed class AssignmentPacer(TimeProvider time)
 {

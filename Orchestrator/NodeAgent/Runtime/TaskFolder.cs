@@ -22,7 +22,6 @@ public sealed record TaskFolder(
 
     public string ConfigsPath => System.IO.Path.Combine(Path, "configs");
 
-    /// <summary>Secrets first, each kind in its order.</summary>
     public IEnumerable<MountedFile> Files =>
     [
         .. Secrets.Select(item => FileOf(item, SecretsPath, SecretsTarget)),
@@ -30,7 +29,6 @@ public sealed record TaskFolder(
         .. Uploads,
     ];
 
-    /// <summary>Sets <see cref="IsNoExec"/>. The files must exist.</summary>
     public TaskFolder DetectNoExec() => this with
     {
         IsNoExec = Files.Any(file => file.IsExecutable && LibC.access(file.ExecutablePath, LibC.X_OK) != 0),
@@ -45,7 +43,6 @@ public sealed record TaskFolder(
                 "none", Path, null, LibC.MS_REMOUNT | LibC.MS_BIND | LibC.MS_NOSUID | LibC.MS_NODEV, null);
     }
 
-    /// <summary>Deletes a task's folder, if it exists, with the mounts of <see cref="AllowExecution"/>.</summary>
     public static void Delete(string path)
     {
         if (!Directory.Exists(path))
@@ -54,7 +51,6 @@ public sealed record TaskFolder(
         Directory.Delete(path, recursive: true);
     }
 
-    /// <summary>Detaches every mount at the path, without following a link.</summary>
     internal static void Unmount(string path)
     {
         while (LibC.umount2(path, LibC.MNT_DETACH | LibC.UMOUNT_NOFOLLOW) == 0)
@@ -72,8 +68,6 @@ public sealed record TaskFolder(
             SetOwnerAndMode(file, user, group, (File.GetUnixFileMode(file) & FolderMode) | UnixFileMode.UserRead);
     }
 
-    /// <summary>Sets owner and mode. A non-root daemon sets only the mode.</summary>
-    /// <exception cref="IOException">the change failed</exception>
     public static void SetOwnerAndMode(string path, uint user, uint group, UnixFileMode mode)
     {
         if (LibC.geteuid() == 0 && LibC.lchown(path, user, group) != 0)

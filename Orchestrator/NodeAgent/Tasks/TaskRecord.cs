@@ -6,7 +6,6 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>The node agent's persisted state of one task.</summary>
 [MessagePackObject]
 public sealed record TaskRecord
 {
@@ -23,13 +22,11 @@ public sealed record TaskRecord
 
     [Key(4)] public bool Stopped { get; init; }
 
-    /// <summary>The task is being stopped because its health check failed.</summary>
     [Key(5)] public bool Unhealthy { get; init; }
 
     /// <summary>The managers have deleted the task, so its containers and files are removed.</summary>
     [Key(6)] public bool IsDeleted { get; init; }
 
-    /// <summary>Consecutive failed runtime calls.</summary>
     [Key(7)] public int Failures { get; init; }
 
     /// <summary>The earliest time for the next runtime call.</summary>
@@ -86,7 +83,6 @@ public sealed record TaskRecord
 
     public TimeSpan StopGracePeriod => Assignment.Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod;
 
-    /// <summary>The record of a newly assigned task, starting from the status that the managers have stored.</summary>
     public static TaskRecord New(Assignment assigned) => new()
     {
         Assignment = assigned,
@@ -129,7 +125,6 @@ public sealed record TaskRecord
     private bool IsExclusiveAndMayRestart() => (Status.Suspension is not null || Assignment.InPlaceRestart is not null)
         && ServiceOptions.Exclusive.Read(Assignment.ServiceLabels);
 
-    /// <summary>Lets the task start if <paramref name="other"/> is the task that it waits for, and has ended.</summary>
     public TaskRecord AfterPredecessor(TaskRecord other) =>
         Assignment.Desired == TaskState.Ready && Assignment.StartsAfter == other.TaskId
         && other.Status.State.IsTerminal()
@@ -141,7 +136,6 @@ public sealed record TaskRecord
     public DateTimeOffset NextTimestamp(DateTimeOffset now) =>
         Status.IsRestarting && now < Status.Timestamp ? Status.Timestamp : now;
 
-    /// <summary>Stops the task as if the managers had set its desired state to Shutdown.</summary>
     public TaskRecord AtHostShutdown() => Assignment.Desired >= TaskState.Shutdown || Status.State.IsTerminal()
         ? this
         : this with { EndsWithHost = true, Assignment = Assignment with { Desired = TaskState.Shutdown } };
@@ -179,7 +173,6 @@ public sealed record TaskRecord
     public bool IsMain(ContainerObservation container) =>
         container.NameInPod.Length == 0 && (ContainerId.Length == 0 || container.ContainerId == ContainerId);
 
-    /// <summary>Whether this is one of the pod's other containers, and not a duplicate.</summary>
     public bool HasPodContainer(ContainerObservation container) => IsPod && container.NameInPod.Length > 0
         && (Pod?.Find(container.NameInPod)?.ContainerId is not { Length: > 0 } id || id == container.ContainerId);
 
@@ -195,7 +188,6 @@ public sealed record TaskRecord
     public bool HasContainer(string id) =>
         ContainerId == id || (Pod is { } pod && pod.Containers.Any(container => container.ContainerId == id));
 
-    /// <summary>Whether to resend the status, given the status that the managers sent with an assignment.</summary>
     public bool NeedsReport(TaskStatus known, bool isCompleteSet) => !AddsNothingTo(known)
         && (isCompleteSet // the agent has reconnected, and received all of its assignments
             || !Status.ImageVolumes.IsEmpty // managers of version 0.3 do not store this field

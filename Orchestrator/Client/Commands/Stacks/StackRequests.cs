@@ -12,7 +12,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Turns the changes of one namespace into API requests, which are either submitted to a manager as one batch
 /// or sent one by one. The plan lists the objects that the files declare. The changes are their diff with the cluster,
-/// in the same order. The API calls a Kubernetes Service a "service name".</summary>
+/// in the same order.</summary>
 internal sealed class StackRequests
 {
     private readonly NamespaceDeploy _ns;
@@ -38,7 +38,7 @@ internal sealed class StackRequests
         // A pruned service must stop early if another service will write to its volumes.
         var removedEarly = Changes.ReplacedWriters();
         Add(removedEarly.Select(service => RemoveService(service, DeploymentPhases.Change)));
-        AddPinRequest();
+        AddAffinityRequest();
         // Update Kubernetes Services before the workloads, whose tasks resolve their DNS names as soon as they start.
         AddKubeServices(isNew: false);
         AddServices();
@@ -70,16 +70,16 @@ internal sealed class StackRequests
         _ns.Changes = Changes with { Services = [.. services] };
     }
 
-    /// <summary>Creates the folders of bind mounts for a batch, using the pins that its dry run has chosen.</summary>
-    /// <returns>the requests to submit; nothing is pinned unless a service changes</returns>
+    /// <summary>Creates the bind mounts' folders for a batch, whose dry run has chosen a node for each mount.</summary>
+    /// <returns>the requests to submit; they set no node affinity unless a service changes</returns>
     public async Task<IEnumerable<StackRequest>> PrepareSubmissionAsync(CancellationToken ct)
     {
-        var pinRequest = _all.Find(request => request.Body is PathBindRequestDto);
-        await PrepareMountsOnceAsync(_ => Task.FromResult(DeploymentBatch.ResultOf(pinRequest!).Paths!), ct);
-        return Changes.Services.Any(change => change.IsChange) ? _all : _all.Where(request => request != pinRequest);
+        var affinityRequest = _all.Find(request => request.Body is PathBindRequestDto);
+        await PrepareMountsOnceAsync(_ => Task.FromResult(DeploymentBatch.ResultOf(affinityRequest!).Paths!), ct);
+        return Changes.Services.Any(change => change.IsChange) ? _all : _all.Where(x => x != affinityRequest);
     }
 
-    /// <summary>The requests will be sent one by one instead, so pinning and folder creation must run again.</summary>
+    /// <summary>The requests will be sent one by one instead, so the bind mounts must be prepared again.</summary>
     public void AbandonSubmission() => _areMountsPrepared = false;
 
     private void Add(IEnumerable<StackRequest> requests)
@@ -91,13 +91,6 @@ internal sealed class StackRequests
             _all.Add(request);
             _byActionAndName[$"{request.Action} {request.Name}"] = request;
         }
-    }
-
-    private void AddKubeServices(bool isNew)
-    {
-        foreach (var (change, planned) in Changes.Names.Zip(_ns.Plan.ServiceNames)) // both list Kubernetes Services
-            if (isNew == (change.Current is null) && change.IsChange)
-                Add([WriteKubeService(change, planned.Location)]);
     }
 
     /// <summary>Two services cannot swap domains directly, so one first moves its routes to a temporary path.</summary>
@@ -159,45 +152,32 @@ internal sealed class StackRequests
         }
     }
 
-    private StackRequest WriteKubeService(ServiceNameChange change, SourceLocation location)
-    {
-        var (desired, current) = change;
-        return new(Cli, current is null ? "create service-name" : "update service-name", desired.Name!, SendAsync)
-        {
-            Subject = $"service name {desired.Name}", Body = desired, Location = location,
-            Prerequisites = [.. EarlierRequests("create network", [desired.Network])],
-            OutputLines = [$"{(current is null ? "Creating" : "Updating")} service name {desired.Name}"],
-        };
-
-        Task SendAsync(CancellationToken ct) => current is null
-            ? Cli.Api.CreateServiceNameAsync(desired, ct)
-            : Cli.Api.UpdateServiceNameAsync(current, desired, ct);
-    }
-
-    /// <summary>Pins the tasks with a bind mount to the node that has its data. The API calls this binding.</summary>
-    private void AddPinRequest()
+    /// <summary>Gives each bind mount an affinity to the node that has its data (API: "bind paths").</summary>
+    private void AddAffinityRequest()
     {
         if (StackPaths.BindRequest(Cli, Changes) is { } body)
-            Add([new StackRequest(Cli, "bind paths", _ns.Plan.Name, PinAndCreateFoldersAsync)
+            Add([new StackRequest(Cli, "bind paths", _ns.Plan.Name, PrepareMountsAsync)
             {
                 Subject = "bind mounts", Body = body,
-                // Pinning is optional with an older manager, without the permission, and if no service changes.
+                // Affinity is optional with an older manager, without the permission, and if no service changes.
                 Tolerates = error => PathClient.IsUnsupported(error) || error.Status == 403
                     || _services.TrueForAll(service => service.Result?.Change is { Changes.Count: 0 }),
             }]);
     }
 
-    private Task PinAndCreateFoldersAsync(CancellationToken ct) =>
+    private Task PrepareMountsAsync(CancellationToken ct) =>
         PrepareMountsOnceAsync(request => Cli.Api.BindPathsAsync(request, ct), ct);
 
-    /// <summary>Pins the bind mounts to nodes, and creates their folders on this host. This must happen once, before
-    /// any task starts, so only the first call has an effect.</summary>
-    private async Task PrepareMountsOnceAsync(Func<PathBindRequestDto, Task<BoundPathsDto>> pin, CancellationToken ct)
+    /// <summary>Sets the bind mounts' node affinity, and creates their folders on this host. This must happen once,
+    /// before any task starts, so only the first call has an effect.</summary>
+    private async Task PrepareMountsOnceAsync(
+        Func<PathBindRequestDto, Task<BoundPathsDto>> setAffinity, CancellationToken ct)
     {
         if (_areMountsPrepared)
             return;
         _areMountsPrepared = true;
-        await BindFolders.CreateAsync(Cli, await StackPaths.BindAsync(Cli, Changes, pin), ct);
+        var foldersOnThisHost = await StackPaths.BindAsync(Cli, Changes, setAffinity);
+        await BindFolders.CreateAsync(Cli, foldersOnThisHost, ct);
     }
 
     private StackRequest SetTemporaryDomains(ServiceDto service, string domains)
@@ -238,7 +218,7 @@ internal sealed class StackRequests
 
         async Task SendAsync(CancellationToken ct)
         {
-            await PinAndCreateFoldersAsync(ct); // does nothing if the pin request has already been sent
+            await PrepareMountsAsync(ct); // does nothing if the affinity request has been sent
             var isSent = await new ServiceSender(Cli, Changes.Services[index])
                 .SendAsync(FileIds.Fill(spec, _secrets.Ids, _configs.Ids), isStale: earlierUpdates.Length > 0, ct);
             _services[index].Result = new() { Skipped = !isSent };
@@ -262,6 +242,30 @@ internal sealed class StackRequests
             Subject = $"removing service {service.Spec.Name}", Phase = phase,
             OutputLines = [$"Removing service {service.Spec.Name}"],
         };
+
+    // Kubernetes Services. The API calls them "service names", and the changes list them under Names.
+
+    private void AddKubeServices(bool isNew)
+    {
+        foreach (var (change, planned) in Changes.Names.Zip(_ns.Plan.ServiceNames))
+            if (isNew == (change.Current is null) && change.IsChange)
+                Add([WriteKubeService(change, planned.Location)]);
+    }
+
+    private StackRequest WriteKubeService(ServiceNameChange change, SourceLocation location)
+    {
+        var (desired, current) = change;
+        return new(Cli, current is null ? "create service-name" : "update service-name", desired.Name!, SendAsync)
+        {
+            Subject = $"service name {desired.Name}", Body = desired, Location = location,
+            Prerequisites = [.. EarlierRequests("create network", [desired.Network])],
+            OutputLines = [$"{(current is null ? "Creating" : "Updating")} service name {desired.Name}"],
+        };
+
+        Task SendAsync(CancellationToken ct) => current is null
+            ? Cli.Api.CreateServiceNameAsync(desired, ct)
+            : Cli.Api.UpdateServiceNameAsync(current, desired, ct);
+    }
 
     private StackRequest RemoveKubeService(ServiceNameDto name) =>
         new(Cli, "remove service-name", name.Spec.Name!, ct => Cli.Api.RemoveServiceNameAsync(name.Id, ct))

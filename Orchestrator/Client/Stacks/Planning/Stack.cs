@@ -3,7 +3,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>State that is shared while the services of a stack are planned.</summary>
 internal sealed class Stack
 {
     public Stack(Section root, string name, ProjectSources project, ServiceSelection services)
@@ -31,16 +30,12 @@ internal sealed class Stack
 
     public StackContents Configs { get; }
 
-    /// <inheritdoc cref="ComposeInput.Builds"/>
     public bool Builds { get; init; }
 
-    /// <inheritdoc cref="ComposeInput.IsBuildDeployed"/>
     public required Func<string, bool> IsBuildDeployed { get; init; }
 
-    /// <inheritdoc cref="StackPlan.BuildableImages"/>
     public HashSet<string> BuildableImages { get; } = new(StringComparer.Ordinal);
 
-    /// <inheritdoc cref="StackPlan.ExplicitlyWritable"/>
     public HashSet<string> ExplicitlyWritable { get; } = new(StringComparer.Ordinal);
 
     /// <summary>By image name: services may share a build.</summary>
@@ -55,18 +50,14 @@ internal sealed class Stack
     /// <summary>The keys of <see cref="StackPlan.ProjectPaths"/>, each with its form in the file.</summary>
     public Dictionary<string, string> ProjectPaths { get; } = new(StringComparer.Ordinal);
 
-    /// <inheritdoc cref="StackPlan.LocalFolders"/>
     public SortedSet<string> LocalFolders { get; } = new(StringComparer.Ordinal);
 }
 
-/// <summary>Access to referenced files and to variables.</summary>
 internal sealed record ProjectSources(SourceFiles Sources, ProjectVariables Variables)
 {
-    /// <summary>An included project has variables of its own.</summary>
     public ProjectVariables VariablesAt(SourceLocation location) =>
         Sources.Variables.GetValueOrDefault(location.Source, Variables);
 
-    /// <summary>Resolves a variable that a service lists by name only.</summary>
     public string? Inherit(Section section, string name, SourceLocation location)
     {
         var value = Variables.Find(name);

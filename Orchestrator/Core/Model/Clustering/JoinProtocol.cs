@@ -2,12 +2,9 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// The HTTP paths of the cluster's TLS port. Bodies are MessagePack; a rejection is a status code with a plain text
-/// message: 400 malformed, 403 wrong token or not allowed, 409, 429, 503. Every manager serves
-/// <see cref="Ca"/>, <see cref="CatchUp"/>, <see cref="Leader"/> and <see cref="Streams"/>; only the leader serves the
-/// others.
-/// </summary>
+/// <summary>The HTTP paths of the cluster's TLS port. Bodies are MessagePack; a rejection is a status code with a plain
+/// text message: 400 malformed, 403 wrong token or not allowed, 409, 429, 503. Every manager serves <see cref="Ca"/>,
+/// <see cref="CatchUp"/>, <see cref="Leader"/> and <see cref="Streams"/>; only the leader serves the others.</summary>
 public static class ClusterPaths
 {
     public const string BodyType = "application/x-msgpack";
@@ -60,10 +57,8 @@ public static class ClusterPaths
     /// <summary>Extended CONNECT to <c>Streams/{streamId}</c>, by a node dialing back: a duplex byte stream.</summary>
     public const string Streams = "/swarmnet/v1/streams";
 
-    /// <summary>
-    /// GET with <see cref="AfterTerm"/>, on any manager: a long poll that returns a <see cref="LeaderInfo"/> once the
-    /// manager knows a leader of a later term. It may never return.
-    /// </summary>
+    /// <summary>GET with <see cref="AfterTerm"/>, on any manager: a long poll that returns a <see cref="LeaderInfo"/>
+    /// once the manager knows a leader of a later term. It may never return.</summary>
     public const string Leader = "/swarmnet/v1/leader";
 
     /// <summary>Query parameter of <see cref="Leader"/>: a term.</summary>
@@ -79,7 +74,6 @@ public sealed record LeaderInfo
     [Key(1)] public string Address { get; init; } = "";
 }
 
-/// <summary>A host's request to join the cluster. The token determines its role.</summary>
 [MessagePackObject]
 public sealed record JoinRequest
 {
@@ -125,7 +119,6 @@ public sealed record JoinResponse
     [Key(2)] public string Certificate { get; init; } = "";
 }
 
-/// <summary>A certificate renewal. The connection's client certificate identifies the node.</summary>
 [MessagePackObject]
 public sealed record RenewRequest
 {
@@ -148,6 +141,5 @@ public static class FrameLimits
     /// <summary>A <see cref="StreamRequest"/> or <see cref="StreamResponse"/>: about 35,000 task ids.</summary>
     public const int StreamHandshake = 1024 * 1024;
 
-    /// <summary>A <see cref="TaskStats"/>.</summary>
     public const int Stats = 16 * 1024;
 }

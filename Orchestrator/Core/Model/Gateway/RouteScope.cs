@@ -9,7 +9,6 @@ public sealed record RouteScope
     /// <summary>A <see cref="HttpRoute.Host"/>; empty for all hosts without scopes of their own.</summary>
     [Key(0)] public string Host { get; init; } = "";
 
-    /// <inheritdoc cref="HttpRoute.Path"/>
     [Key(1)] public string Path { get; init; } = "";
 
     [Key(2)] public GatewayPolicy Policy { get; init; } = new();
@@ -25,7 +24,6 @@ public sealed record ForwardAuth
     /// <summary>Supplies the scheme, the Host header and the target. Its host is never resolved by DNS.</summary>
     [Key(1)] public required string Url { get; init; }
 
-    /// <summary>The headers that are copied from an approving response to the request.</summary>
     [Key(2)] public ImmutableArray<string> Headers { get; init; } = [];
 
     /// <summary>If not empty, the status 401 becomes a redirect to this URL, which may have variables.</summary>
@@ -37,7 +35,6 @@ public sealed record AuthServer
 {
     [Key(0)] public required ServiceId Service { get; init; }
 
-    /// <summary>The port on which the tasks listen.</summary>
     [Key(1)] public int Port { get; init; }
 }
 
@@ -50,7 +47,6 @@ public sealed record ErrorPage
     [Key(1)] public required string Config { get; init; }
 }
 
-/// <summary>The content of the config object that an <see cref="ErrorPage"/> refers to.</summary>
 [MessagePackObject]
 public sealed record GatewayPage
 {

@@ -2,10 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// A service as its user wrote it. Omitted values stay null or empty, so that the spec can be read, edited and written
-/// back without turning defaults into settings. See <see cref="Defaults"/> for the default values.
-/// </summary>
+/// <summary>A service as its user wrote it. Omitted values stay null or empty, so that the spec can be read, edited and
+/// written back without turning defaults into settings. See <see cref="Defaults"/> for the default values.</summary>
 [MessagePackObject]
 public sealed record ServiceSpec
 {
@@ -23,25 +21,19 @@ public sealed record ServiceSpec
 
     [Key(6)] public EndpointSpec? Endpoint { get; init; }
 
-    /// <summary>
-    /// Whether the cron schedule is due when either the day of month or the weekday matches. Managers set this when a
-    /// schedule is written, so schedules stored by version 0.2 still require both. Not part of the API.
-    /// </summary>
+    /// <summary>Whether the cron schedule is due when either the day of month or the weekday matches. Managers set this
+    /// when a schedule is written, so schedules stored by version 0.2 still require both. Not part of the
+    /// API.</summary>
     [Key(7)] public bool MatchesEitherDay { get; init; }
 
-    /// <inheritdoc cref="INamespaced.Namespace"/>
     [Key(8)] public string Namespace { get; init; } = "";
 
-    /// <summary>
-    /// Derived from the callers' permissions; not part of the API or the task template. A task has the restrictions of
-    /// both its revision and the current spec.
-    /// </summary>
+    /// <summary>Derived from the callers' permissions; not part of the API or the task template. A task has the
+    /// restrictions of both its revision and the current spec.</summary>
     [Key(9)] public HostRestrictions Restrictions { get; init; }
 
-    /// <summary>
-    /// Whether the <see cref="DefaultOrder"/> of updates may be start-first. Managers set this when a service is
-    /// created, so services stored by version 0.3 or earlier keep stop-first. Not part of the API.
-    /// </summary>
+    /// <summary>Whether the <see cref="DefaultOrder"/> of updates may be start-first. Managers set this when a service
+    /// is created, so services stored by version 0.3 or earlier keep stop-first. Not part of the API.</summary>
     [Key(10)] public bool HasAutomaticOrder { get; init; }
 }
 

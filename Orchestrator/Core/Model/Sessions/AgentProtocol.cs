@@ -12,7 +12,6 @@ namespace Orchestrator.Core.Model;
 [Union(6, typeof(ActivationRequest))] // requests a scale-up from zero
 public abstract record AgentMessage;
 
-/// <summary>First frame of a session.</summary>
 [MessagePackObject]
 public sealed record AgentHello : AgentMessage
 {
@@ -28,11 +27,9 @@ public sealed record AgentHello : AgentMessage
     [Key(3)] public NodeTls? Tls { get; init; }
 }
 
-/// <summary>Sent at the period given in <see cref="SessionSettings"/>.</summary>
 [MessagePackObject]
 public sealed record AgentHeartbeat : AgentMessage;
 
-/// <summary>The newest status of each task that changed since the last report.</summary>
 [MessagePackObject]
 public sealed record AgentStatusReport : AgentMessage
 {
@@ -50,14 +47,12 @@ public sealed record TaskStatusUpdate
     [Key(1)] public required TaskStatus Status { get; init; }
 }
 
-/// <summary>An updated node description: the engine stopped or recovered, or resources or labels changed.</summary>
 [MessagePackObject]
 public sealed record AgentDescription : AgentMessage
 {
     [Key(0)] public NodeDescription Description { get; init; } = new();
 }
 
-/// <summary>A message from a manager on a session stream.</summary>
 [Union(0, typeof(SessionSettings))]
 [Union(1, typeof(AssignmentSet))]
 [Union(2, typeof(StatusAck))]
@@ -108,17 +103,14 @@ public sealed record AssignmentSet : ManagerMessage
 
     [Key(2)] public ulong Number { get; init; }
 
-    /// <summary>New and changed tasks.</summary>
     [Key(3)] public ImmutableArray<Assignment> Put { get; init; } = [];
 
-    /// <summary>Deleted tasks, which the agent must stop and clean up.</summary>
     [Key(4)] public ImmutableArray<TaskId> Removed { get; init; } = [];
 
     /// <param name="last">the number of the last set received in the session; 0 if none</param>
     public bool Follows(ulong last) => Complete || (last > 0 && AppliesTo == last);
 }
 
-/// <summary>The data that a node needs to run one task.</summary>
 [MessagePackObject]
 public sealed record Assignment
 {
@@ -149,7 +141,6 @@ public sealed record Assignment
 
     [Key(11)] public ImmutableArray<GenericResource> Allocated { get; init; } = [];
 
-    /// <summary>The tasks whose network or volumes this task shares.</summary>
     [Key(12)] public ImmutableArray<SharedTask> Shared { get; init; } = [];
 
     /// <summary>The first network provides outbound access, if any does.</summary>
@@ -166,7 +157,6 @@ public sealed record Assignment
     /// <summary>Volumes that hold data: the task does not start if one is missing.</summary>
     [Key(17)] public ImmutableArray<VolumeReference> RequiredVolumes { get; init; } = [];
 
-    /// <inheritdoc cref="INamespaced.Namespace"/>
     [Key(18)] public string Namespace { get; init; } = "";
 
     [Key(19)] public HostRestrictions Restrictions { get; init; }
@@ -177,7 +167,6 @@ public sealed record Assignment
     /// <summary>The ports that the HTTP proxy routes to. A starting task must first listen on them.</summary>
     [Key(21)] public ImmutableArray<int> HttpPorts { get; init; } = [];
 
-    /// <inheritdoc cref="NodeStatus.Address"/>
     [Key(22)] public string NodeAddress { get; init; } = "";
 
     /// <summary>Set while the running task is to be suspended. The node resumes it when this becomes null.</summary>
@@ -193,7 +182,6 @@ public sealed record Assignment
     /// listened on its HTTP ports and been ready for this long. It can change while the task starts.</summary>
     [Key(26)] public TimeSpan? MinReady { get; init; }
 
-    /// <inheritdoc cref="ServiceTask.StartsAfter"/>
     [Key(27)] public TaskId? StartsAfter { get; init; }
 
     /// <summary>Since version 0.4: the leader responds to requests for images that the node cannot pull.</summary>
@@ -219,7 +207,6 @@ public sealed record SecretOrConfigSet : ManagerMessage
 {
     [Key(0)] public ImmutableArray<SecretOrConfigContent> Put { get; init; } = [];
 
-    /// <summary>Secrets and configs that no task on the node needs any more, which the agent must discard.</summary>
     [Key(1)] public ImmutableArray<FileId> Removed { get; init; } = [];
 
     /// <summary>Sent after their tasks. Only for agents with <see cref="AgentCapabilities.SecretDrivers"/>.</summary>
@@ -248,7 +235,6 @@ public sealed record StatusAck : ManagerMessage
     [Key(0)] public ulong Number { get; init; }
 }
 
-/// <summary>Requests task logs on a separate stream, identified by the request ID.</summary>
 [MessagePackObject]
 public sealed record LogRequest : ManagerMessage
 {
@@ -259,7 +245,6 @@ public sealed record LogRequest : ManagerMessage
     [Key(2)] public LogOptions Options { get; init; } = new();
 }
 
-/// <summary>Cancels a log stream that has no reader any more.</summary>
 [MessagePackObject]
 public sealed record LogCancel : ManagerMessage
 {
@@ -307,7 +292,6 @@ public enum LogStream
     System = 3,
 }
 
-/// <summary>A message from an agent on a log stream. One record per frame.</summary>
 [Union(0, typeof(LogLine))]
 [Union(1, typeof(LogEnd))]
 public abstract record LogMessage;

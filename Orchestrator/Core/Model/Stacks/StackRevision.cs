@@ -2,7 +2,6 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The objects of a stack in one namespace after a deployment or rollback.</summary>
 [MessagePackObject]
 public sealed record StackRevision : IStoreObject, INamespaced
 {
@@ -49,7 +48,6 @@ public sealed record StackRevision : IStoreObject, INamespaced
     /// <summary>Null while it is open, and if it was stored while a manager had version 0.4.</summary>
     [Key(15)] public Deployment? Deployment { get; init; }
 
-    /// <summary>The images of its services that a deployment has built.</summary>
     [Key(16)] public ImmutableArray<string> BuiltImages { get; init; } = [];
 
     public bool HasSucceeded => Deployment?.WasReady ?? !(IsUnfinished || HasFailed);
@@ -72,7 +70,6 @@ public sealed record RecordedService
 
     [Key(1)] public ulong Revision { get; init; }
 
-    /// <inheritdoc cref="Service.RegistryAuth"/>
     [Key(2)] public string RegistryAuth { get; init; } = "";
 
     /// <summary>A rollback does not rerun a one-shot service. This is the image that it would have restored, kept for
@@ -80,7 +77,6 @@ public sealed record RecordedService
     [Key(3)] public string? RolledBackImage { get; init; }
 }
 
-/// <summary>One version of a secret or config, without its data.</summary>
 [MessagePackObject]
 public sealed record RecordedFile
 {
@@ -103,7 +99,6 @@ public sealed record RecordedNetwork
     [Key(1)] public required NetworkSpec Spec { get; init; }
 }
 
-/// <summary>A backup policy without its progress and its author's permissions.</summary>
 [MessagePackObject]
 public sealed record RecordedBackupPolicy
 {

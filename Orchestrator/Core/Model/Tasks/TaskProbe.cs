@@ -18,7 +18,6 @@ public enum ProbeKind
     Grpc = 4,
 }
 
-/// <summary>A readiness, liveness, startup or role probe.</summary>
 /// <param name="Target">by kind: shell command, URL of localhost, port, JSON array, or <c>PORT[/SERVICE]</c></param>
 /// <param name="Timing">has all timing fields set, and no test</param>
 public sealed record TaskProbe(ProbeKind Kind, string Target, HealthCheck Timing)
@@ -31,6 +30,5 @@ public sealed record TaskProbe(ProbeKind Kind, string Target, HealthCheck Timing
     /// <summary>From the start of the container.</summary>
     public TimeSpan InitialDelay { get; init; }
 
-    /// <summary>Consecutive successes before the task is ready.</summary>
     public int Successes { get; init; } = 1;
 }

@@ -6,7 +6,6 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record VolumeLock
 {
-    /// <summary>The store table of the operation that owns the lock.</summary>
     [Key(0)] public required Table Table { get; init; }
 
     /// <summary>The operation's key in that table. The lock is released when it is deleted or has finished.</summary>

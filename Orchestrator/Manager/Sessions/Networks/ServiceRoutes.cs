@@ -32,7 +32,7 @@ internal sealed record ServiceRoutes
 
     public ImmutableArray<ServedCertificate> Certificates { get; private init; } = [];
 
-    /// <summary>Watch keys: the routes are rebuilt when one of these host names or secrets changes.</summary>
+    /// <summary>The keys of the host names and secrets that the routes use. A change to one rebuilds them.</summary>
     public ImmutableArray<string> IndexPrefixes { get; private init; } = [];
 
     /// <summary>Sent to all nodes, because each forwards the traffic for its published ports and domains.</summary>
@@ -51,7 +51,8 @@ internal sealed record ServiceRoutes
         var noneIsReady = !state.TasksOf(id).Values.Any(task => IsReadyOnLiveNode(state, task));
         if (routedService is not null && effective is not null && noneIsReady)
             routedService = WithoutReadyTask(state, effective, routedService);
-        var (tasks, networks, tasksNeedAllNodes) = RoutedTasksOf(state, id, stored, effective, noneIsReady);
+        var taskRoutes = new TaskRouteBuilder(state, stored, effective, noneIsReady);
+        var (tasks, networks, tasksNeedAllNodes) = taskRoutes.Build(id);
         networks.UnionWith(routedService?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
         if (routedService is null && tasks.Count == 0)
             return null;
@@ -71,30 +72,12 @@ internal sealed record ServiceRoutes
     private static RoutedService? ToRemovedService(StateSnapshot state, ServiceId id) =>
         RemovalOrder.StillServing(state, id) is { } removed ? ToRoutedService(state, removed, removed) : null;
 
-    private static bool IsReadyOnLiveNode(StateSnapshot state, ServiceTask task) =>
+    public static bool IsReadyOnLiveNode(StateSnapshot state, ServiceTask task) =>
         IsReady(task) && task.NodeId is { } node && RouteChanges.IsReachable(state.Node(node));
 
-    private static (List<RoutedTask> Tasks, SortedSet<string> Networks, bool NeedAllNodes) RoutedTasksOf(
-        StateSnapshot state, ServiceId id, Service? stored, Service? effective, bool noneIsReady)
-    {
-        var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
-        var needAllNodes = false;
-        var fallbacks = stored is null ? [] : FallbackTasks.Fallbacks(state, stored);
-        var awaitingMinReady = stored is null ? [] : FallbackTasks.AwaitingMinReady(state, stored);
-        foreach (var task in state.TasksOf(id).Values)
-        {
-            if (ToRoutedTask(state, task, effective, noneIsReady, fallbacks, awaitingMinReady) is not { } routedTask)
-                continue;
-            tasks.Add(task.IsIsolated ? Isolated(routedTask) : SlotPorts.Restrict(routedTask, effective));
-            networks.UnionWith(routedTask.Addresses.Select(address => address.Network.Value));
-            needAllNodes |= NeedsAllNodes(state.SpecOf(task), isRemoved: effective is null);
-        }
-        return (tasks, networks, needAllNodes);
-    }
-
-    /// <summary>Replaces <see cref="Of"/> for the services between which a domain is moving, to avoid downtime. While
-    /// the domain has no owner, these services keep serving their old domains. Once it has a new owner, this is called
-    /// only for that service, and the proxies queue its HTTP requests until one of its tasks is listening.</summary>
+    /// <summary>The routes while a domain moves between two services. That can take several API requests: one removes
+    /// the domain from its old service, and a later one adds it to the new one. In between, the nodes keep serving the
+    /// old routes. Afterwards, the proxies queue the new owner's requests until one of its tasks listens.</summary>
     public static ServiceRoutes DuringCutover(
         DomainCutover cutover, StateSnapshot state, ServiceId id, ServiceRoutes before)
     {
@@ -119,10 +102,6 @@ internal sealed record ServiceRoutes
         StateSnapshot state, Service? stored, Service? effective, RoutedService? routedService) =>
         effective is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
         || WorkloadPorts.MayHaveConnections(state, effective) || routedService?.Http is { IsAuthServer: true };
-
-    private static bool NeedsAllNodes(ServiceSpec taskSpec, bool isRemoved) =>
-        taskSpec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
-        || (isRemoved && GatewayOptions.Domains.IsSet(taskSpec));
 
     /// <summary>Keeps the previous domains, with their access rules, certificates and target ports.</summary>
     private ServiceRoutes WithDomainsOf(ServiceRoutes before, StateSnapshot state)
@@ -180,112 +159,13 @@ internal sealed record ServiceRoutes
         service is not null && state.Revision(service.Id, service.Revision - 1) is { } previous
         && GatewayOptions.Domains.IsSet(previous.Spec);
 
-    /// <param name="noneIsReady">no task on a live node is ready, so tasks on down nodes may get the traffic</param>
-    /// <param name="fallbacks">old tasks that keep running during an update; the proxies use them last</param>
-    /// <param name="awaitingMinReady">new tasks within minReadySeconds; only proxies, which can retry, use them</param>
-    private static RoutedTask? ToRoutedTask(
-        StateSnapshot state, ServiceTask task, Service? effective, bool noneIsReady, HashSet<TaskId> fallbacks,
-        HashSet<TaskId> awaitingMinReady)
-    {
-        if (task.Addresses.IsEmpty || !task.Status.State.HoldsResources())
-            return null;
-        if (task.NodeId is not { } id || state.Node(id) is not { } node)
-            return null;
-        if (!RouteChanges.IsReachable(node) && !StaysRoutedOnDownNode(state, task, node, noneIsReady))
-            return null;
-        var spec = state.SpecOf(task);
-        var getsTraffic = noneIsReady ? IsLastResort(state, task, effective) : IsReadyOnLiveNode(state, task);
-        var isFallback = fallbacks.Contains(task.Id);
-        var isProxiedOnly = getsTraffic && !noneIsReady && !isFallback && awaitingMinReady.Contains(task.Id);
-        return new RoutedTask
-        {
-            Id = task.Id,
-            Service = task.ServiceId,
-            Name = state.NameOf(task),
-            Namespace = spec.Namespace,
-            Node = node.Number,
-            Addresses = WorkloadPorts.ReachableAddresses(state, task, effective, DefaultRouteFirst(state, task)),
-            Aliases = TaskAliases.Of(task, spec, node),
-            Subdomain = IdentityOptions.Subdomain.Of(spec),
-            IsDesired = ShouldRun(task), // DNS lists it if the service publishes addresses that are not ready
-            Revision = task.Revision,
-            HttpPort = effective is null ? 0 : TargetPorts.Of(state, effective, task),
-            Targets = effective is null ? [] : TargetPorts.RouteOverridesOf(state, effective, task),
-            Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
-            HasEngineNetwork = spec.Template.Networks.Any(
-                joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-            IsReady = getsTraffic && !isProxiedOnly, // the nodes send new connections to the task
-            IsFallback = isFallback,
-            AwaitsMinReady = isProxiedOnly,
-            IsSuspended = MayResume(task) && !IsReady(task) && !task.Status.AwaitsLongRequest, // the proxies skip it
-            IsTakingOver = noneIsReady && IsTakingOver(task), // the nodes may use it while the managers are unreachable
-            Ports = effective is null || effective.TemplateRevision == task.Revision
-                ? []
-                : TargetOverrides(WorkloadPorts.Of(state, task, effective), effective.IngressPorts),
-        };
-    }
-
-    /// <summary>A down node may still forward packets, so its irreplaceable tasks keep their routes.</summary>
-    private static bool StaysRoutedOnDownNode(StateSnapshot state, ServiceTask task, Node node, bool noneIsReady) =>
-        RouteChanges.MayCarryTraffic(node)
-        && ((noneIsReady && IsReady(task)) || task.Status.IsPrimary || (ShouldRun(task) && IsStateful(state, task)));
-
-    private static bool IsLastResort(StateSnapshot state, ServiceTask task, Service? effective) =>
-        IsReady(task) || MayResume(task) || IsFinishingLongRequest(state, task, effective);
-
-    /// <summary>During a planned outage, a task that delays its stop for a long request keeps accepting other
-    /// requests. They would otherwise be held until the long request ends.</summary>
-    private static bool IsFinishingLongRequest(StateSnapshot state, ServiceTask task, Service? effective) =>
-        task.Status is { AwaitsLongRequest: true, State: TaskState.Running } && effective is not null
-        && PlannedOutages.Interrupts(state, effective);
-
-    /// <summary>A task that restores a database dump keeps its outgoing routes, but clients cannot find it.</summary>
-    private static RoutedTask Isolated(RoutedTask routed) => routed with
-    {
-        Name = $"isolated-{routed.Id}", Aliases = [], IsReady = false, IsDesired = false, IsTakingOver = false,
-    };
-
-    /// <summary>The task has local data or writes to shared storage, so no other task can substitute for it.</summary>
-    private static bool IsStateful(StateSnapshot state, ServiceTask task) =>
-        LocalData.Has(state, task) || WritableMounts.Of(state.SpecOf(task).Template).Any();
-
-    /// <summary>Published ports and proxies use the first address, and replies must leave by the same interface:
-    /// otherwise <c>rp_filter</c> drops the request, and a UDP reply has the wrong source. Replies take the default
-    /// route, for which a node prefers a network that is not internal, then one with IPv6.</summary>
-    private static ImmutableArray<NetworkAddress> DefaultRouteFirst(StateSnapshot state, ServiceTask task)
-    {
-        if (task.Addresses.Length == 1)
-            return task.Addresses;
-        var publishes = state.SpecOf(task).Endpoint is { Ports.IsEmpty: false };
-        return
-        [
-            .. task.Addresses.OrderBy(address => state.Network(address.Network) is { Spec.Internal: true })
-                .ThenByDescending(address => address.Address6.Length > 0
-                    && (publishes || state.Network(address.Network) is { Spec.Ipv6: true })),
-        ];
-    }
-
-    /// <summary>When a published port gets a new target, older tasks still receive it on their old target.</summary>
-    private static ImmutableArray<PortConfig> TargetOverrides(
-        ImmutableArray<PortConfig> taskPorts, ImmutableArray<PortConfig> servicePorts)
-    {
-        return [.. servicePorts.Select(port => port with { Target = TargetOf(port) }).Except(servicePorts)];
-
-        uint TargetOf(PortConfig port)
-        {
-            var candidates = taskPorts.Where(old => old.Mode == port.Mode && old.Protocol == port.Protocol).ToArray();
-            var samePublishedPort = candidates.FirstOrDefault(old => old.Published == port.Published);
-            return (samePublishedPort ?? candidates.FirstOrDefault(old => old.Target == port.Target))?.Target ?? 0;
-        }
-    }
-
     public static bool IsReady(ServiceTask task) => task.Status.IsServing && task.Desired <= TaskState.Complete
         && !task.IsIsolated && (task.Suspension is null || Suspensions.HasResumed(task));
 
     /// <summary>The task is suspended, for example for a backup. Its node may resume it at a time when no manager is
     /// available to update the routes.</summary>
     public static bool MayResume(ServiceTask task) => task.Suspension is not null && ShouldRun(task)
-        && task.Suspension.PhaseIn(task.Status) is not null;
+        && task.Suspension.PhaseIn(task.Status) is not null; // the node has begun the suspension
 
     public static bool ShouldRun(ServiceTask task) => task.Desired is TaskState.Running or TaskState.Complete;
 

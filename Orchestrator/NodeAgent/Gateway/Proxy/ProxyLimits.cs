@@ -35,6 +35,5 @@ internal sealed record ProxyLimits
     /// <summary>Busy connections are closed after their next response; idle ones only after this time.</summary>
     public TimeSpan IdleDrainTime { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a draining proxy waits for WebSockets and other streams.</summary>
     public TimeSpan DrainTime { get; init; } = TimeSpan.FromHours(1);
 }

@@ -3,14 +3,11 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>
-/// Rules in a task's or container's own network namespace that send queries for 127.0.0.11 to the cluster's DNS server.
-/// The engine's resolver at that address knows only its own host, and may forward from the host's namespace.
-/// </summary>
-/// <remarks>
-/// Packets are rewritten statelessly, before connection tracking and the engine's NAT rules see them. NAT would need
-/// <c>route_localnet</c>, and would turn on connection tracking for all traffic of a process task.
-/// </remarks>
+/// <summary>Rules in a task's or container's own network namespace that send queries for 127.0.0.11 to the cluster's
+/// DNS server. The engine's resolver at that address knows only its own host, and may forward from the host's
+/// namespace.</summary>
+/// <remarks>Packets are rewritten statelessly, before connection tracking and the engine's NAT rules see them. NAT
+/// would need <c>route_localnet</c>, and would turn on connection tracking for all traffic of a process task.</remarks>
 internal static class ResolverRedirect
 {
     /// <summary>The gateway's second DNS port, see <see cref="RouterRules"/>: it marks replies to rewrite.</summary>

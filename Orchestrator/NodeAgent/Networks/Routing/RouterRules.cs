@@ -12,30 +12,12 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 ///   1 to 0xffff     an external client, through the ingress node with that number (set from the map "node_of")
 ///   0x80000 + node  a task on the node with that number, to a published port (set from "node_of" too)
 ///   0x40000         a local task, to an address outside its networks
+///   0x100000        any client of a database's former primary; the connection is reset
 /// A packet mark ("meta mark") selects how one packet is sent. Its numbers are independent of those above.
 ///   1 to 0xffff     route back to the node with that number
 ///   0x20000         route to the host
 ///   0x10000         send with the source MAC 02:73:6e:80:NODE, from which the receiver sets the ct mark NODE
 ///   0x80000         send with the source MAC 02:73:6e:40:NODE, from which it sets the ct mark 0x80000 + NODE
-///
-/// apart    Conntrack zones. Clients keep their addresses, and may use one source port for several ingress nodes. Each
-///          ingress node therefore gets a zone, numbered by the last two bytes of its source MAC ("@ll,80,16"). A
-///          connection that would collide at the task gets another source port.
-///          Also raises a TTL of 1: the router adds a hop, and cloud metadata services send tokens with a TTL of 2.
-/// guard    Connection marking, so that replies retrace the request's path. Drops invalid (late or out-of-window)
-///          packets, which would skip NAT and make the receiver reset the connection.
-/// task     Anti-spoofing (sets "own*") and isolation. Map "from" jumps to the chain of the task's network, which gives
-///          traffic to outside addresses the connection mark 0x40000 and the packet mark 0x20000.
-/// answer   Output marking of replies from the router's own sockets.
-/// balance  DNAT for DNS, virtual IPs, published ports and host ports. Port 5311 receives the DNS queries that a task
-///          sent to 127.0.0.11. An external client that was routed to a removed task gets another local task.
-/// home     Re-marking: a task's packet to a node's published port looked outbound, but DNAT has sent it to a task.
-///          That task's node has no route to the caller, so it replies to the node in the source MAC.
-/// gone     Forward filter. Rejects packets that reach the host's interface without the mark 0x20000, even in
-///          established connections. Their destination is a removed task, or a virtual IP without tasks.
-/// stray    Output filter. The same rejection for the HTTP proxy, which connects from 169.254.0.0/18.
-/// local    Input filter, so that the proxy's listeners accept only packets that went through DNAT.
-/// leave    SNAT (masquerading) of hairpin traffic, and of traffic from tasks to the host.
 /// </code></remarks>
 internal static class RouterRules
 {
@@ -43,9 +25,8 @@ internal static class RouterRules
 
     internal const uint OutboundMark = 0x40000;
 
-    internal const int CallerMark = 0x80000;
+    internal const int CallerMark = 0x80000; // plus the number of the client task's node
 
-    /// <summary>The mark of a connection to a database's former primary. Chain "gone" resets it.</summary>
     internal const uint ResetMark = 0x100000;
 
     /// <summary>The sets and maps whose content <see cref="RouterState"/> fully defines.</summary>
@@ -64,9 +45,9 @@ internal static class RouterRules
         new("map", $"{MacRewriter.Table} mac_of", "type mark : ether_addr;"), // node number to that node's MAC
     ];
 
-    /// <summary><see cref="Connector"/> fills these sets from the interfaces; "own*" has their allowed source
-    /// addresses. The exception is "names4": the <see cref="DnsServers"/> that the engine queries from inside
-    /// standalone containers. Those queries are redirected to cluster DNS.</summary>
+    /// <summary>The code that attaches tasks to the router (<see cref="Connector"/>) fills these sets: "own*" has each
+    /// interface's allowed source addresses, and "from" has its network's chain. The exception is "names4": the
+    /// <see cref="DnsServers"/> that the engine queries in standalone containers, redirected to cluster DNS.</summary>
     private const string InterfaceSets = """
         add set inet sn own4 { type ifname . ipv4_addr; }
         add set inet sn own6 { type ifname . ipv6_addr; }
@@ -81,6 +62,24 @@ internal static class RouterRules
     /// retry. Reapplying the rules removes this one.</summary>
     internal const string DropWithoutLink = "insert rule inet sn gone oifname \"up0\" meta mark != 0x20000 drop\n";
 
+    // apart    Conntrack zones. Clients keep their addresses, and may use one source port for several ingress nodes.
+    //          Each ingress node therefore gets a zone, numbered by the last two bytes of its source MAC ("@ll,80,16").
+    //          A connection that would collide at the task gets another source port.
+    //          Also raises a TTL of 1: the router adds a hop, and cloud metadata services send tokens with TTL 2.
+    // guard    Connection marking, so that replies retrace the request's path. Drops invalid (late or out-of-window)
+    //          packets, which would skip NAT and make the receiver reset the connection.
+    // task     Anti-spoofing (sets "own*") and isolation. Map "from" jumps to the chain of the task's network, which
+    //          gives traffic to outside addresses the connection mark 0x40000 and the packet mark 0x20000.
+    // answer   Output marking of replies from the router's own sockets.
+    // balance  DNAT for DNS, virtual IPs, published ports and host ports. Port 5311 receives the DNS queries that a
+    //          task sent to 127.0.0.11. An external client that was routed to a removed task gets another local task.
+    // home     Re-marking: a task's packet to a node's published port looked outbound, but DNAT has sent it to a task.
+    //          That task's node has no route to the client task, so it replies to the node in the source MAC.
+    // gone     Forward filter. Rejects packets that reach the host's interface without the mark 0x20000, even in
+    //          established connections. Their destination is a removed task, or a virtual IP without tasks.
+    // stray    Output filter. The same rejection for the HTTP proxy, which connects from 169.254.0.0/18.
+    // local    Input filter, so that the proxy's listeners accept only packets that went through DNAT.
+    // leave    SNAT (masquerading) of hairpin traffic, and of traffic from tasks to the host.
     private const string Chains = $$"""
         table inet sn {
           chain apart { type filter hook prerouting priority raw;

@@ -11,33 +11,27 @@ internal enum CutoverPhase
     /// <summary>Swarm's containers have ended, and the volumes' nodes are known. The new service may exist.</summary>
     Switching,
 
-    /// <summary>All services of the stack were created in swarmnet.</summary>
     Moved,
 
     /// <summary>Rollback: swarmnet's containers have ended, and Swarm starts the service where its data is.</summary>
     Returning,
 }
 
-/// <summary>
-/// The state of one service's cutover: its move from Docker Swarm to swarmnet. It is a label of the Swarm service, so
-/// one update stores it and stops the service, and any client can continue.
-/// </summary>
+/// <summary>The state of one service's cutover: its move from Docker Swarm to swarmnet. It is a label of the Swarm
+/// service, so one update stores it and stops the service, and any client can continue.</summary>
 /// <param name="Cluster">id of the swarmnet cluster</param>
 /// <param name="Saved">the original values of the fields that a cutover changes</param>
 internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObject Saved)
 {
     public const string Label = "com.swarmnet.import";
 
-    /// <summary>
-    /// A placement constraint that no node meets, which stops the service. Unlike scaling to zero, it also stops global
-    /// services, and keeps the stopped containers with their logs and anonymous volumes.
-    /// </summary>
+    /// <summary>A placement constraint that no node meets, which stops the service. Unlike scaling to zero, it also
+    /// stops global services, and keeps the stopped containers with their logs and anonymous volumes.</summary>
     public const string StopConstraint = "node.id==swarmnet-import";
 
     /// <summary>A fencing token: the Swarm service version read by the last command that locked the service.</summary>
     public ulong? Owner { get; init; }
 
-    /// <summary>The number of tasks that ran before the cutover.</summary>
     public int Running { get; init; }
 
     /// <summary>For each slot from 1, the id of the Swarm node with its data; empty if it has none.</summary>
@@ -57,7 +51,6 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
         });
 
     /// <returns>null if the service has no record</returns>
-    /// <exception cref="CliException">the label is damaged</exception>
     public static CutoverRecord? Of(JsonObject spec)
     {
         if ((string?)spec["Labels"]?[Label] is not { } text)
@@ -92,7 +85,6 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
     public static bool HasStopConstraint(TaskDto task) =>
         task.Spec.Placement?.Constraints?.Contains(StopConstraint) == true;
 
-    /// <summary>The spec as it was before the cutover.</summary>
     public JsonObject Restore(JsonObject spec)
     {
         var restored = spec.DeepClone().AsObject();

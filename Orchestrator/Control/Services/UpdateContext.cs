@@ -1,0 +1,79 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>The facts about a service's rolling update or rollback that the parts of <see cref="UpdateProgress"/>
+/// share during one reconciliation. As in Swarm, a slot is one replica's position.</summary>
+internal sealed class UpdateContext
+{
+    private readonly TaskPlan _plan;
+    private readonly Service _service;
+    private readonly UpToDate _upToDate;
+
+    public UpdateContext(TaskPlan plan, Service service)
+    {
+        (_plan, _service) = (plan, service);
+        _upToDate = new UpToDate(plan.State, service);
+        StartedAt = Status is { IsInProgress: true, From: { } from } && from != service.TemplateRevision
+            ? Status.StartedAt
+            : null;
+        var isRollback = Status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
+        Policy = (isRollback ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
+        if (Policy.FailureAction != FailureAction.Continue)
+            NoNodeReason = GlobalTasks.ReasonToBlockUpdate(plan.State, service);
+        AwaitsJobOrNode = NoNodeReason is not null || UpdateGate.IsBlocked(plan.State, service);
+        Fallbacks = FallbackTasks.Of(plan, service, Parallelism);
+        if (StartedAt is { } startedAt && RolloutRetries.AppliesTo(service))
+            Retries = new RolloutRetries(plan, service, startedAt, MonitorPeriod);
+    }
+
+    public UpdateStatus? Status => _service.UpdateStatus; // Status.From is the revision before the update
+
+    /// <summary>Null if no update is in progress, the template is unchanged, or version 0.1 began the update.</summary>
+    public DateTimeOffset? StartedAt { get; }
+
+    public bool AwaitsJobOrNode { get; } // no task is replaced until a job has ended, or until a node is eligible
+
+    public string? NoNodeReason { get; } // null unless no node meets a global service's new constraints
+
+    public FallbackTasks? Fallbacks { get; } // null unless old tasks stay during the new ones' minReadySeconds
+
+    public RolloutRetries? Retries { get; } // null unless failed tasks are retried, as for Kubernetes workloads
+
+    public UpdatePolicy Policy { get; }
+
+    public int Parallelism => Policy.Parallelism is 0 or > int.MaxValue ? int.MaxValue : (int)Policy.Parallelism;
+
+    public TimeSpan MonitorPeriod => Policy.Monitor ?? Defaults.UpdateMonitor;
+
+    public bool IsRetrying => Retries is { IsRetrying: true };
+
+    public bool HasNewRevision(ServiceTask task) => task.Revision == _service.TemplateRevision;
+
+    /// <summary>An old task needs no update if it would run identically, or Kubernetes' OnDelete keeps it.</summary>
+    public bool NeedsUpdate(ServiceTask task) => !_upToDate.Includes(task);
+
+    public bool IsCreatedSinceStart(ServiceTask task) => StartedAt is { } start && task.Meta.CreatedAt >= start;
+
+    public bool RunsNewTemplate(ServiceTask task) => _upToDate.RunsTemplate(task);
+
+    /// <summary>The task is pinned to a node that accepts no task of the new template.</summary>
+    public bool IsNodeBlocked(ServiceTask task) => NodeEviction.IsNodeBlocked(_plan.State, task)
+        || (task.PinnedNode is { } nodeId
+            && NodeEligibility.RejectionOf(_plan.State.Node(nodeId)!, _service.Spec) is not null);
+
+    /// <summary>Whether the task writes to a mount that its replacement must not write at the same time.</summary>
+    public bool IsSingleWriter(ServiceTask task) =>
+        WritableMounts.NeedSingleWriter(_plan.State.SpecOf(task).Template, Policy.Order);
+
+    /// <summary>One task for each slot that has the new template, including canaries from before a pause.</summary>
+    public List<ServiceTask> UpdatedSlots() =>
+        StartedAt is null ? [] : [.. _plan.Active.Where(HasNewRevision).DistinctBy(task => task.SlotKey)];
+
+    public Change SetStatus(UpdateStatus status) => Change.Update(_service with
+    {
+        Meta = _service.Meta.Touched(_plan.Now), UpdateStatus = FormatRules.ToStore(status, _plan.State.Format),
+    });
+}
