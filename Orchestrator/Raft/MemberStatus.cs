@@ -24,6 +24,7 @@ public sealed record MemberStatus
     /// <summary>The effective membership, which may be uncommitted.</summary>
     public required Membership Membership { get; init; }
 
+    /// <summary>The latest membership that this member knows to be committed.</summary>
     public Membership Committed { get; init; } = new() { Incarnation = 0 };
 
     /// <summary>The members whose removal is committed, and therefore permanent.</summary>

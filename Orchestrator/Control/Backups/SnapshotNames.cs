@@ -73,6 +73,7 @@ public static class SnapshotNames
 
     public static bool IsEmpty(ResticSnapshot snapshot) => snapshot.Tags.Contains(ResticSnapshot.EmptyTag);
 
+    /// <summary>The user confirmed with <c>--accept</c> that this data supersedes the earlier snapshots.</summary>
     public static bool IsAccepted(ResticSnapshot snapshot) => snapshot.Tags.Contains(AcceptedTag);
 
     public static bool HasLineageId(ResticSnapshot snapshot) => ValuesOf(snapshot, LineageIdPrefix).Any();

@@ -36,6 +36,7 @@ public readonly record struct ServiceRequests(double PerSecond, int InFlight, bo
 /// <remarks>Absent means unknown, not zero. Replaced about once a second at most: compare by reference.</remarks>
 public sealed record UsageSnapshot
 {
+    /// <summary>Nothing is known, as just after a change of leader.</summary>
     public static UsageSnapshot Empty { get; } = new();
 
     public DateTimeOffset At { get; init; }

@@ -77,6 +77,7 @@ public static class VolumeLocks
         task is { Status.State: < TaskState.Running, Restart: { } restart }
         && state.Task(restart.Replaces) is { } old && EvictedByLock(old);
 
+    /// <summary>The copy's node is ready, reports all users as ended or suspended, and has resumed none.</summary>
     public static bool AreUsersStopped(StateSnapshot state, Volume copy) =>
         copy.Lock is { StopsTasks: true, IsBroken: false }
         && state.Node(copy.NodeId) is { IsReady: true } && UsersOf(state, copy).All(Suspensions.IsStopped);

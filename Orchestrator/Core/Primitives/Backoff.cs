@@ -8,6 +8,7 @@ public readonly record struct Backoff(TimeSpan First, TimeSpan Cap, double Jitte
     private const int MaxDoublings = 30;
 
     /// <param name="random">a random number in [0, 1)</param>
+    /// <param name="failures">consecutive failures so far, 1 or more</param>
     public TimeSpan Delay(int failures, double random)
     {
         Invariant.Require(failures >= 1, "backoff counts failures from 1");

@@ -92,6 +92,7 @@ internal sealed record ManagerView
         Membership.Members.All(member => member.IsVoter && IsDesired(member) && !OtherMembersOfNode(member).Any())
         && Nodes.Values.Count(node => node.Spec.Role == NodeRole.Manager) == Membership.Voters();
 
+    /// <summary>Other members of the same node, which exist after it lost its disk and rejoined.</summary>
     public IEnumerable<Member> OtherMembersOfNode(Member member) =>
         Membership.Members.Where(other => other.Node == member.Node && other.Id != member.Id);
 

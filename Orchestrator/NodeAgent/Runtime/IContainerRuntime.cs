@@ -21,6 +21,7 @@ public interface IContainerRuntime : IAsyncDisposable
     /// <exception cref="RuntimeException">Pending: a task whose network or volumes it shares is not running</exception>
     Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct);
 
+    /// <summary>Does nothing if the container is already running.</summary>
     Task StartAsync(string containerId, CancellationToken ct);
 
     /// <summary>Restarts an exited container, keeping its ID, mounts and log.</summary>

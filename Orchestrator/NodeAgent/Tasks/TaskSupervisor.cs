@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>Chooses the next step for a task whose container runs. An unhealthy task is stopped. Any other is reported
 /// as Starting until it is healthy, ready and listening, and then as Running. Pure.</summary>
-internal sealed class TaskSupervisor(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
+internal readonly struct TaskSupervisor(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
 {
     public Step Next()
     {

@@ -70,6 +70,7 @@ public abstract record Message(MemberId From, MemberId To, ulong Term)
         public ulong RequestId { get; init; }
     }
 
+    /// <summary>The command was rejected and is not in the log.</summary>
     internal sealed record ForwardRejected(
         MemberId From, MemberId To, ulong Term, ulong RequestId, ProposeResult Reason) : Message(From, To, Term);
 

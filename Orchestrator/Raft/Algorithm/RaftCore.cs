@@ -171,6 +171,7 @@ internal sealed class RaftCore
 
     /// <summary>Supplies a chunk that <see cref="Ready.SnapshotReads"/> requested.</summary>
     /// <param name="total">bytes of the whole snapshot</param>
+    /// <param name="membership">as of the snapshot's position</param>
     public void SendChunk(SnapshotRead read, ReadOnlyMemory<byte> bytes, long total, Membership membership) =>
         _state.Leading?.SendChunk(read, bytes, total, membership);
 

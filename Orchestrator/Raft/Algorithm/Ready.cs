@@ -12,6 +12,7 @@ internal sealed record Ready
     /// <summary>Already durable locally. Apply each once, in order, then call <see cref="RaftCore.Applied"/>.</summary>
     public ImmutableArray<LogEntry> Committed { get; init; } = [];
 
+    /// <summary>Reads that may be answered once the state machine has applied their index.</summary>
     public ImmutableArray<ReadReady> Reads { get; init; } = [];
 
     /// <summary>Snapshot chunks that peers need. Read each, then call <see cref="RaftCore.SendChunk"/>.</summary>

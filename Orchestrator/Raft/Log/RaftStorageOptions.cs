@@ -19,6 +19,7 @@ internal sealed record RaftStorageOptions
 
     public long SegmentBytes { get; init; } = 16 * 1024 * 1024;
 
+    /// <summary>The step by which a segment is preallocated.</summary>
     public long ReserveBytes { get; init; } = 1024 * 1024;
 
     /// <summary>How many entries covered by the latest snapshot are still loaded at startup.</summary>

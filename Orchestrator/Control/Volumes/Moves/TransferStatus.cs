@@ -27,6 +27,7 @@ public sealed record TransferStatus
     /// <summary>Null unless the attempt has failed.</summary>
     public string? Error { get; init; }
 
+    /// <summary>The node that reported the error, or whose connection was lost.</summary>
     public NodeId? FailedNode { get; init; }
 
     public bool IsFatal { get; init; }

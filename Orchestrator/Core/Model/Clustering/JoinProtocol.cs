@@ -119,6 +119,7 @@ public sealed record JoinResponse
     [Key(2)] public string Certificate { get; init; } = "";
 }
 
+/// <summary>A certificate renewal. The connection's client certificate identifies the node.</summary>
 [MessagePackObject]
 public sealed record RenewRequest
 {

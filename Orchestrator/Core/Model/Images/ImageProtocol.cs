@@ -15,6 +15,7 @@ public sealed record ImageStreamRequest : StreamRequest
     /// <summary>Digests of the uncompressed layers, lowest first.</summary>
     [Key(2)] public ImmutableArray<string> Layers { get; init; } = [];
 
+    /// <inheritdoc cref="PushedImage.TaggedAt"/>
     [Key(3)] public long TaggedAt { get; init; }
 
     [Key(4)] public string Reason { get; init; } = "";

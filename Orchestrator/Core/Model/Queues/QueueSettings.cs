@@ -45,6 +45,7 @@ public sealed record QueueSettings
 [MessagePackObject]
 public sealed record ResourceGuarantee
 {
+    /// <summary>The relative amount of the whole cluster.</summary>
     public const long FullShare = 10_000;
 
     [Key(0)] public required string Resource { get; init; }

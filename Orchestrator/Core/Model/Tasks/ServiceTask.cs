@@ -10,6 +10,7 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record ServiceTask : IStoreObject
 {
+    /// <summary>The compile error for code that stops a task directly, bypassing StopPermit's checks.</summary>
     private const string UsePermit = "Only StopPermit stops, evicts or suspends a task";
 
     // Packed: a manager holds up to a million tasks, and copies one at each change.

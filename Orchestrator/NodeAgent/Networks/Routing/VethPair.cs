@@ -21,6 +21,7 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
     /// <summary>Leaves two characters of <see cref="IdLength"/> for the index of the task's network.</summary>
     private const int TaskIdLength = 10;
 
+    /// <summary>The kernel's limit for an interface alias, in bytes.</summary>
     private const int MaxAliasBytes = 255;
 
     /// <summary>The inner interface's MAC address. As in Docker, the default is derived from its IP address.</summary>
