@@ -7,15 +7,17 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Plans the restore of a replicated database: one replica loads a dump, and the others replicate it. The
 /// target is one replica's volume, such as <c>db-1</c>, or the slot template, <c>db-{{.Task.Slot}}</c>. Pure.</summary>
 internal sealed class ReplicaRestorePlanner(
-    StateSnapshot state, BackupCatalog catalog, string ns, string target, string template, RestoreOptions options)
+    StateSnapshot state, string ns, string target, string template, RestoreOptions options)
 {
+    private readonly BackupCatalog _catalog = new(state);
+
     private bool TargetsOneReplica => target != template;
 
     public BackupRun Place(BackupRun run)
     {
         RequireDumpAndCommand(run);
         options.RequireFormat(Formats.DataSafety, "restores into a slot template");
-        var runs = catalog.Runs[BackupPolicy.KeyOf(ns, template)];
+        var runs = _catalog.Runs[BackupPolicy.KeyOf(ns, template)];
         if (runs.Any(other => other is { IsRestore: true, IsFinished: false }))
             throw StorageException.InUse($"volume {template} is already being restored");
         run = run with
@@ -38,7 +40,7 @@ internal sealed class ReplicaRestorePlanner(
         var hasCommand = !run.Settings.Command.IsEmpty; // from the request or from the policy
         // If the request picks the backup, a command implies a dump. Otherwise the backup policy must create dumps.
         var impliesDump = hasCommand && (options.HasSource || options.HasRepository);
-        if (!impliesDump && catalog.PolicyOf(ns, template) is not { Settings.DumpsOneReplica: true })
+        if (!impliesDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneReplica: true })
             throw StorageException.Invalid(VolumeErrors.TemplateProblem(state, ns, template));
         if (TargetsOneReplica && !options.HasCommand) // the policy's command alone must not overwrite all replicas
             throw OverwritesAllReplicasError();

@@ -104,7 +104,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     {
         var backupName = _catalog.BackupNameOf(ns, target);
         if (NeedsDumpForAllReplicas(backupName))
-            return new ReplicaRestorePlanner(state, _catalog, ns, target, backupName, options).Place(run);
+            return new ReplicaRestorePlanner(state, ns, target, backupName, options).Place(run);
         var restoresFiles = run.Settings.Command.IsEmpty;
         return restoresFiles ? run with { NodeId = ChooseNode().Id } : PlaceDump(run);
     }

@@ -42,9 +42,9 @@ public static class Revisions
         next = next with { Spec = AutoscaledReplicas.ToStore(state, old, next.Spec, isRollback) };
         var revision = NewRevision(old.Id, old.Revision + 1, next.Spec, ObjectMeta.New(now));
         var equivalent = TemplateIdentity.Find(state, old.Id, next.Spec); // a revision with the same task template
-        var templateRevision = equivalent?.Number ?? revision.Number;
-        var transition = new ServiceTransition(state, old, next, templateRevision, updateState, isDeployment, now);
-        yield return Change.Update(transition.Apply(revision.Number, message));
+        next = next with { TemplateRevision = equivalent?.Number ?? revision.Number };
+        var transition = new ServiceTransition(state, old, next, updateState, isDeployment);
+        yield return Change.Update(transition.Apply(revision.Number, message, now));
         yield return Change.Create(revision);
         if (equivalent is not null)
             yield return Change.Precondition(equivalent);

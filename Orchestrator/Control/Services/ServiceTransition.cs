@@ -11,16 +11,15 @@ namespace Orchestrator.Control.Services;
 /// <summary>Decides how a new spec affects a service's rolling update and the target of a manual rollback.</summary>
 /// <remarks>A test of <c>state.Format</c> is a feature gate: it leaves a field unset until all managers can store it.
 /// In ascending order, the formats are UpdateProgress, Images, Lifecycle and Version05.</remarks>
-/// <param name="templateRevision">the revision whose task template the tasks should run after the change</param>
+/// <param name="next">has the new spec, and the revision whose task template the tasks should run</param>
 internal sealed class ServiceTransition(
-    StateSnapshot state, Service old, Service next, ulong templateRevision, UpdateState updateState, bool isStackDeploy,
-    DateTimeOffset now)
+    StateSnapshot state, Service old, Service next, UpdateState updateState, bool isStackDeploy)
 {
     private bool IsUpdate => updateState == UpdateState.Updating; // as opposed to a rollback
 
-    private bool ChangesTemplate => templateRevision != old.TemplateRevision;
+    private bool ChangesTemplate => next.TemplateRevision != old.TemplateRevision;
 
-    public Service Apply(ulong revision, string message)
+    public Service Apply(ulong revision, string message, DateTimeOffset now)
     {
         var continuesUpdate = ContinuesUpdate();
         var (rollbackTarget, rollbackAuth) = continuesUpdate || KeepsRollbackTarget()
@@ -30,16 +29,17 @@ internal sealed class ServiceTransition(
         {
             Meta = old.Meta.Touched(now),
             Revision = revision,
-            TemplateRevision = templateRevision,
             PreviousRevision = rollbackTarget,
             PreviousRegistryAuth = state.Format < Formats.Images ? "" : rollbackAuth,
-            Job = JobRuns.AfterUpdate(old, next.Spec, templateRevision, now),
+            Job = JobRuns.AfterUpdate(old, next.Spec, next.TemplateRevision, now),
             AwaitedTasks = ChangesTemplate ? [] : old.AwaitedTasks, // such as a migration that the update waits for
             // The routes whose maintenance page a user turned on, as opposed to a deployment or a rollback.
             ManualMaintenance = state.Format < Formats.Version05
                 ? []
                 : MaintenancePages.ManualAfter(old, next.Spec, IsUpdate && !isStackDeploy),
-            UpdateStatus = continuesUpdate ? StatusOfContinuedUpdate(old.UpdateStatus!) : StatusOfNewUpdate(message),
+            UpdateStatus = continuesUpdate
+                ? StatusOfContinuedUpdate(old.UpdateStatus!, now)
+                : StatusOfNewUpdate(message, now),
         };
     }
 
@@ -59,7 +59,7 @@ internal sealed class ServiceTransition(
 
     /// <summary>A stack deploy retries a failed update or rollback, in both cases as an update to the deployed spec.
     /// The new <c>StartedAt</c> resets the failures, and restarts any canary analysis.</summary>
-    private UpdateStatus StatusOfContinuedUpdate(UpdateStatus status)
+    private UpdateStatus StatusOfContinuedUpdate(UpdateStatus status, DateTimeOffset now)
     {
         var hasFailed = status is { State: UpdateState.Paused, HasFailed: true }
             or { State: UpdateState.RollbackPaused };
@@ -69,12 +69,12 @@ internal sealed class ServiceTransition(
         return resumed with { State = UpdateState.Updating, StartedAt = now, HasFailed = false };
     }
 
-    private UpdateStatus? StatusOfNewUpdate(string message)
+    private UpdateStatus? StatusOfNewUpdate(string message, DateTimeOffset now)
     {
         if (old.Spec.Mode.IsJob || (IsUpdate && state.Format < Formats.UpdateProgress))
             return null;
         var reason = updateState == UpdateState.RollbackStarted ? UpdateReason.Requested : UpdateReason.None;
-        var initial = Revisions.InitialStatus(state, old, templateRevision, updateState, message, now, reason);
+        var initial = Revisions.InitialStatus(state, old, next.TemplateRevision, updateState, message, now, reason);
         if (!IsUpdate || state.Format < Formats.Lifecycle)
             return initial;
         if (ChangesTemplate)

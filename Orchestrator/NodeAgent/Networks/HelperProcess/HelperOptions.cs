@@ -1,5 +1,3 @@
-using Orchestrator.NodeAgent.Networks.Dns;
-
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
 /// <summary>Options of the process that serves DNS and the Docker network plugin. All paths are absolute.</summary>
