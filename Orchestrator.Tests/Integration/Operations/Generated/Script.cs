@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 
 namespace Orchestrator.Tests.Integration.Operations.Generated;
 
@@ -21,26 +23,24 @@ internal sealed record Script(int Seed, ImmutableArray<ImmutableArray<Draw>> Rou
     /// <summary>Each seed uses a random half of the catalog, so that rare pairs of operations meet more often.</summary>
     public static Script Generate(int seed, int count)
     {
-        var random = new Random(seed);
-        var operations = Subset(Catalog.Operations.Where(one => one.Applies(new Setup(seed))), random);
-        var events = Subset(Catalog.HostEvents, random);
+        var random = RandomOf($"script {seed}");
+        var operations = Deck(Catalog.Operations.Where(one => one.Applies(new Setup(seed))), count, random);
+        var events = Deck(Catalog.HostEvents, count, random);
         var rounds = new List<ImmutableArray<Draw>>();
         while (rounds.Sum(round => round.Length) < count)
         {
-            var first = Next(operations, random);
-            List<CatalogEntry> round = [first];
-            if (first.Subject != Subject.Cluster)
-            {
-                var second = Next(operations, random);
-                if (random.Next(3) == 0 && first.MayOverlap(second))
-                    round.Add(second);
-                if (random.Next(4) == 0 && events.Length > 0)
-                    round.Insert(0, Next(events, random));
-            }
+            List<CatalogEntry> round = [operations.Dequeue()];
+            if (random.Next(3) == 0 && round[0].MayOverlap(operations.Peek()))
+                round.Add(operations.Dequeue());
+            if (random.Next(4) == 0 && round[0].Subject != Subject.Cluster && events.Count > 0)
+                round.Insert(0, events.Dequeue());
             rounds.Add([.. round.Select(entry => new Draw(entry.Name, random.Next(1000)))]);
         }
         return new(seed, [.. rounds]);
     }
+
+    /// <summary>Hashes the seed, because <see cref="Random"/> gives similar numbers for consecutive seeds.</summary>
+    public static Random RandomOf(string seed) => new(BitConverter.ToInt32(SHA256.HashData(Encoding.UTF8.GetBytes(seed))));
 
     /// <param name="text">as <see cref="ToString"/> prints it, such as <c>7: deploy.12 reboot.5+drain.340</c></param>
     public static Script Parse(string text)
@@ -54,12 +54,11 @@ internal sealed record Script(int Seed, ImmutableArray<ImmutableArray<Draw>> Rou
 
     public override string ToString() => $"{Seed}: {string.Join(' ', Rounds.Select(round => string.Join('+', round)))}";
 
-    /// <returns>each entry as many times as its weight; the everyday ones are always included</returns>
-    private static CatalogEntry[] Subset(IEnumerable<CatalogEntry> entries, Random random) =>
-    [
-        .. entries.Where(entry => random.Next(2) == 0 || entry.Weight >= CatalogEntry.Everyday)
-            .SelectMany(entry => Enumerable.Repeat(entry, entry.Weight)),
-    ];
-
-    private static CatalogEntry Next(CatalogEntry[] entries, Random random) => entries[random.Next(entries.Length)];
+    /// <summary>Selects entries, always with the everyday ones. Each shuffle has an entry as often as its weight.</summary>
+    private static Queue<CatalogEntry> Deck(IEnumerable<CatalogEntry> entries, int shuffles, Random random)
+    {
+        var cards = entries.Where(entry => random.Next(2) == 0 || entry.Weight >= CatalogEntry.Everyday)
+            .SelectMany(entry => Enumerable.Repeat(entry, entry.Weight)).ToArray();
+        return new(Enumerable.Range(0, shuffles).SelectMany(_ => cards.OrderBy(_ => random.Next())));
+    }
 }

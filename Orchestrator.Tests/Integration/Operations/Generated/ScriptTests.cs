@@ -9,7 +9,7 @@ internal sealed class ScriptTests
     public async Task Every_command_that_changes_something_is_drawn_or_excluded()
     {
         var folder = $"{Programs.RepositoryRoot}/Orchestrator.Tests/Integration/Operations/Generated";
-        var source = string.Concat(Directory.GetFiles(folder, "*Operations.cs").Append($"{folder}/Hosts.cs")
+        var source = string.Concat(Directory.GetFiles(folder, "*Operations.cs").Concat([$"{folder}/Hosts.cs", $"{folder}/Installation.cs"])
             .SelectMany(File.ReadLines).Where(line => !line.TrimStart().StartsWith("//", StringComparison.Ordinal)));
         var commands = await CommandCoverage.ListAsync();
 

@@ -5,7 +5,7 @@ internal sealed class Setup
 {
     public Setup(int seed)
     {
-        var random = new Random(~seed);
+        var random = Script.RandomOf($"setup {seed}");
         HasThreeManagers = random.Next(2) == 0;
         HasHealthChecks = random.Next(2) == 0;
         UsesDumps = random.Next(2) == 0;

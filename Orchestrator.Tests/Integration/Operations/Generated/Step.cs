@@ -11,7 +11,7 @@ internal sealed class Step(World world, Draw draw, bool isDisturbed, ConcurrentQ
 
     public Hosts Hosts => world.Hosts;
 
-    public Random Random { get; } = new(draw.Choice);
+    public Random Random { get; } = Script.RandomOf(draw.ToString());
 
     public bool IsDisturbed => isDisturbed;
 
