@@ -12,7 +12,7 @@ public sealed class AccessRuleTests
     public void A_removed_login_is_held_and_a_rollback_also_restores_a_changed_one(string? earlier, string? current, string? held, string? restored)
     {
         Assert.That(LoginAt(AccessRules.KeepRemoved(Site(current), Site(earlier)), ""), Is.EqualTo(held));
-        Assert.That(LoginAt(AccessRules.Restore(Site(current), Site(earlier)), ""), Is.EqualTo(restored));
+        Assert.That(LoginAt(AccessRules.Restore(Site(current), Site(earlier), []), ""), Is.EqualTo(restored));
     }
 
     [Test]

@@ -1,3 +1,5 @@
+using System.Net;
+using Orchestrator.Control.Services;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
@@ -11,41 +13,73 @@ internal static class AccessRules
     private static readonly ServiceOption[] AccessOptions =
         [GatewayOptions.AllowedClients, GatewayOptions.BasicAuth, RouteOptions.ForwardAuth];
 
-    private static readonly ServiceOption[] ForwardAuthOptions = [RouteOptions.AuthHeaders, RouteOptions.SignIn];
+    private static readonly ServiceOption[] Logins = [GatewayOptions.BasicAuth, RouteOptions.ForwardAuth];
 
     /// <summary>For an update: adds back the rules that were removed. A changed rule keeps its new value.</summary>
     public static ServiceSpec KeepRemoved(ServiceSpec spec, ServiceSpec earlier) =>
-        Merge(spec, earlier, prefersEarlier: false);
+        Merge(spec, earlier, revertsChange: _ => false);
 
-    /// <summary>For a rollback: restores the rules that were removed or changed. An added rule stays.</summary>
-    public static ServiceSpec Restore(ServiceSpec spec, ServiceSpec earlier) =>
-        Merge(spec, earlier, prefersEarlier: true);
+    /// <summary>For a rollback: adds back the rules that were removed, and reverts the changes that came with new
+    /// tasks. A change by a separate update stays, such as a revoked password. An allow-list never widens.</summary>
+    /// <param name="history">the specs from <paramref name="earlier"/> on, oldest first</param>
+    public static ServiceSpec Restore(ServiceSpec spec, ServiceSpec earlier, IReadOnlyList<ServiceSpec> history)
+    {
+        var optionUpdates = history.Zip(history.Skip(1))
+            .Where(step => TemplateIdentity.AreSameVersion(step.First, step.Second)).ToList();
+        return Merge(spec, earlier, revertsChange: scope =>
+            optionUpdates.TrueForAll(step => ValueAt(step.First, scope) == ValueAt(step.Second, scope))
+            && (scope.Option != GatewayOptions.AllowedClients || AdmitsNoMore(earlier, spec, scope)));
+    }
 
-    private static ServiceSpec Merge(ServiceSpec spec, ServiceSpec earlier, bool prefersEarlier)
+    private static ServiceSpec Merge(ServiceSpec spec, ServiceSpec earlier, Func<RouteOverride, bool> revertsChange)
     {
         if (!GatewayOptions.Domains.IsSet(spec) || !GatewayOptions.Domains.IsSet(earlier))
             return spec;
-        foreach (var option in AccessOptions)
+        var merged = AccessOptions.Aggregate(spec, (next, option) => MergeOption(next, earlier, option, RuleAt));
+        if (!GatewayOptions.AuthAddressesOf(merged.Labels).Any())
+            return merged;
+        if (!GatewayOptions.AuthAddressesOf(merged.Labels).SequenceEqual(GatewayOptions.AuthAddressesOf(spec.Labels)))
+            merged = MergeOption(merged, earlier, RouteOptions.SignIn, RuleAt);
+        return MergeOption(merged, earlier, RouteOptions.AuthHeaders, IdentityHeadersAt);
+
+        string? RuleAt(RouteOverride scope)
         {
-            var merged = MergeOption(spec, earlier, option, prefersEarlier);
-            // If forward auth has changed, also merge the options that configure it.
-            if (option == RouteOptions.ForwardAuth && !ReferenceEquals(merged, spec))
-                merged = ForwardAuthOptions.Aggregate(
-                    merged, (next, other) => MergeOption(next, earlier, other, prefersEarlier));
-            spec = merged;
+            var (current, old) = (ValueAt(spec, scope), ValueAt(earlier, scope));
+            if (current is null)
+                return Logins.Contains(scope.Option) && HasNewLogin(scope) ? null : old;
+            return old is not null && old != current && revertsChange(scope) ? old : current;
         }
-        return spec;
+
+        // Visitors of the new kind of login have no credentials for the one that it replaces.
+        bool HasNewLogin(RouteOverride scope) => Logins.Select(login => scope with { Option = login })
+            .Any(login => ValueAt(spec, login) is not null && ValueAt(earlier, login) is null);
+
+        // The old tasks trust their headers, which a client could supply if they were no longer listed.
+        string? IdentityHeadersAt(RouteOverride scope)
+        {
+            var current = ItemsAt(spec, scope);
+            var all = current.Union(ItemsAt(earlier, scope), StringComparer.OrdinalIgnoreCase).ToList();
+            return all.Count > current.Length ? string.Join(',', all) : ValueAt(spec, scope);
+        }
+    }
+
+    private static bool AdmitsNoMore(ServiceSpec earlier, ServiceSpec spec, RouteOverride scope)
+    {
+        return RangesOf(earlier).All(old => RangesOf(spec)
+            .Any(range => range.PrefixLength <= old.PrefixLength && range.Contains(old.BaseAddress)));
+
+        IEnumerable<IPNetwork> RangesOf(ServiceSpec owner) => GatewayOptions.AllowedClients
+            .Read(RouteOverrides.LabelsAt(owner, scope.Host, scope.Path)).Select(IPNetwork.Parse);
     }
 
     /// <returns>the same instance if no value changes</returns>
     private static ServiceSpec MergeOption(
-        ServiceSpec spec, ServiceSpec earlier, ServiceOption option, bool prefersEarlier)
+        ServiceSpec spec, ServiceSpec earlier, ServiceOption option, Func<RouteOverride, string?> valueAt)
     {
-        var (preferred, fallback) = prefersEarlier ? (earlier, spec) : (spec, earlier);
         var overrides = RouteOptions.Overrides.Of(spec).Concat(RouteOptions.Overrides.Of(earlier))
-            .Where(stored => stored.Option == option).ToList();
-        var rules = ScopesOf(option, overrides)
-            .Select(scope => scope with { Text = ValueAt(preferred, scope) ?? ValueAt(fallback, scope) }).ToList();
+            .Where(stored => stored.Option == option || (Logins.Contains(option) && Logins.Contains(stored.Option)))
+            .ToList();
+        var rules = ScopesOf(option, overrides).Select(scope => scope with { Text = valueAt(scope) }).ToList();
         return rules.TrueForAll(rule => rule.Text == ValueAt(spec, rule)) ? spec : WithRules(spec, option, rules);
     }
 
@@ -72,4 +106,7 @@ internal static class AccessRules
 
     private static string? ValueAt(ServiceSpec spec, RouteOverride scope) =>
         RouteOverrides.LabelsAt(spec, scope.Host, scope.Path).GetValueOrDefault(scope.Option.Label);
+
+    private static string[] ItemsAt(ServiceSpec spec, RouteOverride scope) =>
+        ValueAt(spec, scope) is { } text ? OptionTypes.SplitItems(text, allowsCommas: false) : [];
 }

@@ -40,10 +40,16 @@ internal static class DomainRollback
         spec = WithPorts(spec, routingSource);
         if (GatewayOptions.Domains.IsSet(spec) && state.Service(revision.ServiceId) is { } service)
         {
-            var withRemovedRoutes = EarlierPaths.WithRoutes(state, service, spec, routingSource);
-            spec = EarlierPaths.WithStripPrefixOf(withRemovedRoutes, routingSource);
+            var withPaths = EarlierPaths.WithRoutes(state, service, spec, routingSource);
+            var withHosts = EarlierPaths.WithRoutes(state, service, spec, routingSource, includesHosts: true);
+            // A dropped host may have another owner by now, or the current certificates may lack it.
+            var canServeHosts = RouteAdmission.Check(state, service with { Spec = withHosts }) is null
+                && GatewayOptions.Certificates.TextIn(spec) == GatewayOptions.Certificates.TextIn(routingSource);
+            spec = EarlierPaths.WithStripPrefixOf(canServeHosts ? withHosts : withPaths, routingSource);
         }
-        return AccessRules.Restore(spec, routingSource);
+        var history = state.RevisionsOf(revision.ServiceId).Select(stored => stored.Spec)
+            .SkipWhile(stored => !ReferenceEquals(stored, routingSource));
+        return AccessRules.Restore(spec, routingSource, [.. history]);
     }
 
     /// <summary>Restores the ports on which the tasks receive mesh and gateway requests, and backend TLS.</summary>

@@ -11,12 +11,14 @@ internal static class EarlierPaths
     /// with /v2, then /v1 is added back. If a separate, later update removes /v1, then it stays removed.</summary>
     /// <param name="spec">the spec to add the routes to; it may differ from the service's stored spec</param>
     /// <param name="earlier">the spec of the old tasks, which still run or which a rollback restores</param>
-    public static ServiceSpec WithRoutes(StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier)
+    /// <param name="includesHosts">also adds routes of the hosts that the spec no longer has</param>
+    public static ServiceSpec WithRoutes(
+        StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier, bool includesHosts = false)
     {
         var currentRoutes = GatewayOptions.RoutesOf(spec); // includes redirects
         var restored = RoutesRemovedByTaskUpdate(state, service, earlier)
             .ExceptBy(currentRoutes.Select(GatewayOptions.NameOf), GatewayOptions.NameOf)
-            .Where(route => IsHostStillRouted(route) && IsUnowned(route))
+            .Where(route => (includesHosts || IsHostStillRouted(route)) && IsUnowned(route))
             .Select(route => WithPortOfNewTasks(route, earlier, spec)).ToList();
         return restored.Count == 0 ? spec : RouteCutovers.WithRoutes(spec, currentRoutes.Concat(restored));
 

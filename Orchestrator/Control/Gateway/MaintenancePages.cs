@@ -31,6 +31,13 @@ public static class MaintenancePages
         return missing.Count == 0 ? spec : RouteOverrides.WithItems(spec, [.. overrides, .. missing]);
     }
 
+    /// <summary>An earlier spec with the service's manual pages, and without the pages that have ended since.</summary>
+    public static ServiceSpec ForRollback(Service service, ServiceSpec earlier)
+    {
+        var ended = ScopesOf(earlier).Except(ScopesOf(service.Spec));
+        return KeepManual(service, WithoutManual(service with { Spec = earlier, ManualMaintenance = [.. ended] }));
+    }
+
     public static ServiceSpec WithoutManual(Service service)
     {
         var spec = service.Spec;

@@ -66,6 +66,8 @@ public sealed class RouteIndex(SortedMap<string> index, Func<Table, string, ISto
 
     public Service? OwnerOf(string host, string path) => Owners(RoutePrefix(host, path)).FirstOrDefault();
 
+    public IEnumerable<Service> OwnersOf(string host) => Owners(HostPrefix(host)).DistinctBy(owner => owner.Id);
+
     /// <summary>Services and standalone containers that publish a gateway port, which rules out domains.</summary>
     public IEnumerable<IStoreObject> PublishersOf(GatewayPlacement gateway) =>
         GatewayPorts.PrefixesOf(gateway).SelectMany(prefix => index.StartingWith(prefix))

@@ -5,6 +5,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Deployments;
@@ -115,6 +116,7 @@ internal sealed class DeploymentCommit
         var changed = new StackObjects(after, _stack).Services
             .Where(service => before.Service(service.Id)?.Revision != service.Revision).ToList();
         Warnings.AddRange(changed.SelectMany(service => BypassedRules.Of(service.Spec, before))); // HTTP access rules
+        Warnings.AddRange(changed.SelectMany(service => MaintenanceWarnings.OfMovedRoutes(service, before)));
         Warnings.AddRange(changed.Select(service => OneShots.AwaitedBy(after, service)).OfType<string>().Distinct()
             .Select(running => $"the update waits for {running}"));
     }

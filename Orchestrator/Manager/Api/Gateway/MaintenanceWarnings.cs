@@ -1,4 +1,5 @@
 using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Gateway;
@@ -23,4 +24,16 @@ internal static class MaintenanceWarnings
                 + $"{flag} {name}{Namespaces.Flag(next.Namespace)}";
         }
     }
+
+    /// <summary>A manual page belongs to its service, so it ends for a route that a deployment moves.</summary>
+    public static IEnumerable<string> OfMovedRoutes(Service next, StateSnapshot before) =>
+        from route in GatewayOptions.Domains.Of(next.Spec)
+        let old = RouteIndex.Of(before).OwnerOf(route.Host, route.Path)
+        where old is { ManualMaintenance.IsEmpty: false } && old.Id != next.Id
+        where ShowsPage(old.Spec, route) && !ShowsPage(next.Spec, route)
+        select $"{GatewayOptions.NameOf(route)} moves to {next.Spec.Name}, which ends the maintenance page of "
+            + $"{old.Spec.Name}. To keep it, set {RouteOptions.MaintenancePage.Flag} on {next.Spec.Name}";
+
+    private static bool ShowsPage(ServiceSpec spec, HttpRoute route) =>
+        RouteOverrides.LabelsAt(spec, route.Host, route.Path).ContainsKey(RouteOptions.MaintenancePage.Label);
 }

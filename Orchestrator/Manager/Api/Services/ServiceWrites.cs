@@ -5,6 +5,7 @@ using Orchestrator.Control.Images;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
@@ -204,14 +205,24 @@ internal static class ServiceWrites
         var warnings = await CommitRevisionAsync(manager, target, (state, old) =>
         {
             var before = number is { } given
-                ? StoredRevision(state, old, given).Spec
+                ? MaintenancePages.ForRollback(old, StoredRevision(state, old, given).Spec)
                 : Revisions.PreviousSpec(state, old)
                     ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
-            settingWarnings = [.. ExposureWarnings.Of(before, state), .. MultiWriterWarnings.Of(before)];
+            settingWarnings =
+            [
+                .. ExposureWarnings.OfRollback(before, state), .. MultiWriterWarnings.Of(before),
+                .. ReplacedSecretWarnings(state, old.Spec, before),
+            ];
             return old with { Spec = before, RegistryAuth = Revisions.RegistryAuthFor(before, old) };
         }, UpdateState.RollbackStarted, Revisions.RollbackRequested, isDeployment: false, ct);
         return [.. settingWarnings, .. warnings];
     }
+
+    private static IEnumerable<string> ReplacedSecretWarnings(StateSnapshot state, ServiceSpec now, ServiceSpec next) =>
+        from reference in next.Template.AllSecrets().ExceptBy(now.Template.AllSecrets().Select(s => s.Id), s => s.Id)
+        where !reference.IsPinned && FileVersions.Find(state, reference.Id) is { IsReplaced: true }
+        select $"{next.Name} returns to a replaced version of secret {reference.Name}, whose value may be revoked: see "
+            + $"swarmnet secret history {reference.Name}{Namespaces.Flag(next.Namespace)}";
 
     /// <summary>Rolls a service back to a spec from its stack's history, or creates it again.</summary>
     /// <param name="recordedAuth">used unless the service has newer credentials for the spec's registry</param>
@@ -224,7 +235,7 @@ internal static class ServiceWrites
         {
             var (spec, now) = (specOf(state), manager.Time.GetUtcNow());
             CheckFeatureGates(manager, spec);
-            settingWarnings = [.. ExposureWarnings.Of(spec, state), .. MultiWriterWarnings.Of(spec)];
+            settingWarnings = [.. ExposureWarnings.OfRollback(spec, state), .. MultiWriterWarnings.Of(spec)];
             if (state.ServiceNamed(spec.Name) is not { } old)
                 return CreateChanges(
                     state, new() { Id = id, Meta = ObjectMeta.New(now), Spec = spec, RegistryAuth = recordedAuth });

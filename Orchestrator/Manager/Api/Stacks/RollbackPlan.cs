@@ -1,4 +1,5 @@
 using Orchestrator.Contracts;
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
@@ -127,6 +128,13 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
                 _warnings.Add($"secret {file.Name} keeps its present content, which opens a backup repository");
                 return;
             }
+            if (current is Secret secret && IsOnlyForGateway(secret, services))
+            {
+                _warnings.Add($"secret {file.Name} keeps its present content, so that no revoked password or replaced "
+                    + $"certificate returns. To restore it: swarmnet secret rollback {file.Name}"
+                    + Namespaces.Flag(revision.Namespace));
+                return;
+            }
             _restoredFiles.Add(file.Id);
             AddCreateOrUpdate(kind, file.Name, current);
         }
@@ -146,6 +154,20 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             .Except(spec.Template.AllMounts().Select(mount => Path.TrimEndingDirectorySeparator(mount.Source))))
             _warnings.Add($"service {spec.Name} does not mount {source} in revision {revision.Number}: that "
                 + "data is kept, but not copied");
+    }
+
+    /// <summary>Whether only the gateway reads the secret, for the hosts that the revision has too.</summary>
+    private bool IsOnlyForGateway(Secret secret, List<RecordedService> services)
+    {
+        var specs = services.ConvertAll(service => service.Spec);
+        var hosts = DomainSecrets.UsersOf(state, secret).SelectMany(service => HostsOf(service.Spec)).ToList();
+        var recordedHosts = specs.Where(spec => GatewayOptions.SecretsOf(spec).Contains(secret.Name))
+            .SelectMany(HostsOf).ToList();
+        return recordedHosts.Count > 0 && recordedHosts.TrueForAll(hosts.Contains)
+            && !specs.SelectMany(spec => spec.Template.AllSecrets()).Any(file => file.Name == secret.Name);
+
+        static IEnumerable<string> HostsOf(ServiceSpec spec) =>
+            GatewayOptions.RoutesOf(spec).Select(route => route.Host);
     }
 
     private bool IsUsedByBackups(string secret) => state.All(StoredKinds.BackupPolicies).Values.Any(

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>Warns about a new route whose requests bypass an existing route's login or allow-list. Pure.</summary>
+/// <summary>Warns about a route whose requests bypass the login or allow-list of another route. Pure.</summary>
 internal static class BypassedRules
 {
     private static readonly (string Name, ServiceOption[] Options)[] Rules =
@@ -37,6 +37,31 @@ internal static class BypassedRules
                     yield return $"the new route {GatewayOptions.NameOf(route)} of {spec.Name} has no {rule}: requests "
                         + $"for {route.Host}{open} no longer pass that of {host}{open} of {owner.Spec.Name}";
         }
+    }
+
+    /// <summary>The reverse order: a rule is added for paths whose requests another service already gets.</summary>
+    public static IEnumerable<string> OfNewRules(ServiceSpec spec, StateSnapshot state)
+    {
+        var (routes, stored) = (GatewayOptions.Domains.Of(spec), state.ServiceNamed(spec.Name)?.Spec);
+        var rulePaths = RouteOptions.Overrides.Of(spec).Select(item => item.Path).Distinct().ToList();
+        return
+            from rule in Rules
+            where rule.Options.Any(option => option.IsSet(spec)) || rulePaths.Count > 0
+            from host in routes.Select(route => route.Host).Distinct()
+            from other in RouteIndex.Of(state).OwnersOf(host).Select(owner => owner.Spec)
+            where other.Namespace == state.Scope && other.Name != spec.Name && !IsAuthServerOf(spec, other)
+            from route in GatewayOptions.Domains.Of(other).Where(candidate => candidate.Host == host)
+            let open = rulePaths.Where(path => RouteOverrides.IsUnder(path, route.Path)).Prepend(route.Path)
+                .FirstOrDefault(path => IsShadowed(route, path) && Protects(spec, host, path, rule.Options)
+                    && !Protects(other, host, path, rule.Options)
+                    && (stored is null || !Protects(stored, host, path, rule.Options)))
+            where open is not null
+            select $"the {rule.Name} of {spec.Name} does not protect {host}{open}: {other.Name} gets those requests, "
+                + "so set it there";
+
+        bool IsShadowed(HttpRoute by, string path) => routes
+            .Where(own => own.Host == by.Host && RouteOverrides.IsUnder(path, own.Path))
+            .Max(own => (int?)own.Path.Length) < by.Path.Length;
     }
 
     /// <summary>The paths of an authentication server must be reachable without a login.</summary>

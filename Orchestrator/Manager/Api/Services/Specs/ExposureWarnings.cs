@@ -1,3 +1,4 @@
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
@@ -6,6 +7,15 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 /// <summary>Warns about changes to a service's access restrictions, including those made by a rollback.</summary>
 internal static class ExposureWarnings
 {
+    private static readonly ServiceOption[] AccessOptions =
+        [GatewayOptions.AllowedClients, GatewayOptions.BasicAuth, RouteOptions.ForwardAuth];
+
+    /// <summary>Also names the rules whose value changes, because the user has not typed the earlier one.</summary>
+    public static IEnumerable<string> OfRollback(ServiceSpec spec, StateSnapshot state) => Of(spec, state).Concat(
+        from option in ChangedOptions(state.ServiceNamed(spec.Name)?.Spec ?? spec, spec, AccessOptions)
+        where RouteOverrides.ScopesOf(spec).Any(scope => HasOptionAt(spec, scope, option))
+        select $"{spec.Name} returns to an earlier {option.Flag}: check who may access its domains now");
+
     /// <param name="state">the view of the spec's namespace, before the spec is stored</param>
     public static IEnumerable<string> Of(ServiceSpec spec, StateSnapshot state)
     {
@@ -14,8 +24,21 @@ internal static class ExposureWarnings
             yield return warning;
         if (NetworkPolicyChecks.OlderNodeWarning(spec, state) is { } older)
             yield return older;
-        if (!GatewayOptions.Domains.IsSet(spec) || state.ServiceNamed(spec.Name)?.Spec is not { } stored)
+        if (!GatewayOptions.Domains.IsSet(spec))
             yield break;
+        foreach (var warning in BypassedRules.OfNewRules(spec, state))
+            yield return warning;
+        if (state.ServiceNamed(spec.Name) is not { Spec: var stored } service)
+            yield break;
+        if (service.PendingRoutes is [var pending, ..]
+            && ChangedOptions(stored, spec, [.. AccessOptions, RouteOptions.MaintenancePage]).Any())
+            yield return $"{spec.Name} has not taken over {pending}, whose present service keeps its own rules until "
+                + "then: repair the deployment, or roll the stack back";
+        if (ChangedOptions(stored, spec, [GatewayOptions.StripPrefix]).Any()
+            && !TemplateIdentity.AreSameVersion(stored, spec)
+            && GatewayOptions.Domains.Of(stored).Any(route => route.Path.Length > 0))
+            yield return $"the change of {GatewayOptions.StripPrefix.Flag} also applies to the old tasks once a new "
+                + "task is ready: their requests fail during the update unless they accept both paths";
         string?[] losses =
         [
             LossWarning(stored, spec, "accept every client address", GatewayOptions.AllowedClients),
@@ -50,6 +73,12 @@ internal static class ExposureWarnings
         bool IsProtected((string Host, string Path) at) =>
             HasOptionAt(spec, at, option) || HasOptionAt(spec, at, substitute ?? option);
     }
+
+    private static IEnumerable<ServiceOption> ChangedOptions(
+        ServiceSpec stored, ServiceSpec spec, ServiceOption[] options) =>
+        options.Where(option => option.TextIn(stored) != option.TextIn(spec)
+            || !RouteOptions.Overrides.Of(stored).Where(item => item.Option == option)
+                .SequenceEqual(RouteOptions.Overrides.Of(spec).Where(item => item.Option == option)));
 
     private static bool HasOptionAt(ServiceSpec spec, (string Host, string Path) at, ServiceOption option) =>
         RouteOverrides.LabelsAt(spec, at.Host, at.Path).ContainsKey(option.Label);
