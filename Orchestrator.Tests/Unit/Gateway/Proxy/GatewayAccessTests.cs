@@ -87,6 +87,26 @@ internal sealed class GatewayAccessTests
     }
 
     [Test]
+    public async Task An_error_of_the_gateway_is_not_cached_like_the_route()
+    {
+        await using var rig = await StartAsync();
+        rig.Apply(new LabelledSites().Add("shop", Host, [], "header=Cache-Control: max-age=31536000").Config);
+        using var response = await rig.ResponseAsync();
+        Assert.That(((int)response.StatusCode, $"{response.Headers.CacheControl}"), Is.EqualTo((503, "no-store")));
+    }
+
+    [Test]
+    public async Task A_sticky_cookie_covers_every_path_of_its_service()
+    {
+        await using var rig = await StartAsync();
+        var task = await rig.TaskAsync("a", http => http.Response.WriteAsync("a"));
+        rig.Apply(new LabelledSites().Add("shop", $"{Host}/app,{Host}/socket", [task.Spec], "sticky-cookie=task").Config);
+        using var response = await rig.ResponseAsync("/app/");
+        var cookies = response.Headers.GetValues("Set-Cookie").Select(cookie => cookie.Split("; ")[1]);
+        Assert.That(string.Join(' ', cookies), Is.EqualTo("Path=/app Path=/socket"));
+    }
+
+    [Test]
     public async Task A_sticky_cookie_keeps_a_browser_on_its_task_until_that_leaves()
     {
         await using var rig = await StartAsync();

@@ -160,6 +160,8 @@ internal sealed class Exchange
             response.Headers.Connection = "close";
         (Error, IsLimited) = (isError ? reply.Text : null, reply.IsLimit);
         Respond(reply.Status);
+        if (isError && response.Headers.CacheControl.Count > 0) // the route's header is meant for the task's responses
+            response.Headers.CacheControl = "no-store";
         if (Route?.Rules.Pages?.For(reply) is { } page)
             await ErrorPages.WriteAsync(response, page);
         else

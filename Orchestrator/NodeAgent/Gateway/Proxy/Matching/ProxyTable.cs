@@ -114,7 +114,10 @@ internal sealed class ProxyTable
         var overrides = http.Scopes.GroupBy(scope => scope.Host, scope => (scope.Path, RulesOf(scope.Policy)))
             .ToDictionary(host => host.Key, host => new ScopeTable(host));
         return http.Routes.Select(route => new GatewayRoute(route, Upstreams[service.Id], rules,
-            overrides.GetValueOrDefault(route.Host) ?? overrides.GetValueOrDefault("")));
+            overrides.GetValueOrDefault(route.Host) ?? overrides.GetValueOrDefault(""))
+        {
+            Siblings = http.Routes,
+        });
 
         RouteRules RulesOf(GatewayPolicy policy) => new(policy, http.Pages) // Pages: custom error pages
         {
