@@ -2,6 +2,7 @@ using Orchestrator.Control.Backups;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Problems;
+using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Backups;
 
@@ -30,6 +31,43 @@ internal sealed class SafeRestoreTests
         Assert.That(Load().Note, Does.EndWith("volume reset --node a --copy data data"));
         Assert.That(_rig.CopiesOf("data"), Is.EqualTo("yesterday today's rows"));
         Assert.That(_rig.State.Volumes.Values.MaxBy(copy => copy.Generation)!.IsActive);
+    }
+
+    [TestCase("wal", false)]
+    [TestCase("logs", true)]
+    public void A_dump_is_loaded_beside_the_data_only_if_no_other_volume_has_its_log(string other, bool isStaged)
+    {
+        var rig = new BackupRig("data").Upgrade();
+        rig.Cluster.Update(rig.Db, spec => VolumeCluster.Mounting(
+            spec, VolumeCluster.Named("data"), VolumeCluster.Named(other) with { Target = $"/pg_{other}" }));
+        var run = Plan(rig);
+        Assert.That(run.CopiesFiles, Is.EqualTo(isStaged));
+        Assert.That(RestoreEffects.RisksOf(rig.State, run), Has.One.Contains(isStaged ? "has no copy of logs" : "overwrites the data"));
+    }
+
+    [Test]
+    public void A_second_PostgreSQL_in_the_stack_does_not_make_the_load_overwrite_the_data()
+    {
+        _rig.Cluster.Update(_rig.Db, AsPostgres);
+        _rig.Cluster.Create("other", VolumeCluster.Named("other"), change: AsPostgres);
+        Assert.That(Plan(_rig).CopiesFiles);
+
+        static ServiceSpec AsPostgres(ServiceSpec spec) => spec with
+        {
+            Labels = spec.Labels.Add(Core.Names.StackLabels.Namespace, "shop"),
+            Template = spec.Template.MapContainers(container => container with { Image = "postgres:17" }),
+        };
+    }
+
+    [Test]
+    public void The_undo_of_a_set_names_each_of_its_volumes()
+    {
+        var rig = new BackupRig("data", "wal").Upgrade();
+        rig.SetPolicy("data");
+        rig.SetPolicy("wal");
+        rig.Write("rows");
+        rig.BackUp("data");
+        Assert.That(rig.Restore("data").Note, Does.Contain("--copy data data").And.Contain("--copy wal wal"));
     }
 
     [Test]
@@ -171,4 +209,15 @@ internal sealed class SafeRestoreTests
         _rig.Cluster.Run(); // the time for a task without a health check
         return _rig.Finish(run.Id);
     }
+
+    private static BackupRun Plan(BackupRig rig) =>
+        new RestorePlanner(rig.State, "", "data", new(false, false, true, null, _ => null!, (_, _) => { })).Place(new BackupRun
+        {
+            Id = "restore", Volume = "data", Source = "data",
+            Settings = new()
+            {
+                Repository = new() { Location = "/backups", PasswordSecret = "restic" }, Command = ["load"],
+                CommandAccess = [BackupSettings.AnyAccess],
+            },
+        });
 }

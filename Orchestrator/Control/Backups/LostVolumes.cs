@@ -74,7 +74,18 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 
     public IEnumerable<string> Warnings() => Copies.Where(WasResetOrFailedOver).Select(copy =>
         $"volume {copy.DisplayName} was reset or has failed over, and keeps its current data. To return to its "
-        + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}");
+        + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}").Concat(UndoneBackupWarnings());
+
+    /// <summary>A user has rejected the newest backup by restoring another, and no backup has run since.</summary>
+    private IEnumerable<string> UndoneBackupWarnings() =>
+        from copy in Copies.Where(copy => copy.IsActive)
+        let backup = LastBackupOf(copy.DisplayName)
+        let restore = state.All(StoredKinds.BackupRuns).Values
+            .Where(run => run is { IsRestore: true, Phase: BackupPhase.Succeeded } && run.Namespace == ns
+                && run.Volume == copy.DisplayName).MaxBy(run => run.Meta.CreatedAt)
+        where restore?.Meta.CreatedAt > backup?.Meta.CreatedAt && restore.Snapshot != backup.Snapshot
+        select $"after its newest backup, volume {copy.DisplayName} was restored from another snapshot. To return to "
+            + $"that one: swarmnet volume restore --snapshot {restore.Snapshot} {EngineNames.Arguments(copy.Name)}";
 
     /// <summary>Whether a service is down until this copy from <see cref="RestoreGroups"/> is restored.</summary>
     public bool IsNeeded(Volume copy) => AwaitsDumpLoad(copy) || _users.UsersOf(copy).Any(IsOfUnavailableService);

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
@@ -29,7 +30,8 @@ public static class RestoreEffects
         {
             var policy = new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume);
             yield return "the dump overwrites the data in the running task, because the volume is replicated or cannot "
-                + "be copied" + (policy?.Settings.Command.IsEmpty == false ? ". The present data is dumped first" : "");
+                + "be copied alone, so stop its clients"
+                + (policy?.Settings.Command.IsEmpty == false ? ". The present data is dumped first" : "");
         }
         var hasVolumePerReplica = run.Replica is not null;
         if (hasVolumePerReplica || run.NodeId is not { } id || state.Node(id) is not { } target)
@@ -38,6 +40,9 @@ public static class RestoreEffects
         if (copies is [var replica] && ReplicaVolumes.MayBeReplica(state, replica))
             yield return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
                 + "data. This can damage software that replicates its data";
+        else if (!isDump && PeerOf(state, run) is { } peer)
+            yield return $"if the service of volume {run.Volume} replicates its data with {peer.Spec.Name}, a return "
+                + "to older data can damage it: let it start empty instead, with swarmnet volume reset";
         if (run.LoadsIntoNewVolume && copies is [var replaced])
             foreach (var risk in RisksOfNewVolume(state, run, replaced, target))
                 yield return risk;
@@ -48,16 +53,28 @@ public static class RestoreEffects
                 yield return versionSkewWarning;
     }
 
+    /// <summary>The task's other mounts that a load may change, and of which a restore makes no copy.</summary>
+    internal static IEnumerable<Mount> OtherDataOf(StateSnapshot state, ServiceTask task, Volume copy) =>
+        WritableMounts.Of(state.SpecOf(task).Template).Where(mount => MountSources.IsData(mount.Source))
+            .Except(VolumeMounts.Of(state, task).Where(named => named.Name == copy.Name).Select(named => named.Mount));
+
     private static IEnumerable<string> RisksOfNewVolume(StateSnapshot state, BackupRun run, Volume old, Node target)
     {
         // The new volume may start with the old files. A temporary service loads the dump into an unused volume.
         var dropsFiles = !run.CopiesFiles && !run.UsesTemporaryService;
         if (dropsFiles && state.Node(old.NodeId) is { IsDown: false } && !new VolumeUsers(state).IsMissing(old))
             yield return "the new copy gets only what the dump has. The present files stay as a stale copy";
+        if (run.CopiesFiles && LoadReadiness.WriterOf(state, old) is { } writer)
+            foreach (var mount in OtherDataOf(state, writer, old))
+                yield return $"the restore has no copy of {mount.Source}, so a failure does not undo what the load "
+                    + "writes there";
         if (LoadReadiness.WriterOf(state, old) is { } loadingTask && UsesHostNetwork(state.SpecOf(loadingTask), target))
             yield return $"task {state.NameOf(loadingTask)} may listen on the address of node "
                 + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";
     }
+
+    private static Service? PeerOf(StateSnapshot state, BackupRun run) => new VolumeSiblings(state, run.Namespace)
+        .ServicesOf(run.Volume).SelectMany(service => DatabasePeers.OthersOf(state, service)).FirstOrDefault();
 
     private static bool UsesHostNetwork(ServiceSpec spec, Node node) =>
         !node.Description.RunsContainers // the node runs tasks as host processes

@@ -146,7 +146,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
             : run;
     }
 
-    /// <summary>False for a database replica, which must stay connected to its peers to replicate the dump.</summary>
+    /// <summary>False for a database replica, which must stay connected to its peers to replicate the dump, and for
+    /// data whose log is on another volume: the load would advance the log, and so ruin the earlier copy.</summary>
     private bool CanStage(Volume copy, ServiceTask writer)
     {
         var node = state.Node(copy.NodeId)!.Description;
@@ -156,8 +157,13 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
             return false;
         if (node.Volumes?.Find(copy.EngineName) is { Fingerprint: not 0 })
             return false; // the volume has driver options
+        var service = state.Service(writer.ServiceId)!;
+        // A PostgreSQL standby catches up after the load. In place, any client's session would make the load fail.
+        var needsPeers = !DatabaseImages.IsPostgres(service.Spec.Template.Container)
+            && !DatabasePeers.OthersOf(state, service).IsEmpty;
+        var hasSeparateLog = RestoreEffects.OtherDataOf(state, writer, copy).Any(DatabaseImages.MayBeLog);
         return LoadReadiness.WriterOf(state, copy) is not null && !ReplicaVolumes.MayBeReplica(state, copy)
-            && DatabasePeers.OthersOf(state, state.Service(writer.ServiceId)!).IsEmpty;
+            && !needsPeers && !hasSeparateLog;
     }
 
     private BackupRun IntoEmptyVolume(BackupRun run, Volume lost)

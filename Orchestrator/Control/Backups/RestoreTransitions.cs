@@ -106,19 +106,22 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
             if (member.LineageId.Length > 0 && changes.ActiveCopies(member) is [var copy]
                 && copy.NodeId == member.NodeId)
                 changes.Volumes.Put(copy with { StoredDataId = member.LineageId }); // marks it as the snapshot's data
-        return changes.ReleaseAndEnter(BackupPhase.Succeeded, members.Select(WithUndoAdvice));
+        // The volumes of a group must return together, so each note has the commands for all of them.
+        var commands = string.Join(" && ", members.Select(UndoCommandOf).OfType<string>());
+        var note = $"to return to the earlier data, scale the service to 0, and run {commands}";
+        return changes.ReleaseAndEnter(BackupPhase.Succeeded,
+            members.Select(member => commands.Length == 0 ? member : member with { Note = note }));
     }
 
-    private BackupRun WithUndoAdvice(BackupRun member)
+    private string? UndoCommandOf(BackupRun member)
     {
         var copiesBefore = state.Volumes.StartingWith($"{EngineNames.Of(member.Namespace, member.Volume)}/");
         var earlier = copiesBefore.Select(pair => pair.Value).FirstOrDefault(copy =>
             RunTransitions.IsLockedBy(copy, member) && changes.IsReachable(copy)
             && changes.CopiesOf(member).Any(after => after.Key == copy.Key && after.IsStale));
-        return earlier is null || state.Format < Formats.Version05 ? member : member with
-        {
-            Note = "to return to the earlier data, scale the service to 0, and run swarmnet volume reset "
-                + $"--node {earlier.Hostname} --copy {earlier.EngineName} {EngineNames.Arguments(earlier.Name)}",
-        };
+        if (earlier is null || state.Format < Formats.Version05)
+            return null;
+        return $"swarmnet volume reset --node {earlier.Hostname} --copy {earlier.EngineName} "
+            + EngineNames.Arguments(earlier.Name);
     }
 }

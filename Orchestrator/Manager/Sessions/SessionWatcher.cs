@@ -61,6 +61,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     {
         if (await context.IsRemovedAsync(session.Node, ct))
         {
+            await Task.Delay(context.RemovalDelay(), context.Dispatch.Time, ct);
             await SendRemovedAsync(ct);
             return;
         }

@@ -10,6 +10,8 @@ namespace Orchestrator.Manager.Sessions;
 internal sealed record SessionsContext(
     DispatchingContext Dispatch, SessionTable Sessions, StatusIntake StatusWriter, NodeWriter Nodes)
 {
+    private static readonly TimeSpan RehearsalGrace = TimeSpan.FromHours(1);
+
     private volatile RouteTable _table = RouteTable.Of(Dispatch.Store.Current);
 
     public StateSnapshot State => Dispatch.Store.Current;
@@ -35,6 +37,16 @@ internal sealed record SessionsContext(
             return false;
         await Dispatch.Proposer.ReadBarrierAsync(ct);
         return State.Node(node) is null;
+    }
+
+    /// <summary>How long an unknown node is not yet told to stop its tasks. The backup of a restored cluster may be
+    /// from a rehearsal in which healthy nodes were replaced, and the user needs time to restore another.</summary>
+    public TimeSpan RemovalDelay()
+    {
+        if (State.Cluster?.Restores is not [.., _, var newest])
+            return TimeSpan.Zero;
+        var left = newest.At + RehearsalGrace - Dispatch.Time.GetUtcNow();
+        return left > TimeSpan.Zero && left <= RehearsalGrace ? left : TimeSpan.Zero;
     }
 
     /// <summary>The node has missed enough heartbeats to be suspect, even if its session is open.</summary>

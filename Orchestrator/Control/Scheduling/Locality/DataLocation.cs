@@ -81,6 +81,10 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
     /// of them has the data.</summary>
     public bool IsAmbiguous { get; init; }
 
+    /// <summary>The Docker name of a copy on the only node of <see cref="Nodes"/>, which an earlier cluster has left.
+    /// The user must decide whether it has the current data.</summary>
+    public string? UnknownCopy { get; init; }
+
     /// <summary>Describes the backup, restore or move that has locked the volume; null if there is none.</summary>
     public string? LockReason { get; init; }
 
@@ -94,7 +98,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
         ? VolumeAdvice.NodeLost(lost.Hostname, CliArguments)
         : VolumeAdvice.Movable(CliArguments));
 
-    public bool AllowsNoNode => IsAmbiguous || LockReason is not null;
+    public bool AllowsNoNode => IsAmbiguous || UnknownCopy is not null || LockReason is not null;
 
     public string CliArguments => EngineNames.Arguments(Name);
 
@@ -103,6 +107,8 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
     private string Remedy => this switch
     {
         { LockReason: not null } => "the task starts afterwards",
+        { UnknownCopy: { } copy } => $"an earlier cluster has left the copy {copy}: to use it, run swarmnet volume "
+            + $"reset --node {Nodes[0].Hostname} --copy {copy} {CliArguments}; otherwise remove it on that node",
         { IsAmbiguous: true } =>
             $"choose the copy that has the data with swarmnet volume reset --node NODE {CliArguments}",
         _ => $"keep the data by making that node available; or {RelocationAdvice}",

@@ -72,11 +72,22 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
     /// nodes have one, it is ambiguous which has the data, so the task waits unless it may always fail over.</summary>
     private VolumeLocation LocationOfUntrackedVolume(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
+        if (policy != FailoverPolicy.Always && UnknownCopyOf(mount.Name) is ({ } host, { } copy))
+            return NoDataYet(mount) with { Nodes = [(host.Id, host.Description.Hostname)], UnknownCopy = copy };
         var nodes = NodesByDockerVolume[mount.Name]
             .Where(node => NodeEligibility.Allows(node, state.SpecOf(task)) && !HasGlobalServiceCopy(node, mount.Name));
         var found = new VolumeLocation(mount.Name, [.. nodes.Select(node => (node.Id, node.Description.Hostname))]);
         return found with { IsAmbiguous = found.Nodes.Length > 1 && policy != FailoverPolicy.Always };
     }
+
+    /// <summary>A copy that an earlier cluster restored or moved. It may be newer than the plain name's data.</summary>
+    private (Node? Node, string? EngineName) UnknownCopyOf(string name) => (
+        from node in state.Nodes.Values
+        where node.IsReady
+        from found in node.Description.Volumes?.Volumes ?? []
+        where found.IsLocal && found.Name != name && found.Name.StartsWith(name, StringComparison.Ordinal)
+        where found.CopyOf == name && changeSet.CopiesOf(name).Count == 0
+        select (node, found.Name)).FirstOrDefault();
 
     /// <summary>The node's Docker volume is the copy of a global service, so a replica must not adopt it.</summary>
     private bool HasGlobalServiceCopy(Node node, string name) => Sharing.HasGlobalUser(name)

@@ -11,5 +11,19 @@ public static class DatabaseImages
         || NameOf(container) is "mysql" or "mariadb" or "percona-server" or "mongo" or "mongodb" or "redis" or "valkey"
             or "mysql-server" or "mongodb-community-server" or "redis-stack" or "redis-stack-server";
 
+    /// <summary>False if the image runs one of its tools instead, such as a loop of dumps.</summary>
+    public static bool RunsServer(ContainerSpec container) => IsDatabase(container) && container.Command.IsEmpty
+        && container.Args.FirstOrDefault() is null or ['-', ..] or "postgres" or "mysqld" or "mariadbd" or "mongod";
+
+    /// <summary>Where the official images keep files that two servers would corrupt.</summary>
+    public static bool IsDataDirectory(string path) =>
+        path.TrimEnd('/') is "/var/lib/postgresql" or "/var/lib/postgresql/data" or "/var/lib/mysql" or "/data/db";
+
+    /// <summary>Whether a mount's names suggest a write-ahead log or a tablespace.</summary>
+    public static bool MayBeLog(Mount mount) => $"{mount.Source}/{mount.Target}".Split('/', '_', '-', '.')
+        .Any(word => word is "wal" or "waldir" or "pgwal" or "xlog" or "redo" or "journal" or "tablespace"
+            or "tablespaces" or "tblspc")
+        && !mount.Target.Contains("archive", StringComparison.Ordinal);
+
     private static string NameOf(ContainerSpec container) => container.Image.Split('/')[^1].Split(':', '@')[0];
 }

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Quotas;
@@ -26,6 +27,8 @@ internal static class WriteAdmission
         AppliedObjectAdmission.Admit(manager.Caller, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent);
         NetworkPolicyChecks.Admit(state, changes);
+        if (SecondServers.Problem(state, changes) is { } problem)
+            throw ApiException.Conflict(problem);
         changes = StackRetention.WithCleanup(state, changes);
         return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));
     }

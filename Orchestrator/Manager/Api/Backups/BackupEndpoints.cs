@@ -92,6 +92,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var name = NameOf(http, manager);
         var dto = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.BackupPolicyDto);
+        var earlier = new BackupCatalog(manager.State).PolicyOf(manager.Namespace, name)?.Settings;
         await manager.CommitAsync(
             state => new BackupWrites(manager, state, name).SetPolicy(dto), http.RequestAborted);
         var latest = manager.State;
@@ -101,7 +102,20 @@ internal sealed class BackupEndpoints(ApiContext context)
         if (policy.Stack.Length > 0 && dto.Stack != policy.Stack)
             warnings = warnings.Append(
                 $"stack {policy.Stack} declares this policy, and its next deployment reverts the change");
+        if (earlier is not null && policy.Stack.Length == 0)
+            warnings = warnings.Concat(WarningsOfChange(earlier, policy));
         await RespondAsync(http, latest, [], warnings);
+    }
+
+    private static IEnumerable<string> WarningsOfChange(BackupSettings earlier, BackupPolicy policy)
+    {
+        var settings = policy.Settings;
+        if (earlier.Repository.Location != settings.Repository.Location)
+            yield return "the existing backups stay in the earlier repository, where a restore does not look: back up "
+                + $"now with swarmnet volume backup {BackupCatalog.Arguments(policy.Namespace, policy.Volume)}";
+        if (!settings.RestoreCommand.IsEmpty && settings.RestoreCommand.SequenceEqual(earlier.RestoreCommand)
+            && !settings.Command.SequenceEqual(earlier.Command))
+            yield return "the restore command is unchanged: check that it loads the new dump into the right database";
     }
 
     private async Task WriteAsync(HttpContext http, Func<BackupWrites, IEnumerable<Change>> decide)

@@ -41,8 +41,30 @@ internal static class AssignedVolumes
                     : assignment.RequiredVolumes,
             };
         }
+        if (HostPathPins.Of(state, state.SpecOf(task)) is { } pin)
+            assignment = assignment with
+            {
+                Template = assignment.Template.MapContainers(container => container with
+                {
+                    Mounts = [.. container.Mounts.Select(mount => WithoutCreation(mount, pin, task, state))],
+                }),
+            };
         // A database that is loading a dump from a backup must get no traffic, so its host ports are not published.
         return DumpLoads.HasUnpublishedHostPorts(state, task) ? assignment with { HostPorts = [] } : assignment;
+    }
+
+    /// <summary>A pinned folder that a task has used is not created again: its disk may just not be mounted. The
+    /// rejections for it count as evidence too, because they push the task that ran out of the history.</summary>
+    private static Mount WithoutCreation(Mount mount, HostPathPin pin, ServiceTask task, StateSnapshot state)
+    {
+        if (mount is not { ReadOnly: false, Bind.CreateMountpoint: true }
+            || !pin.Overlaps(MountSources.Normalize(mount.Source)))
+            return mount;
+        var hasExisted = state.TasksOf(task.ServiceId).Values.Any(old =>
+            old.NodeId == task.NodeId && old.Meta.CreatedAt < task.Meta.CreatedAt
+            && (VolumeMounts.HasRun(old) || old.Status.CannotMount(mount.Source))
+            && state.SpecOf(old).Template.AllMounts().Any(used => used.Source == mount.Source));
+        return hasExisted ? mount with { Bind = mount.Bind with { CreateMountpoint = false } } : mount;
     }
 
     public static ImmutableArray<VolumeRemoval> RemovalsOn(StateSnapshot state, NodeId node) =>

@@ -1,0 +1,38 @@
+using Orchestrator.Client.CommandLine;
+using Orchestrator.Tests.Unit.Gateway;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+/// <summary>No command starts a second database server on the files of a first one.</summary>
+internal sealed class SecondServerTests : RouteFixture
+{
+    private const string Data = "--mount source=data,target=/var/lib/postgresql/data";
+
+    [SetUp]
+    public Task CreateDatabaseAsync() => SucceedAsync($"service create -d --no-resolve-image --name db {Data} postgres:17");
+
+    [TestCase($"service create -d --no-resolve-image --name two {Data} postgres:16 -c fsync=on")]
+    [TestCase("service scale -d db=2")]
+    public async Task A_second_server_is_refused(string command) =>
+        Assert.That(await RefusalAsync(command, ExitCode.Conflict), Does.Contain("two database servers on volume data"));
+
+    [TestCase($"{Data} postgres:17 sleep 9")]
+    [TestCase($"{Data},readonly postgres:17")]
+    [TestCase($"{Data} -e PGDATA=/var/lib/postgresql/data/two postgres:17")]
+    [TestCase($"{Data} --constraint node.hostname==other postgres:17")]
+    [TestCase($"{Data} backup")]
+    [TestCase("--mount source=data,target=/archive postgres:17")]
+    public async Task Other_uses_of_the_volume_are_accepted(string arguments)
+    {
+        await SucceedAsync(Update("db", "--constraint-add node.hostname==one"));
+        await SucceedAsync($"service create -d --no-resolve-image --name two {arguments}");
+    }
+
+    [Test]
+    public async Task A_stopped_server_can_be_replaced_but_not_started_again()
+    {
+        await SucceedAsync("service scale -d db=0");
+        await SucceedAsync($"service create -d --no-resolve-image --name two {Data} postgres:17");
+        Assert.That(await RefusalAsync("service scale -d db=1", ExitCode.Conflict), Does.Contain("service two"));
+    }
+}

@@ -1,0 +1,41 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+/// <summary>A task waits rather than start on an older or a newly created place for its data.</summary>
+public sealed class UnknownDataTests
+{
+    private readonly Mount _folder = new()
+    {
+        Type = MountType.Bind, Source = "/mnt/disk/pg", Target = "/data", Bind = new() { CreateMountpoint = true },
+    };
+
+    [Test]
+    public void A_new_cluster_asks_which_copy_of_a_restored_volume_is_current()
+    {
+        var cluster = new VolumeCluster();
+        cluster.AddToEngine("a", "data");
+        cluster.AddToEngine("a", "data-12345678", id: "1234567890");
+        var db = cluster.Create("db", VolumeCluster.Named("data"));
+        Assert.That(cluster.NodesOf(db), Is.Empty);
+        Assert.That(cluster.ReasonOf(db), Does.Contain("volume reset --node a --copy data-12345678 data"));
+        cluster.Write("data", writes => writes.ResetTo(cluster.State.Node(new("a"))!, "data-12345678"));
+        Assert.That(cluster.AssignmentOf(cluster.Plane.Running(db).Single()).Template.Container.Mounts[0].Source, Is.EqualTo("data-12345678"));
+    }
+
+    [Test]
+    public void A_bound_folder_is_created_only_for_the_first_task()
+    {
+        var cluster = new VolumeCluster(Formats.Version05);
+        var pin = new HostPathPin { NodeId = new("a"), Paths = [new() { Source = _folder.Source, IsWritable = true }] };
+        cluster.Plane.Apply(Change.Create(new PlacementRecord { ServiceName = "db", Pin = pin }));
+        var db = cluster.Create("db", _folder);
+        Assert.That(CreatesFolder());
+        cluster.Plane.Advance(TimeSpan.FromMinutes(1));
+        cluster.Update(db);
+        Assert.That(CreatesFolder(), Is.False);
+
+        bool CreatesFolder() => cluster.AssignmentOf(cluster.Plane.Running(db).Single()).Template.Container.Mounts[0].Bind!.CreateMountpoint;
+    }
+}

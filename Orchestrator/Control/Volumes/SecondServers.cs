@@ -1,0 +1,65 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Finds a write that would start a second database server on the files of a first one. A database's own lock
+/// does not prevent that, because it relies on process IDs, which differ between containers. Pure.</summary>
+public static class SecondServers
+{
+    /// <returns>why the changes must be refused, or null</returns>
+    public static string? Problem(StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        foreach (var next in changes.Select(change => change.Value).OfType<Service>())
+        {
+            if (DataOf(next.Spec) is not { } data)
+                continue;
+            var old = state.Service(next.Id)?.Spec;
+            var isNew = old is null || DataOf(old) != data;
+            if (!isNew && IsScaledOntoOneVolume(old!, next.Spec))
+                return $"{next.Spec.Mode.Replicas} replicas of {next.Spec.Name} would run two database servers on "
+                    + $"volume {data.Volume}, which corrupts it: keep one replica";
+            if (isNew && OtherServer(state, changes, next, data) is { } other)
+                return $"{next.Spec.Name} and service {other.Spec.Name} would run two database servers on volume "
+                    + $"{data.Volume}, which corrupts it: use another volume, or first remove {other.Spec.Name}";
+        }
+        return null;
+    }
+
+    private static bool IsScaledOntoOneVolume(ServiceSpec old, ServiceSpec next) =>
+        old.Mode.Replicas == 1 && next.Mode.Replicas > 1 && next.Template.Placement?.MaxReplicasPerNode != 1;
+
+    private static Service? OtherServer(
+        StateSnapshot state, ImmutableArray<Change> changes, Service next, DataDirectory data)
+    {
+        var written = changes.Where(change => change is { Table: Table.Services, Kind: not ChangeKind.Precondition })
+            .ToList();
+        return state.In(next.Namespace).Services.Values.ExceptBy(written.Select(change => change.Key), old => old.Key)
+            .Concat(written.Select(change => change.Value).OfType<Service>())
+            .FirstOrDefault(other => other.Id != next.Id && other.Namespace == next.Namespace
+                && DataOf(other.Spec) == data && MayShareNode(other.Spec, next.Spec));
+    }
+
+    /// <summary>Services with different constraints may each have their own node's volume of that name.</summary>
+    private static bool MayShareNode(ServiceSpec one, ServiceSpec other)
+    {
+        var (first, second) = (one.Template.Placement?.Constraints ?? [], other.Template.Placement?.Constraints ?? []);
+        return first.IsEmpty || second.IsEmpty || first.SequenceEqual(second);
+    }
+
+    /// <returns>null unless the service runs a database server on a volume with a fixed name</returns>
+    private static DataDirectory? DataOf(ServiceSpec spec)
+    {
+        var container = spec.Template.Container;
+        if (spec.Mode is not { Kind: ModeKind.Replicated, Replicas: > 0 } || container.Mounts.IsEmpty
+            || !DatabaseImages.RunsServer(container))
+            return null;
+        var mount = WritableMounts.Of(container).FirstOrDefault(candidate => candidate.Type == MountType.Volume
+            && DatabaseImages.IsDataDirectory(candidate.Target)
+            && !candidate.Source.Contains("{{", StringComparison.Ordinal));
+        var setting = container.Env.FirstOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal));
+        return mount is null ? null : new(mount.Source, mount.Volume?.Subpath ?? "", mount.Target, setting);
+    }
+
+    /// <param name="Setting">the environment variable that selects a directory within the mount</param>
+    private sealed record DataDirectory(string Volume, string Subpath, string Target, string? Setting);
+}
