@@ -2,6 +2,7 @@ using Orchestrator.Control;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Tests.Unit.Volumes;
@@ -112,6 +113,102 @@ public sealed class DeploymentOutcomeTests
         Assert.That(RunningImages("migrate"), Is.EqualTo(["migrate:2"]));
         CompleteMigration();
         Assert.That(RunningImages("migrate"), Is.EqualTo(["migrate:3"]));
+    }
+
+    [Test]
+    public async Task The_rollback_of_a_failed_migration_releases_no_direct_or_indirect_dependent()
+    {
+        await DeployAsync(WithWorker(1));
+        Run(5);
+        CompleteMigration();
+        _crashing = ["migrate:2"];
+        await DeployAsync(WithWorker(2));
+        Run(30);
+        await _commands.SucceedAsync("service rollback -d shop_migrate");
+        Run(10);
+        CompleteMigration();
+        Assert.That(RunningImages("web").Concat(RunningImages("worker")), Is.EqualTo(["web:1", "worker:1"]));
+
+        static string WithWorker(int number) => $"{Version(number)}, worker: {{image: 'worker:{number}', depends_on: [web]}}";
+    }
+
+    [Test]
+    public async Task A_release_that_was_rolled_back_repeats_its_migration()
+    {
+        await StartSecondMigrationAsync();
+        CompleteMigration();
+        await _commands.SucceedAsync("stack rollback -d shop");
+        Run(30);
+        await DeployAsync(Version(2));
+        Run(10);
+        Assert.That(RunningImages("migrate").Concat(RunningImages("web")), Is.EqualTo(["migrate:2", "web:1"]));
+    }
+
+    [Test]
+    public async Task A_rollback_does_not_start_the_held_run_of_the_failed_release()
+    {
+        await DeployAsync(WithCron(1));
+        Run(5);
+        CompleteMigration();
+        _crashing = ["migrate:2"];
+        await DeployAsync(WithCron(2));
+        Run(70);
+        await _commands.SucceedAsync("stack rollback -d shop");
+        Run(5);
+        Assert.That(State.TasksOf(_commands.IdOf("cron")).Values.Where(task => task.Status.State == TaskState.Complete).Select(ImageOf),
+            Is.Not.Empty.And.All.EqualTo("cron:1"));
+
+        static string WithCron(int number) => $"{Version(number)}, cron: {{image: 'cron:{number}', {AfterMigration}, "
+            + "deploy: {mode: replicated-job, labels: {swarmnet.schedule: '* * * * *'}}}";
+    }
+
+    [Test]
+    public async Task A_rotation_repeats_no_migration_and_does_not_hide_the_previous_release()
+    {
+        Plane.AddVersion("key");
+        foreach (var number in (int[])[1, 2])
+        {
+            var services = Version(number).Replace("{image", "{secrets: [key], image", StringComparison.Ordinal);
+            await DeployAsync($"{services}}}\nsecrets: {{key: {{external: true}}");
+            Run(10);
+            CompleteMigration();
+        }
+        Plane.AddVersion("key");
+        Run(30);
+        Assert.That(RunningImages("migrate"), Is.Empty);
+        Plane.Apply([.. DeploymentLifecycle.RecordChanges(new ReconcileContext(State, Plane.Now, Plane.Ids), "shop")]);
+        await _commands.SucceedAsync("stack rollback -d shop");
+        Run(30);
+        Assert.That(RunningImages("web"), Is.EqualTo(["web:1"]));
+    }
+
+    [Test]
+    public async Task A_drain_lets_a_migration_finish_and_does_not_repeat_it()
+    {
+        await DeployAsync(Version(1));
+        Run(5);
+        var task = Plane.Running(_commands.IdOf("migrate")).Single();
+        Plane.ChangeNode(task.NodeId!.Value.Value, node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
+        Run(10);
+        CompleteMigration();
+        Assert.That(State.TasksOf(task.ServiceId).Values.Select(one => one.Id), Is.EqualTo([task.Id]));
+    }
+
+    [Test]
+    public async Task A_backup_or_a_move_waits_for_a_migration()
+    {
+        await DeployAsync($"migrate: {{image: migrate, volumes: ['data:/data']}}, web: {{image: web, {AfterMigration}}}}}\nvolumes: {{data: ");
+        Run(5);
+        Assert.That(VolumeLocks.JobUsing(State, State.Volumes.Values)?.ServiceId, Is.EqualTo(_commands.IdOf("migrate")));
+    }
+
+    [Test]
+    public async Task A_migration_does_not_inherit_the_health_check_of_its_image()
+    {
+        await DeployAsync(Version(1));
+        Run(5);
+        var task = Plane.Running(_commands.IdOf("migrate")).Single();
+        Assert.That(_commands.Cluster.AssignmentOf(task).Template.Container.Health?.Test, Is.EqualTo(["NONE"]));
     }
 
     [Test]

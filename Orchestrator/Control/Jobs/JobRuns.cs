@@ -29,7 +29,8 @@ public static class JobRuns
 
     /// <summary>Reruns a job on a forced update, or if it has no schedule and its task template changes.</summary>
     /// <remarks>After any other change, the active runs continue with the new spec.</remarks>
-    public static JobStatus? AfterUpdate(Service old, ServiceSpec spec, ulong templateRevision, DateTimeOffset now)
+    public static JobStatus? AfterUpdate(
+        StateSnapshot state, Service old, ServiceSpec spec, ulong templateRevision, DateTimeOffset now)
     {
         if (!spec.Mode.IsJob)
             return null;
@@ -46,9 +47,24 @@ public static class JobRuns
                 ? run with { Revision = templateRevision } : run)],
         };
         if (!IsForced(old, spec) && (isScheduled || HaveSameWork(old.Spec, spec)))
-            return job;
+            return HaveSameWork(old.Spec, spec) ? job : WithHeldRunsReplaced(state, old, job, templateRevision, now);
         var mayOverlap = isScheduled && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
         return WithNewRun(mayOverlap ? job : WithRunsStopped(job, now), templateRevision, now, dueAt: null);
+    }
+
+    /// <summary>A run that still waits for its dependencies starts with the new template: the old one may belong to a
+    /// release whose migration has failed.</summary>
+    private static JobStatus WithHeldRunsReplaced(
+        StateSnapshot state, Service old, JobStatus job, ulong templateRevision, DateTimeOffset now)
+    {
+        var tasks = state.TasksOf(old.Id).Values;
+        var held = job.Runs.RemoveAll(
+            run => !run.IsActive || tasks.Any(task => task.Run == run.Number && task.MayStart));
+        if (held.IsEmpty || !ServiceOptions.DependsOn.IsSet(old.Spec))
+            return job;
+        var stopped = WithRunsStopped(job, now).Runs;
+        var runs = job.Runs.Select((run, at) => held.Contains(run) ? stopped[at] : run);
+        return WithNewRun(job with { Runs = [.. runs] }, templateRevision, now, held[^1].DueAt);
     }
 
     /// <summary>Ignores changes to probes and to secret or config versions, which must not rerun a job.</summary>

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Secrets;
@@ -41,7 +42,7 @@ public static class FileVersions
         StateSnapshot state, Service service, SecretOrConfig[] older, FileId next, DateTimeOffset now)
     {
         // Rotation does not affect addresses or ports, so it needs no allocation and cannot be rejected.
-        return SpecReferences.FilesOf(service.Spec).Any(IsRotated)
+        return SpecReferences.FilesOf(service.Spec).Any(IsRotated) && !OneShots.MustNotRerun(state, service)
             ? Revisions.AddNext(state, service, service with
             {
                 Spec = ServiceFiles.MapReferences(service.Spec, use => IsRotated(use) ? use with { Id = next } : use),

@@ -31,7 +31,7 @@ internal sealed class ServiceTransition(
             Revision = revision,
             PreviousRevision = rollbackTarget,
             PreviousRegistryAuth = state.Format < Formats.Images ? "" : rollbackAuth,
-            Job = JobRuns.AfterUpdate(old, next.Spec, next.TemplateRevision, now),
+            Job = JobRuns.AfterUpdate(state, old, next.Spec, next.TemplateRevision, now),
             AwaitedTasks = ChangesTemplate ? [] : old.AwaitedTasks, // such as a migration that the update waits for
             // The routes whose maintenance page a user turned on, as opposed to a deployment or a rollback.
             ManualMaintenance = state.Format < Formats.Version05

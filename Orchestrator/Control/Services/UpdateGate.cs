@@ -19,10 +19,11 @@ public static class UpdateGate
         if (DescribeEarlierRun(state, service) is { } reason)
             return service.UpdateStatus!.WithMessage($"update waits for {reason}", UpdateReason.Held);
         // A failed job is reported before one that is still running.
-        if (AwaitedJobs(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Active) is not { } awaited)
+        if (AwaitedJobs(state, service).MaxBy(job => OutcomeOf(state, job, service) != JobOutcome.Active)
+            is not { } awaited)
             return WithStopDelayReason(state, service);
         var name = awaited.Spec.Name;
-        if (OutcomeOf(state, awaited) == JobOutcome.Active)
+        if (OutcomeOf(state, awaited, service) == JobOutcome.Active)
             return service.UpdateStatus!.WithMessage($"update waits for {name} to complete", UpdateReason.Held);
         var paused = service.UpdateStatus!.WithMessage(
             $"update paused due to failure of {name}; it continues when a new run of {name} completes");
@@ -31,14 +32,29 @@ public static class UpdateGate
 
     /// <summary>The jobs that the update waits for. Only an update that changes the task template waits.</summary>
     public static IEnumerable<Service> AwaitedJobs(StateSnapshot state, Service service) =>
-        service.UpdateStatus is { State: UpdateState.Updating, From: { } oldRevision }
-        && oldRevision != service.TemplateRevision
-            ? RequiredJobs(state, service).Where(job => OutcomeOf(state, job) != JobOutcome.Complete)
+        IsUpdatingTemplate(service) && ServiceOptions.DependsOn.IsSet(service.Spec)
+            ? RequiredJobs(state, service).Where(job => OutcomeOf(state, job, service) != JobOutcome.Complete)
             : [];
 
-    private static IEnumerable<Service> RequiredJobs(StateSnapshot state, Service service) =>
-        ServiceOptions.DependsOn.Of(service.Spec).Where(dep => dep.Condition == StartCondition.Completed)
-            .Select(dep => state.In(service.Namespace).ResolveService(dep.Service)).OfType<Service>();
+    /// <summary>Includes the jobs that hold the update of a dependency, as Compose's start order does.</summary>
+    private static List<Service> RequiredJobs(StateSnapshot state, Service service)
+    {
+        var (jobs, seen, pending) = (new List<Service>(), new HashSet<ServiceId>(), new Stack<Service>([service]));
+        while (pending.TryPop(out var next))
+            foreach (var dependency in ServiceOptions.DependsOn.Of(next.Spec))
+            {
+                if (state.In(service.Namespace).ResolveService(dependency.Service) is not { } other)
+                    continue;
+                if (dependency.Condition == StartCondition.Completed)
+                    jobs.Add(other);
+                else if (IsUpdatingTemplate(other) && seen.Add(other.Id))
+                    pending.Push(other);
+            }
+        return jobs;
+    }
+
+    private static bool IsUpdatingTemplate(Service service) =>
+        service.UpdateStatus is { State: UpdateState.Updating, From: { } old } && old != service.TemplateRevision;
 
     /// <summary>A deployment has removed the service from its stack. The service keeps its old tasks, which serve its
     /// HTTP routes until another service takes them over.</summary>
@@ -61,21 +77,23 @@ public static class UpdateGate
     }
 
     /// <summary>The last manual run (no DueAt) decides. A later scheduled run counts only if it succeeds.</summary>
-    private static JobOutcome OutcomeOf(StateSnapshot state, Service service)
+    private static JobOutcome OutcomeOf(StateSnapshot state, Service service, Service dependent)
     {
         if (service.Job is not { } job)
-            return OutcomeOfTasks(state, service);
+            return WasRolledBackFor(dependent, service) ? JobOutcome.Failed : OutcomeOfTasks(state, service);
         var decisiveRun = job.Runs.LastOrDefault(run => run.DueAt is null || run.Outcome == JobOutcome.Complete);
         return decisiveRun?.Outcome ?? JobOutcome.Complete;
     }
 
+    /// <summary>The restored template completes, but the dependent's update needs the new one. An automatic rollback
+    /// clears PreviousRevision, and also holds later updates.</summary>
+    private static bool WasRolledBackFor(Service dependent, Service job) =>
+        job.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackCompleted } rollback
+        && (job.PreviousRevision is null || rollback.StartedAt > dependent.UpdateStatus!.StartedAt);
+
     /// <summary>Compose files often describe a job as an ordinary service that is not restarted.</summary>
     private static JobOutcome OutcomeOfTasks(StateSnapshot state, Service service)
     {
-        // An automatic rollback clears PreviousRevision. The restored template completes, but the new one has failed.
-        if (service.PreviousRevision is null
-            && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackCompleted })
-            return JobOutcome.Failed;
         var desiredToRun = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
         if (desiredToRun.Count == 0)
             return IsScaledToZero(state, service) ? JobOutcome.Complete : JobOutcome.Active;

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Traffic;
 using Orchestrator.Control.Volumes;
@@ -59,6 +60,13 @@ internal sealed class UpdateProgress
     {
         if (IsOutdated(task))
             return StopCause.Update;
+        var cause = MoveCauseOf(task);
+        // Like a job, a migration finishes where it is. Only a drain's deadline stops it.
+        return cause is not null && OneShots.IsMigrating(_plan.State, task) ? null : cause;
+    }
+
+    private StopCause? MoveCauseOf(ServiceTask task)
+    {
         if (task is { Run: 0, Eviction.IsDrain: true })
             return StopCause.Drain;
         if (ViolatesConstraints(task))

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -26,10 +27,28 @@ public static class OneShots
         var spec = service.Spec;
         if (ServiceOptions.Schedule.IsSet(spec))
             return false;
-        return spec.Labels.ContainsKey(WorkloadLabels.Hook) || DependentsOf(state, service)
-            .SelectMany(dependent => ServiceOptions.DependsOn.Of(dependent))
-            .Any(dependency => dependency.Condition == StartCondition.Completed
-                && dependency.Service.Equals(spec.Name, StringComparison.OrdinalIgnoreCase));
+        return spec.Labels.ContainsKey(WorkloadLabels.Hook)
+            || DependentsOf(state, service).Any(dependent => Awaits(dependent, spec));
+    }
+
+    private static bool Awaits(ServiceSpec dependent, ServiceSpec job) => ServiceOptions.DependsOn.Of(dependent)
+        .Any(dependency => dependency.Condition == StartCondition.Completed
+            && dependency.Service.Equals(job.Name, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Whether the task is a migration that a stop would leave half applied.</summary>
+    public static bool IsMigrating(StateSnapshot state, ServiceTask task) =>
+        state.Service(task.ServiceId) is { } service && RunsToCompletion(service.Spec)
+        && IsInProgress(state, task) && IsMigration(state, service);
+
+    /// <summary>Whether an update would wrongly run a migration again: it is running, has completed, or a rollback has
+    /// abandoned it. A job is left out, because a new version of a secret does not start it.</summary>
+    internal static bool MustNotRerun(StateSnapshot state, Service service)
+    {
+        if (service.Spec.Mode.IsJob || !RunsToCompletion(service.Spec) || !IsMigration(state, service))
+            return false;
+        var isAwaited = state.In(service.Namespace).Services.Values.Any(other => Awaits(other.Spec, service.Spec));
+        return !isAwaited || StartGate.HasReached(state, service, StartCondition.Completed)
+            || state.TasksOf(service.Id).Values.Any(task => IsInProgress(state, task));
     }
 
     /// <summary>The tasks of the stack's one-shot services that run, or may start at any moment.</summary>

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -43,7 +44,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             var isIncomplete = Newest is { IsUnfinished: true } or { Deployment.WasReady: false };
             if (isIncomplete && Newest?.RollbackTo is { } target)
                 return target;
-            var earlier = All.SkipLast(1).ToList();
+            var earlier = BeforeLastRotations().SkipLast(1).ToList();
             return (earlier.FindLast(IsSafeRollbackTarget) ?? earlier.FindLast(rev => !rev.HasFailed))?.Number;
         }
     }
@@ -149,6 +150,25 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
                 changes.Add(Change.Create(revision) with { BaseVersion = stored.Meta.Version }); // an update
         var removed = All.ExceptBy(kept.Select(rev => rev.Number), rev => rev.Number);
         return changes.Concat(StackRetention.Delete(state, stack, [.. removed]));
+    }
+
+    private List<StackRevision> BeforeLastRotations()
+    {
+        var history = All.ToList();
+        while (history is [.., var before, var last] && OnlyRotatesExternalFiles(before, last))
+            history.RemoveAt(history.Count - 1);
+        return history;
+    }
+
+    /// <summary>A rollback keeps external secrets and configs, so it has nothing to undo in such a revision.</summary>
+    private static bool OnlyRotatesExternalFiles(StackRevision before, StackRevision revision)
+    {
+        return revision.IsExternal && HaveSameObjects(WithoutVersions(before), WithoutVersions(revision));
+
+        static StackRevision WithoutVersions(StackRevision source) => source with
+        {
+            Services = [.. source.Services.Select(one => one with { Spec = FileVersions.WithoutVersions(one.Spec) })],
+        };
     }
 
     /// <summary>The snapshot omits the objects that the revision's deployment is about to prune.</summary>

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
@@ -21,9 +22,10 @@ public static class VolumeLocks
         ? state.TasksOn(copy.NodeId).Values.Where(task => !task.Status.State.IsTerminal() && Uses(state, task, copy))
         : [];
 
-    /// <summary>Finds a job's task that uses a copy. Stopping it would rerun it, so callers wait or fail.</summary>
+    /// <summary>Finds a job or migration that uses a copy. A stop would rerun it, so callers wait or fail.</summary>
     public static ServiceTask? JobUsing(StateSnapshot state, IEnumerable<Volume> copies) =>
-        copies.SelectMany(copy => UsersOf(state, copy)).FirstOrDefault(task => task.Run > 0); // only jobs have runs
+        copies.SelectMany(copy => UsersOf(state, copy))
+            .FirstOrDefault(task => task.Run > 0 || OneShots.IsMigrating(state, task)); // only jobs have runs
 
     /// <summary>The copy into which this task, or a task that shares its network or volumes, is restoring a database
     /// dump; null if there is none. Stopping the task would leave the database partly restored.</summary>

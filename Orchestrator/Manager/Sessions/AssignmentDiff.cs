@@ -1,5 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Images;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -194,6 +195,12 @@ internal static class AssignmentDiff
     private static bool NeedsNoPull(ServiceTask task) =>
         task.Status.State >= TaskState.Ready || task.Desired >= TaskState.Shutdown;
 
+    /// <summary>A migration often shares its image with a server, whose HEALTHCHECK would kill it halfway.</summary>
+    private static HealthCheck? DefaultHealthCheck(StateSnapshot state, Service? service) =>
+        service is not null && OneShots.RunsToCompletion(service.Spec) && OneShots.IsMigration(state, service)
+            ? new() { Test = ["NONE"] }
+            : null;
+
     private static Assignment AssignmentOf(ServiceTask task, StateSnapshot state, NodeId node)
     {
         var spec = state.SpecOf(task);
@@ -221,7 +228,11 @@ internal static class AssignmentDiff
             StoredStatus = task.Status,
             Template = spec.Template with
             {
-                Container = spec.Template.Container with { StopGracePeriod = state.StopGraceOf(task.ServiceId) },
+                Container = spec.Template.Container with
+                {
+                    StopGracePeriod = state.StopGraceOf(task.ServiceId),
+                    Health = spec.Template.Container.Health ?? DefaultHealthCheck(state, service),
+                },
             },
             HostPorts =
             [

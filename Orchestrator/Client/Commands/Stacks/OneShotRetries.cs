@@ -14,6 +14,32 @@ internal static class OneShotRetries
                 change.Desired.TaskTemplate!.ForceUpdate++;
     }
 
+    /// <summary>Repeats an unchanged migration for a service's new image, if its earlier run proves nothing: the data
+    /// may have been restored after a rollback, and the project files that it mounts may have changed.</summary>
+    /// <param name="changes">with their images resolved</param>
+    public static void AddForNewImages(StackChanges changes)
+    {
+        var dependents = changes.Services.Where(HasNewImage)
+            .SelectMany(change => change.AwaitedJobs, (change, job) => (change, job))
+            .ToLookup(pair => pair.job, pair => pair.change);
+        foreach (var change in changes.Services.Where(change => dependents.Contains(change.Name)))
+        {
+            if (change.Current?.Spec.TaskTemplate is not { } stored || HasNewImage(change))
+                continue;
+            var readsProject = change.Desired.Mounts()
+                .Any(mount => changes.ProjectPaths.ContainsKey(mount.Source ?? ""));
+            if (readsProject || dependents[change.Name].Any(WasRolledBack))
+                change.Desired.TaskTemplate!.ForceUpdate = stored.ForceUpdate + 1;
+        }
+    }
+
+    private static bool HasNewImage(ServiceChange change) => change.Current is { } stored
+        && stored.Spec.TaskTemplate?.ContainerSpec?.Image != change.Desired.TaskTemplate!.ContainerSpec!.Image;
+
+    // An automatic rollback is left out: it follows a failed update, and nobody restores data for it.
+    private static bool WasRolledBack(ServiceChange change) =>
+        change.Current is { UpdateStatus.State: "rollback_started" or "rollback_completed", PreviousSpec: not null };
+
     private static async Task<bool> HasFailedAsync(Invocation cli, ServiceDto service, CancellationToken ct)
     {
         if (service.JobStatus is { } job)

@@ -44,7 +44,9 @@ internal static class StackPreview
             && await cli.Api.GetFeaturesAsync(ct) is not { Format: >= Formats.DataSafety })
             cli.Error.WriteLine("Warning: imagePullSecrets take effect only when the managers are upgraded. Until "
                 + "then, deploy through an upgraded manager, or with --with-registry-auth.");
-        return await MapServicesAsync(plan, changes, change => StackImages.ResolveAsync(cli, change, ct));
+        changes = await MapServicesAsync(plan, changes, change => StackImages.ResolveAsync(cli, change, ct));
+        OneShotRetries.AddForNewImages(changes);
+        return changes;
     }
 
     /// <exception cref="CliException">lists the errors of all services</exception>

@@ -95,6 +95,8 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
             : PlanVolume(root, location, wasUploaded);
         if (!needsFiles)
             return unchanged;
+        if (root.Volume is not null && root.Tree.HasFiles)
+            WarnIfSharedWithMigration(root, mounts);
         mounts.ForEach(mount => mount.AddMountPoints(_layout.Mounts));
         if (root.Tree.Pack() is not { } archive) // too large or unreadable
         {
@@ -104,6 +106,15 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
         if (root.Volume is null && !root.Tree.HasFiles && !wasUploaded) // a read-only folder that never had files
             name = PathNames.EmptyFolderOf(plan.Name, root.Name);
         return new(name, new TaskFileSpecDto { Name = name, Labels = root.Labels, Data = archive }, location);
+    }
+
+    /// <summary>The first new task populates the volume, under the old tasks that wait for the migration.</summary>
+    private void WarnIfSharedWithMigration(PathRoot root, List<PathMount> mounts)
+    {
+        var users = mounts.ConvertAll(mount => new ServiceChange(mount.Use.Service.Spec, Current: null));
+        if (users.Find(user => users.Exists(other => user.AwaitedJobs.Contains(other.Name))) is { } dependent)
+            _warnings.Add($"the old tasks of {dependent.Name} get the new files in {root.Name} when its migration "
+                + "starts, even if that fails. To keep them apart, mount the path with :ro");
     }
 
     /// <summary>Records the message for a read-only upload, and returns whether its local files must be sent.</summary>
