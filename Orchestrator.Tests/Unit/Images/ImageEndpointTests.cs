@@ -37,6 +37,18 @@ public sealed class ImageEndpointTests
     }
 
     [Test]
+    public async Task A_tag_is_resolved_with_the_credentials_of_a_service_that_runs_its_repository()
+    {
+        registry.Push("app", "1", "linux/amd64");
+        registry.Push("other", "1", "linux/amd64");
+        var spec = $$"""{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"{{registry.Host}}/app:0"} } }""";
+        TestUsers.Expect(201, await host.PostAsync("/services/create", spec));
+        await host.ApplyAsync(Change.Update(host.State.ServiceNamed("web")! with { RegistryAuth = registry.Credentials.ToHeader() }));
+        Assert.That((await QueryAsync($"/distribution/{registry.Host}/app:1/json")).Status, Is.EqualTo(200));
+        Assert.That((await QueryAsync($"/distribution/{registry.Host}/other:1/json")).Status, Is.EqualTo(401));
+    }
+
+    [Test]
     public async Task A_refusal_has_the_registrys_status_and_no_password()
     {
         registry.Push("app", "1", "linux/amd64");

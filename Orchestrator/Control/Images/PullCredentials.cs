@@ -29,6 +29,17 @@ public static class PullCredentials
             .FirstOrDefault(found => found is not null)?.ToHeader() ?? stored;
     }
 
+    /// <summary>The credentials of the newest service in the state's namespace that runs this repository.</summary>
+    public static RegistryCredentials? OfRepository(StateSnapshot state, ImageName image) => (
+        from service in state.Services.Values
+        where service.RegistryAuth.Length > 0 || service.Spec.Labels.ContainsKey(WorkloadLabels.PullSecrets)
+        where ImageName.TryParse(service.Spec.Template.Container.Image, out var used)
+            && (used.Registry, used.Path) == (image.Registry, image.Path)
+        let header = For(state, service, image.Text)
+        where header is not ("" or RegistryCredentials.None)
+        orderby service.Meta.Version descending
+        select RegistryCredentials.Read(header)).FirstOrDefault();
+
     /// <summary>Version 0.3 cannot read pull secrets. While such a manager may become the leader, this copies the
     /// secret's credentials into the service.</summary>
     public static Service WithLegacyAuthCopy(StateSnapshot state, Service service)

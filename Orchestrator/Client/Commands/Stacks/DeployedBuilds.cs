@@ -40,7 +40,12 @@ internal static class DeployedBuilds
             foreach (var container in spec.TaskTemplate.Containers())
                 if (container.Image is { } name && plan.BuildableImages.Contains(name)
                     && PreferOwnImage(reusable[WithTag(name)], spec) is { } deployedImage)
+                {
                     PinImage(cli, spec, container, deployedImage);
+                    if (!generatedNames.Contains(WithTag(name)))
+                        cli.Error.WriteLine($"Warning: service {spec.Name} keeps the image that a deployment built. To "
+                            + $"deploy what {name} refers to now, add {ImageFlags.Resolve} {ImageFlags.Always}");
+                }
         return plan;
 
         bool CollectAndReturnFalse(string generatedName)

@@ -83,9 +83,15 @@ internal static class ServiceDomains
             return labels;
         var published = (spec.EndpointSpec?.Ports ?? []).Where(port => port.Protocol is null or "tcp");
         var isExplicit = domains.All(route => route.Port > 0) || labels.ContainsKey(GatewayOptions.Port.Label);
-        if (isExplicit || HttpOptions.Ports.Read(labels).Length == 1
-            || published.DistinctBy(port => port.TargetPort).Count() == 1) // a single port needs no choice
+        if (isExplicit || HttpOptions.Ports.Read(labels).Length == 1)
             return labels;
+        if (published.Select(port => (int?)port.TargetPort).Distinct().ToArray() is [{ } target])
+        {
+            if (!exposed.Contains(target))
+                service.Warning(Expose, $"the domain leads to the published port {target}: to choose another, set "
+                    + $"{GatewayOptions.Port.Label} in {Labels}");
+            return labels;
+        }
         var chosen = exposed is [var only] ? only : Array.Find(exposed, port => port == GatewayRules.HttpPort);
         if (chosen > 0)
             return labels.SetItem(GatewayOptions.Port.Label, chosen.ToString(CultureInfo.InvariantCulture));

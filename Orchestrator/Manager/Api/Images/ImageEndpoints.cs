@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
+using Orchestrator.Control.Images;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
 using Orchestrator.Manager.Api.Http;
@@ -33,8 +34,9 @@ internal sealed class ImageEndpoints(ApiContext context)
             throw ApiException.Bad(
                 $"invalid reference format: '{name[..^Suffix.Length]}' is not a valid name for an image in a registry");
         ImagePolicy.Require(state, Caller.Of(http).Namespace, image.Text);
-        var found = GeneratedTags.Find(state, image) ?? await CallRegistryAsync(() =>
-            context.Registries.FindAsync(image, RegistryHeader.Credentials(http), http.RequestAborted));
+        var found = GeneratedTags.Find(state, image) ?? await CallRegistryAsync(() => context.Registries.FindAsync(
+            image, RegistryHeader.Credentials(http) ?? PullCredentials.OfRepository(state, image),
+            http.RequestAborted));
         await Respond.JsonAsync(http, new DistributionDto
         {
             Descriptor = new DescriptorDto { MediaType = found.MediaType, Digest = found.Digest, Size = found.Size },

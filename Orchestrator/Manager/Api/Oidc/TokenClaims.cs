@@ -54,7 +54,8 @@ internal sealed class TokenClaims(JsonElement payload, DateTimeOffset expiresAt)
             return $"{name} has no role: the user has too many groups for a token, so the provider omitted them; have "
                 + "it send only the groups that are assigned to the application";
         return $"{name} has no role: no group or rule of identity provider {provider.Name} matches the token (its "
-            + $"groups: {Sanitize(string.Join(", ", Values(provider.GroupsClaim).DefaultIfEmpty("none")))})";
+            + $"groups: {Sanitize(string.Join(", ", Values(provider.GroupsClaim).DefaultIfEmpty("none")))}). "
+            + "Groups must be in the token itself, because the userinfo endpoint is not read";
     }
 
     /// <summary>Makes a provider's text safe for logs and terminals. Different texts stay different.</summary>
