@@ -12,4 +12,7 @@ public readonly record struct DiskSpace(long TotalBytes, long FreeBytes, long To
     public static DiskSpace? Of(string path) => LibC.statvfs(path, out var disk) == 0 && disk.Blocks > 0
         ? new(disk.Blocks * disk.BlockBytes, disk.AvailableBlocks * disk.BlockBytes, disk.Inodes, disk.AvailableInodes)
         : null;
+
+    /// <summary>EROFS or EIO: the file system accepts no writes, however much space is free.</summary>
+    public static bool IsReadOnlyError(Exception? error) => error is IOException { HResult: 30 or 5 };
 }

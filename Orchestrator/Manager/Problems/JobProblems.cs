@@ -52,14 +52,14 @@ internal static class JobProblems
 
     private static Finding? OfBlocking(Service service, JobStatus job, DateTimeOffset now)
     {
-        if (job.Newest is not { IsActive: true } run || !(job.ScheduledUpTo > run.StartedAt))
+        if (job.Runs.FirstOrDefault(oldest => oldest.IsActive) is not { } run || !(job.ScheduledUpTo > run.StartedAt))
             return null;
         var longest = job.Runs.Where(old => old.Outcome == JobOutcome.Complete).Max(old => old.EndedAt - old.StartedAt);
         var age = now - run.StartedAt;
         if (age < ServiceProblems.StartLimit || age < longest * HangFactor)
             return null;
-        return FindingOf(
-            service, "does not finish", $"run {run.Number} still runs, so later runs are skipped", "service logs");
+        var effect = run.Number == job.Newest!.Number ? "so later runs are skipped" : "beside later runs";
+        return FindingOf(service, "does not finish", $"run {run.Number} still runs, {effect}", "service logs");
     }
 
     private static Finding FindingOf(Service service, string what, string cause, string command)

@@ -43,7 +43,9 @@ internal static class NodeProblems
     private static Problem CloneProblem(Node node) => Problem.Of(ProblemKind.Clone, node, new(Severity.Warn, "nodes",
         $"the host at {node.CloneAddress} is a clone of node {node.Description.Hostname}",
         "it connects with the same identity, and is refused",
-        $"on the host at {node.CloneAddress}, run swarmnet leave --force")) with { MayBeTransient = false };
+        $"on the host at {node.CloneAddress}, run swarmnet leave --force"
+        + (node.IsReady ? "" : "; to let it replace the original instead, stop its daemon for one minute")))
+        with { MayBeTransient = false };
 
     /// <summary>A worker that has left, or was drained for maintenance, is not reported.</summary>
     private static IEnumerable<Problem> UnreadyNodeProblems(Node node, GroupStatus group)
@@ -58,11 +60,13 @@ internal static class NodeProblems
             "start the host, run systemctl start swarmnet and swarmnet doctor on it; if it is lost for good, run "
             + $"swarmnet node replace {name}");
         yield return Problem.Of(ProblemKind.Node, node, finding) with { IsCritical = true };
+        if (DiskProblem(node) is { } disk) // the last report holds until the next, and may be why the daemon stopped
+            yield return disk;
     }
 
     private static IEnumerable<Problem> ReadyNodeProblems(Node node, GroupStatus group)
     {
-        var (name, labels) = (node.Description.Hostname, node.Description.EngineLabels);
+        var name = node.Description.Hostname;
         var member = group.MemberOf(node.Id);
         var canVote = member is { IsVoter: true, IsReachable: true };
         if (node.Spec.Role == NodeRole.Manager && group.FaultTolerance >= 0 && !canVote)
@@ -74,14 +78,22 @@ internal static class NodeProblems
             yield return Problem.Of(ProblemKind.Engine, node, new(Severity.Warn, "engine",
                 $"node {name} cannot run tasks", error, "on that host, run systemctl restart docker"))
                 with { IsCritical = true };
-        if (DiskDiagnosis.Full($"node {name}", labels.GetValueOrDefault(LabelNames.DiskFull)) is { } full)
-            yield return Problem.Of(ProblemKind.Disk, node, full) with { MayBeTransient = false };
-        else if (labels.TryGetValue(LabelNames.DiskPressure, out var shortage))
-            yield return Problem.Of(ProblemKind.Disk, node, DiskDiagnosis.AlmostFull($"node {name}", shortage));
-        else if (labels.TryGetValue(LabelNames.VolumeDiskPressure, out shortage))
-            yield return Problem.Of(ProblemKind.Disk, node, DiskDiagnosis.OfVolume($"node {name}", shortage));
+        if (DiskProblem(node) is { } disk)
+            yield return disk;
         if (MemoryDiagnosis.Of($"node {name}", MemoryPressure.Of(node)) is { } pressure)
             yield return Problem.Of(ProblemKind.Memory, node, pressure);
+    }
+
+    private static Problem? DiskProblem(Node node)
+    {
+        var (name, labels) = ($"node {node.Description.Hostname}", node.Description.EngineLabels);
+        if (DiskDiagnosis.Full(name, labels.GetValueOrDefault(LabelNames.DiskFull)) is { } full)
+            return Problem.Of(ProblemKind.Disk, node, full) with { MayBeTransient = false };
+        if (labels.TryGetValue(LabelNames.DiskPressure, out var shortage))
+            return Problem.Of(ProblemKind.Disk, node, DiskDiagnosis.AlmostFull(name, shortage));
+        return labels.TryGetValue(LabelNames.VolumeDiskPressure, out shortage)
+            ? Problem.Of(ProblemKind.Disk, node, DiskDiagnosis.OfVolume(name, shortage))
+            : null;
     }
 
     private static IEnumerable<Problem> NetworkProblems(Node node, NodeNetworking networking)

@@ -34,8 +34,10 @@ internal sealed class CloneGuard(SessionsContext context)
         if (!isRecorded && isOriginalAlive && context.State.Format >= Formats.Version05)
             await context.Nodes.ChangeAsync(
                 node, row => row.CloneAddress.Length == 0 ? row with { CloneAddress = address } : null, ct);
-        throw new RejectedException(StatusCodes.Status409Conflict,
-            $"another host is connected as node {node}, so this host is probably a clone");
+        throw new RejectedException(StatusCodes.Status409Conflict, hasOtherSession
+            ? $"another host is connected as node {node}, so this host is probably a clone"
+            : $"this host was refused as a clone of node {node}, which is not connected now. If the original is off "
+                + "for good, stop this daemon for one minute, and start it again");
     }
 
     public async Task ClearExpiredAsync(CancellationToken ct)

@@ -29,7 +29,9 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
     {
         var before = _current;
         var ownDisks = directories().Select(directory => new MountedDisk(directory, directory)).ToList();
-        var full = FindShortage(ownDisks, options.MinFreeDisk, 1, before.Full.Length > 0);
+        var full = IsReadOnly(options.DataDirectory)
+            ? $"{options.DataDirectory} is read-only, as after a disk error"
+            : FindShortage(ownDisks, options.MinFreeDisk, 1, before.Full.Length > 0);
         var pressure = FindShortage(ownDisks, options.ImageGcFreeDisk, PressureInodeFactor, before.Pressure.Length > 0);
         var volumePressure = pressure.Length > 0
             ? "" // most volumes are on the daemon's own disks, whose shortage is already reported
@@ -42,6 +44,22 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
     /// <summary>Whether this many more bytes fit without making the disk count as full.</summary>
     public bool HasSpace(string directory, long bytes) =>
         Read(directory) is not { } disk || disk.FreeBytes - bytes >= options.MinFreeDisk.BytesOf(disk.TotalBytes);
+
+    /// <summary>Tries a write, because a file system that has failed may still be listed as writable.</summary>
+    private static bool IsReadOnly(string directory)
+    {
+        try
+        {
+            File.OpenHandle(
+                Path.Combine(directory, "write-probe"), FileMode.Create, FileAccess.Write, FileShare.ReadWrite,
+                FileOptions.DeleteOnClose).Dispose();
+            return false;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return DiskSpace.IsReadOnlyError(e);
+        }
+    }
 
     private string FindShortage(
         IEnumerable<MountedDisk> disks, FreeSpaceThreshold threshold, long inodeFactor, bool wasShort)

@@ -5,7 +5,13 @@ namespace Orchestrator.NodeAgent.Images;
 
 /// <param name="Path">the path through which the daemon reaches the disk</param>
 /// <param name="Name">the name in messages</param>
-internal readonly record struct MountedDisk(string Path, string Name);
+internal readonly record struct MountedDisk(string Path, string Name)
+{
+    /// <summary>As in mountinfo, <c>MAJOR:MINOR</c>.</summary>
+    public string? Device { get; init; }
+
+    public ServiceId Service { get; init; }
+}
 
 /// <summary>The local file systems that running tasks write to through volumes and bind mounts.</summary>
 internal static class MountedDisks
@@ -30,7 +36,25 @@ internal static class MountedDisks
             foreach (var fields in readMounts(pid).Split('\n').Select(line => line.Split(' ')))
                 if (fields is [_, _, var device, _, var target, .., "-", var type, _, _]
                     && targets.Contains(target) && LocalTypes.Contains(type) && devices.Add(device))
-                    yield return new($"/proc/{pid}/root{target}", $"{target} in {task.Assignment.TaskName}");
+                    yield return new($"/proc/{pid}/root{target}", $"{target} in {task.Assignment.TaskName}")
+                    {
+                        Device = device, Service = task.Assignment.ServiceId,
+                    };
         }
+    }
+
+    /// <summary>Adds the earlier disks of services that have tasks here: a full disk often ends its task.</summary>
+    /// <param name="hostMounts">the daemon's own mountinfo, which leads to a disk without a running task</param>
+    public static List<MountedDisk> WithEarlier(
+        List<MountedDisk> current, List<MountedDisk> earlier, IEnumerable<TaskRecord> tasks, Func<string> hostMounts)
+    {
+        var services = tasks.Select(task => task.Assignment.ServiceId).ToHashSet();
+        var idle = from disk in earlier.ExceptBy(current.Select(one => one.Device), one => one.Device)
+                   where services.Contains(disk.Service)
+                   let mount = hostMounts().Split('\n').Select(line => line.Split(' '))
+                       .FirstOrDefault(fields => fields.Length > 4 && fields[2] == disk.Device)
+                   where mount is not null
+                   select disk with { Path = mount[4] };
+        return [.. current, .. idle];
     }
 }

@@ -1,6 +1,7 @@
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Processes;
 using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Images;
@@ -8,12 +9,15 @@ namespace Orchestrator.NodeAgent.Images;
 /// <summary>A node's images and disks, which it reports to the managers as engine labels.</summary>
 internal sealed class NodeStorage
 {
+    private List<MountedDisk> _volumeDisks = [];
+
     public NodeStorage(AgentContext agent, Func<IEnumerable<TaskRecord>> tasks)
     {
         Images = (agent.Runtime as IImageRuntime)?.Images;
         Disks = new DiskMonitor(agent.Options, () => [.. Images?.Directories ?? [], agent.Options.DataDirectory])
         {
-            Volumes = () => MountedDisks.Of(tasks()),
+            Volumes = () => _volumeDisks = MountedDisks.WithEarlier(
+                [.. MountedDisks.Of(tasks())], _volumeDisks, tasks(), () => ProcFiles.TryRead("/proc/self/mountinfo")),
         };
     }
 
