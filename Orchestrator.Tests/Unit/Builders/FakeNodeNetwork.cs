@@ -104,4 +104,6 @@ internal sealed class FakeNodeNetwork : INodeNetwork
     public Task LeaveLoadBalancersAsync(CancellationToken ct) => Task.CompletedTask;
 
     public Task RemoveAsync(CancellationToken ct) => Task.CompletedTask;
+
+    public void MarkEnded(TaskId task) { }
 }

@@ -38,6 +38,9 @@ public interface INodeNetwork
 
     Task ReleaseAsync(TaskId task, CancellationToken ct);
 
+    /// <summary>The task's container is kept for its logs, but must not join a network again.</summary>
+    void MarkEnded(TaskId task);
+
     /// <summary>The 12-character endpoint IDs of all engine containers that are on a network here.</summary>
     /// <exception cref="NetworkException">the endpoints cannot be listed</exception>
     Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct);
@@ -54,6 +57,8 @@ public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> N
 {
     /// <summary>A standalone container, not a task; <see cref="Task"/> is the id of its endpoint.</summary>
     public bool IsStandalone { get; init; }
+
+    public bool HasEnded { get; init; }
 
     /// <summary>Null for a standalone container.</summary>
     public ServiceId? Service { get; init; }

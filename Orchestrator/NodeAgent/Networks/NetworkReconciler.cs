@@ -413,7 +413,8 @@ internal sealed partial class NetworkReconciler(
 
     private void WriteDnsTable(DesiredNetworkState desired)
     {
-        var table = DnsTables.Of(desired.View, desired.Networks, desired.PreparedTasks.Values);
+        var table = DnsTables.Of(
+            desired.View, desired.Networks, desired.PreparedTasks.Values.Where(task => !task.HasEnded));
         var text = JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable);
         var path = settings.DnsTableFile;
         if (text == _dnsTable && File.Exists(path))

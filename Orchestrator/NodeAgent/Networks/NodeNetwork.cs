@@ -7,6 +7,7 @@ using Orchestrator.NodeAgent.Networks.Dns;
 using Orchestrator.NodeAgent.Networks.Firewall;
 using Orchestrator.NodeAgent.Networks.Linux;
 using Orchestrator.NodeAgent.Networks.Routing;
+using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Networks;
 
@@ -216,6 +217,18 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             WrapDiskErrors(() => _dnsClients.Add(task.Value, main.Address, pid));
     }
 
+    public void MarkEnded(TaskId task)
+    {
+        lock (_gate)
+        {
+            if (!_desired.PreparedTasks.TryGetValue(task, out var prepared))
+                return;
+            var tasks = _desired.PreparedTasks.SetItem(task, prepared with { HasEnded = true });
+            _desired = _desired with { PreparedTasks = tasks };
+        }
+        _wakeApply.Set();
+    }
+
     public async Task ReleaseAsync(TaskId task, CancellationToken ct)
     {
         lock (_gate)
@@ -224,8 +237,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         WrapDiskErrors(() =>
         {
             var resolver = ResolvConfPath(task);
-            if (File.Exists(resolver))
-                File.Delete(resolver);
+            foreach (var file in new[] { resolver, RuntimeTask.HostsFileBeside(resolver) }.Where(File.Exists))
+                File.Delete(file);
             _dnsClients.Remove(task.Value);
         });
         if (_reconciler is { } reconciler)

@@ -107,6 +107,9 @@ public sealed record RuntimeTask(
     /// <summary>The host file to mount as <c>/etc/resolv.conf</c>; empty for the runtime's own.</summary>
     public string ResolverFile { get; init; } = "";
 
+    /// <summary>Where a runtime may keep the task's <c>/etc/hosts</c>, so that both are deleted together.</summary>
+    public static string HostsFileBeside(string resolverFile) => $"{resolverFile}.hosts";
+
     /// <summary>The domain part of the fully qualified host name; empty for none.</summary>
     public string Domain { get; init; } = "";
 
@@ -154,6 +157,9 @@ public sealed record RuntimeNetwork(NetworkId Id, string Name, string Attachment
 
     /// <summary>The engine network that holds the configuration of an engine-managed network.</summary>
     public string ConfigFrom { get; init; } = "";
+
+    /// <summary>The user has not enabled IPv6, so names must not resolve to IPv6 addresses.</summary>
+    public bool HidesIpv6 { get; init; }
 
     public ImmutableSortedDictionary<string, string> Options { get; init; } = StringMap.Empty;
 

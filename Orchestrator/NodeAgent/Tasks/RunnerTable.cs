@@ -173,6 +173,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         if (status.State.IsTerminal())
         {
             agent.Files.Remove(task);
+            agent.Network.MarkEnded(task);
             StartReplacement(task);
         }
         if (status.State != TaskState.Running || !_hasDependents)

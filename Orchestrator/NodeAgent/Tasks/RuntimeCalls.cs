@@ -73,6 +73,10 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
                 LogDone(_log, task.Assignment.TaskName, call.GetType().Name, Stopwatch.GetElapsedTime(start));
             return result;
         }
+        catch (NetworkException e) when (call is Step.Prepare && DiskSpace.IsReadOnlyError(e.InnerException))
+        {
+            throw new RuntimeException(RuntimeFailure.Rejected, e.Message, e); // waiting would not help
+        }
         catch (NetworkException e)
         {
             // A transient error that is neither the task's nor the runtime's fault, so the task waits.
@@ -334,6 +338,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             Aliases = assigned.Aliases,
             EngineDriver = assigned.Network.EngineDriver,
             ConfigFrom = assigned.Network.ConfigFrom,
+            HidesIpv6 = assigned.Network.HidesIpv6,
             Options = assigned.Network.Options,
             DriverOptions = assigned.DriverOptions,
         };

@@ -130,7 +130,7 @@ public sealed class ContainerMapperTests
             ResolverFile = "/data/resolv/t1", NetworkPorts = [new PortConfig { Target = 80, Published = 8080 }],
         };
         var body = ContainerMapper.Map(task, Api);
-        Assert.That(body.HostConfig!.Binds, Is.EqualTo(new[] { "/data/resolv/t1:/etc/resolv.conf:ro,z" }));
+        Assert.That(body.HostConfig!.Binds, Is.EqualTo(new[] { "/data/resolv/t1:/etc/resolv.conf:rw,z" }));
         Assert.That(body.HostConfig!.DNSSearch, Is.Null, "the file has it");
         Assert.That(body.ExposedPorts!.Keys, Is.EqualTo(new[] { "80/tcp" }));
         Assert.That(body.HostConfig!.PortBindings, Is.Empty);

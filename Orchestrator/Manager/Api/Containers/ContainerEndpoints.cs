@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;
@@ -97,8 +98,20 @@ internal sealed class ContainerEndpoints(ApiContext context)
     {
         var guard = new EngineGuard(context, container.Engine);
         if (guard.IsInCluster && await FindInspectedAsync(http, container.Engine, container.Id) is { } found)
+        {
+            RejectStoppedTask(found);
             await ContainerVolumes.RequireCurrentAsync(guard, found, http.RequestAborted);
+        }
         await ForwardAsync(http, container, target);
+    }
+
+    /// <summary>The container would run beside its replacement, on the same volumes.</summary>
+    private static void RejectStoppedTask(JsonNode container)
+    {
+        var isTask = container.Field("Config").Field("Labels").Text(LabelNames.TaskId).Length > 0;
+        if (isTask && container.Field("State").Text("Status") is "exited" or "created")
+            throw ApiException.Conflict("this container belongs to a service, which starts its tasks itself. To stop "
+                + "and start a service, use swarmnet service scale; to copy its data, use swarmnet volume backup");
     }
 
     private async Task UpdateAsync(HttpContext http, LocatedContainer container, string target)

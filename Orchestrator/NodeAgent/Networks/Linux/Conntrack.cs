@@ -84,6 +84,9 @@ internal sealed record Flow(
 {
     internal bool IsUdp => Protocol == ProtocolType.Udp;
 
+    /// <summary>The client before NAT.</summary>
+    internal IPAddress? Source { get; init; }
+
     internal bool HasPorts => Port != 0;
 
     internal IPAddress Server => ReplySource.Address;
@@ -99,6 +102,9 @@ internal sealed record Flow(
                 (ProtocolType)Number(fields[1]), fields[0] == "tcp" ? fields[3] : "", destination,
                 Number(Values("dport=").FirstOrDefault("0")), new IPEndPoint(server, (int)Last("sport=")),
                 new IPEndPoint(client, (int)Last("dport=")), Last("mark="))
+            {
+                Source = IPAddress.Parse(Values("src=").First()),
+            }
             : null;
 
         IEnumerable<string> Values(string key) =>

@@ -99,6 +99,17 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
         await _conntrack.DeleteAsync(family, [.. changed], ct);
     }
 
+    /// <summary>Deletes the outbound UDP flows of removed tasks. A peer that keeps sending would keep such a flow
+    /// alive, and so never reach the task that has the published port now.</summary>
+    /// <exception cref="NetworkException">the connections cannot be listed</exception>
+    internal async Task EndOutboundUdpAsync(string family, IReadOnlySet<IPAddress> removed, CancellationToken ct)
+    {
+        var flows = await _conntrack.ListAsync(family, ct);
+        await _conntrack.DeleteAsync(
+            family, [.. flows.Where(flow => flow.IsUdp && IsToExternalServer(flow) && removed.Contains(flow.Source!))],
+            ct);
+    }
+
     /// <summary>Detects an external server that happens to have the same address as a task on another network. The mark
     /// is not enough: a task's connection to a published port has it too, but DNAT changes its destination.</summary>
     private static bool IsToExternalServer(Flow flow) =>

@@ -77,6 +77,10 @@ internal sealed partial class ConntrackUpdater(
         var isToRemovedTask = RemovedTaskFilter(desired, assigned, keptAddresses);
         var redirected = keptAddresses.Except(assigned).ToHashSet(); // a new task may have reused an address
         var unusedAddresses = keptAddresses.ToHashSet();
+        var removedUdpServers = AddressesOf((_lastView ?? view).Tasks.Values
+            .Where(old => !view.Tasks.ContainsKey(old.Id.Value))
+            .Where(old => UdpPorts(_lastView!.Services.GetValueOrDefault(old.Service.Value ?? "")).Any())
+            .SelectMany(old => old.Addresses));
         try
         {
             foreach (var family in Conntrack.Families(settings.HasIpv6))
@@ -84,12 +88,15 @@ internal sealed partial class ConntrackUpdater(
                 await _flows.MarkFormerPrimaryFlowsAsync(family, newPrimaryByVip, ct);
                 var stillConnected = await _flows.EndAsync(family, draining, isToRemovedTask, redirected, ct);
                 unusedAddresses.ExceptWith(stillConnected);
+                if (removedUdpServers.Count > 0)
+                    await _flows.EndOutboundUdpAsync(family, removedUdpServers, ct);
             }
             _lastView = view;
         }
         catch (NetworkException e)
         {
             LogClientsNotMoved(logger, e.Message);
+            return []; // connections may still use them
         }
         return unusedAddresses;
     }

@@ -50,6 +50,8 @@ internal sealed partial class ContainerCreator(
         var volumes = await _volumeSetup.LocateAsync(task, ct);
         var id = await Subpaths.CreateAsync(
             task, volumes, emulatesSubpaths, () => CreateWithSharedAsync(task, body, sharedContainers, ct));
+        if (TaskHostsFile.IsNeeded(task))
+            TaskHostsFile.Write(task, body, id);
         // Checked again: another task may have created the volume while the image was pulled.
         await EngineSecurity.RequireSafeVolumesAsync(client, task, sharedContainers, ct);
         await VolumeSetup.ApplyAsync(task, volumes, ct);

@@ -81,22 +81,23 @@ internal static class ContainerMapper
         {
             if (dependency.Network)
                 host.NetworkMode = $"container:{container}";
-            if (dependency.Volumes && (dependency.Network || !mounts.Any(IsResolvConf)))
+            if (dependency.Volumes && (dependency.Network || !mounts.Any(IsNameFile)))
                 host.VolumesFrom = [.. host.VolumesFrom ?? [], $"{container}:{(dependency.ReadOnly ? "ro" : "rw")}"];
             else if (dependency.Volumes)
                 host.Binds = [.. host.Binds ?? [], .. Volumes(mounts, dependency.ReadOnly)];
         }
     }
 
-    /// <summary>Binds each mount except resolv.conf, whose name servers only the source container can reach.</summary>
+    /// <summary>Binds each mount except resolv.conf and hosts, which describe the source container's network.</summary>
     private static IEnumerable<string> Volumes(IList<Engine.MountPoint> mounts, bool readOnly) =>
         from mount in mounts
-        where !IsResolvConf(mount) && mount.Destination != ServiceAccountFolder.MountPoint
+        where !IsNameFile(mount) && mount.Destination != ServiceAccountFolder.MountPoint
             && mount.Type is "bind" or "volume"
         let source = mount.Type == "volume" ? mount.Name : mount.Source
         select $"{source}:{mount.Destination}:{(readOnly || !mount.RW ? "ro" : "rw")}";
 
-    private static bool IsResolvConf(Engine.MountPoint mount) => mount.Destination == ResolverPath;
+    private static bool IsNameFile(Engine.MountPoint mount) =>
+        mount.Destination is ResolverPath or TaskHostsFile.Target;
 
     /// <summary>Whether the task uses another container's networks, ports and name servers.</summary>
     public static bool SharesNetwork(RuntimeTask task) => task.Shared.Any(source => source.Dependency.Network);
@@ -123,7 +124,7 @@ internal static class ContainerMapper
             NetworkMode = task.NodeNetwork,
             Binds = OrNull(
             [
-                .. ResolverBind(task), .. TaskFileMounts.Binds(task.Files), .. TaskFileMounts.Binds(task.Uploaded),
+                .. NameFileBinds(task), .. TaskFileMounts.Binds(task.Files), .. TaskFileMounts.Binds(task.Uploaded),
                 .. spec.Mounts.Select(mount => EngineMountMapper.AsBind(mount, api)).OfType<string>(),
             ]),
             DNS = OrNull(dns?.Nameservers ?? []),
@@ -164,11 +165,16 @@ internal static class ContainerMapper
         Options = ["edns0"],
     };
 
-    /// <summary>Mounts resolv.conf to bypass the engine's DNS, unless the user does. <c>z</c> is for SELinux.</summary>
-    private static ImmutableArray<string> ResolverBind(RuntimeTask task) =>
-        task.ResolverFile.Length == 0 || task.Container.Mounts.Any(mount => mount.Target == ResolverPath)
-            ? []
-            : [$"{task.ResolverFile}:{ResolverPath}:ro,z"];
+    /// <summary>Mounts resolv.conf to bypass the engine's DNS, unless the user does. Like the engine's own files, these
+    /// are writable, which VPN clients need. <c>z</c> is for SELinux.</summary>
+    private static IEnumerable<string> NameFileBinds(RuntimeTask task)
+    {
+        var options = task.Container.ReadOnly ? "ro,z" : "rw,z";
+        if (task.ResolverFile.Length > 0 && !task.Container.Mounts.Any(mount => mount.Target == ResolverPath))
+            yield return $"{task.ResolverFile}:{ResolverPath}:{options}";
+        if (TaskHostsFile.IsNeeded(task))
+            yield return $"{TaskHostsFile.PathOf(task)}:{TaskHostsFile.Target}:{options}";
+    }
 
     private static Engine.DeviceMapping Map(string path) =>
         new() { PathOnHost = path, PathInContainer = path, CgroupPermissions = "rwm" };

@@ -95,7 +95,11 @@ public sealed class DockerRuntime(
         }
     }
 
-    public Task RestartAsync(string containerId, CancellationToken ct) => StartAsync(containerId, ct);
+    public async Task RestartAsync(string containerId, CancellationToken ct)
+    {
+        TmpfsMountPoints.Repair(await FindAsync(containerId, ct) ?? throw NotFound(containerId));
+        await StartAsync(containerId, ct);
+    }
 
     public async Task StartAsync(string containerId, CancellationToken ct)
     {
