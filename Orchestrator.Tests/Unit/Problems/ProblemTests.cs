@@ -40,6 +40,28 @@ public sealed class ProblemTests
     }
 
     [Test]
+    public void A_webhook_that_accepts_nothing_becomes_a_problem()
+    {
+        var failed = new WebhookDelivery { Attempts = 1, FirstAttempt = _plane.Now, Status = 404 };
+        _plane.Apply(Change.Create(new EventWebhook
+        {
+            Id = new("chat"), Name = "chat", Url = "https://chat.test/", Progress = new() { Blocking = failed },
+        }));
+        Assert.That(Ids, Is.Empty);
+        _plane.Advance(TimeSpan.FromMinutes(10));
+        Assert.That(Ids, Is.EqualTo(["webhook/chat"]));
+    }
+
+    [Test]
+    public void A_full_disk_stays_a_problem_while_its_node_is_down()
+    {
+        var labels = StringMap.Empty.Add(LabelNames.DiskFull, "no space");
+        _plane.ChangeNode("n2", node => node with { Description = node.Description with { EngineLabels = labels } });
+        _plane.SetNodeState("n2", NodeState.Down);
+        Assert.That(Ids, Does.Contain("disk/n2"));
+    }
+
+    [Test]
     public void A_slow_start_an_update_and_a_drain_send_nothing()
     {
         var web = _plane.AddService("web", 2);
@@ -129,6 +151,7 @@ public sealed class ProblemTests
     [TestCase("1 0 * * *", "forbid", "node.labels.disk==ssd", "constraints not satisfied")]
     [TestCase("* * * * *", "replace", "node.id!=none", "replaced by later ones")]
     [TestCase("* * * * *", "forbid", "node.id!=none", "later runs are skipped")]
+    [TestCase("* * * * *", "allow", "node.id!=none", "beside later runs")]
     public void A_scheduled_job_that_never_finishes_is_a_problem(string schedule, string overlap, string constraint, string cause)
     {
         var job = _plane.AddService("report", 1, spec => spec with

@@ -15,7 +15,7 @@ internal static class ClusterProblems
             NodeProblems.Of(state, group), new ServiceProblems(state, now).All(), RolloutProblems.Of(state, now),
             RouteProblems.Of(state, now), ImageProblems.Of(state), CredentialProblems.Of(state, now),
             CredentialProblems.OfCa(state, now), BackupProblems.Of(state, now), TrafficProblems.Of(state),
-            KillProblems.Of(state, now), PlacementProblems.Of(state, now),
+            KillProblems.Of(state, now), PlacementProblems.Of(state, now), WebhookProblems.Of(state, now),
         ];
         return
         [

@@ -25,6 +25,7 @@ internal enum ProblemKind
     Ca,
     Credential,
     Backup,
+    Webhook,
 }
 
 /// <summary>A condition in the cluster that needs an operator's attention.</summary>
