@@ -109,6 +109,7 @@ public sealed class DomainUpdateTests
     [TestCase("domain=a.test=81", "domain=a.test=82", "domain=a.test=81")]
     [TestCase("domain=a.test=81,b.test,c.test=81", "domain=d.test=83,B.test=82,a.test=82", "domain=d.test=83,b.test,a.test=81,c.test=81")]
     [TestCase("", "domain=a.test allow-from=api", "")]
+    [TestCase("domain=a.test domain.port=81", "", "domain=a.test domain.port=81")]
     [TestCase("", "domain=a.test http.retries=0 priority=1", "priority=1")]
     public void An_automatic_rollback_restores_the_options_that_the_old_tasks_need(string before, string update, string after)
     {

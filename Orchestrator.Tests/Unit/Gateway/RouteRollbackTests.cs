@@ -25,12 +25,14 @@ internal sealed class RouteRollbackTests : RouteFixture
     [TestCase("--domain-allow-ip 10.0.0.0/8,11.0.0.0/8", "", "--domain-allow-ip-rm 11.0.0.0/8", "allow-ip", "10.0.0.0/8")]
     [TestCase("--domain-allow-ip 10.0.0.0/8,11.0.0.0/8", "--domain-allow-ip-rm 11.0.0.0/8", "", "allow-ip", "10.0.0.0/8")]
     [TestCase("--domain-allow-ip 10.0.0.0/8", "--domain-allow-ip-add 11.0.0.0/8", "", "allow-ip", "10.0.0.0/8")]
+    [TestCase("--domain-allow-ip 10.0.0.0/8", "--domain-allow-ip-rm 10.0.0.0/8 --domain-allow-ip-add 11.0.0.0/8", "", "allow-ip", "10.0.0.0/8")]
+    [TestCase("--domain-basic-auth few", "--label-rm swarmnet.domain.basic-auth --domain-forward-auth http://sso:80/", "", "basic-auth", "few")]
     [TestCase("--domain-forward-auth http://old:80/", "", "--domain-forward-auth http://new:80/", "forward-auth", "http://new:80/")]
     [TestCase("--domain-basic-auth all", "", "--label-rm swarmnet.domain.basic-auth", "basic-auth", "all")]
     [TestCase("--domain-basic-auth all", "", "--label-rm swarmnet.domain.basic-auth --domain-forward-auth http://new:80/", "basic-auth", null)]
     [TestCase("--domain-forward-auth http://sso:80/ --domain-forward-auth-header X-User",
         "--domain-forward-auth-header-rm X-User --domain-forward-auth-header-add X-Email", "", "forward-auth-header", "X-Email,X-User")]
-    public async Task A_rollback_never_admits_more_visitors_than_the_last_decision(
+    public async Task A_rollback_undoes_the_release_but_no_revocation(
         string first, string withRelease, string later, string label, string? expected)
     {
         await SucceedAsync(Create("web", $"--domain a.test {first}"));

@@ -17,21 +17,28 @@ internal static class AccessRules
 
     /// <summary>For an update: adds back the rules that were removed. A changed rule keeps its new value.</summary>
     public static ServiceSpec KeepRemoved(ServiceSpec spec, ServiceSpec earlier) =>
-        Merge(spec, earlier, revertsChange: _ => false);
+        Merge(spec, earlier, revertsChange: _ => false, isSeparate: _ => false);
 
     /// <summary>For a rollback: adds back the rules that were removed, and reverts the changes that came with new
-    /// tasks. A change by a separate update stays, such as a revoked password. An allow-list never widens.</summary>
+    /// tasks. A change by a separate update stays, such as a revoked password. So does a narrowed allow-list.</summary>
     /// <param name="history">the specs from <paramref name="earlier"/> on, oldest first</param>
     public static ServiceSpec Restore(ServiceSpec spec, ServiceSpec earlier, IReadOnlyList<ServiceSpec> history)
     {
         var optionUpdates = history.Zip(history.Skip(1))
             .Where(step => TemplateIdentity.AreSameVersion(step.First, step.Second)).ToList();
-        return Merge(spec, earlier, revertsChange: scope =>
-            optionUpdates.TrueForAll(step => ValueAt(step.First, scope) == ValueAt(step.Second, scope))
-            && (scope.Option != GatewayOptions.AllowedClients || AdmitsNoMore(earlier, spec, scope)));
+        return Merge(spec, earlier, scope => !IsSeparate(scope) && !IsNarrowed(scope), IsSeparate);
+
+        bool IsSeparate(RouteOverride scope) =>
+            optionUpdates.Exists(step => ValueAt(step.First, scope) != ValueAt(step.Second, scope));
+
+        bool IsNarrowed(RouteOverride scope) =>
+            scope.Option == GatewayOptions.AllowedClients && AdmitsNoMore(spec, earlier, scope);
     }
 
-    private static ServiceSpec Merge(ServiceSpec spec, ServiceSpec earlier, Func<RouteOverride, bool> revertsChange)
+    /// <param name="isSeparate">whether an update that kept the tasks has changed the rule</param>
+    private static ServiceSpec Merge(
+        ServiceSpec spec, ServiceSpec earlier, Func<RouteOverride, bool> revertsChange,
+        Func<RouteOverride, bool> isSeparate)
     {
         if (!GatewayOptions.Domains.IsSet(spec) || !GatewayOptions.Domains.IsSet(earlier))
             return spec;
@@ -46,7 +53,7 @@ internal static class AccessRules
         {
             var (current, old) = (ValueAt(spec, scope), ValueAt(earlier, scope));
             if (current is null)
-                return Logins.Contains(scope.Option) && HasNewLogin(scope) ? null : old;
+                return Logins.Contains(scope.Option) && isSeparate(scope) && HasNewLogin(scope) ? null : old;
             return old is not null && old != current && revertsChange(scope) ? old : current;
         }
 
@@ -63,10 +70,10 @@ internal static class AccessRules
         }
     }
 
-    private static bool AdmitsNoMore(ServiceSpec earlier, ServiceSpec spec, RouteOverride scope)
+    private static bool AdmitsNoMore(ServiceSpec inner, ServiceSpec outer, RouteOverride scope)
     {
-        return RangesOf(earlier).All(old => RangesOf(spec)
-            .Any(range => range.PrefixLength <= old.PrefixLength && range.Contains(old.BaseAddress)));
+        return RangesOf(inner).All(admitted => RangesOf(outer)
+            .Any(range => range.PrefixLength <= admitted.PrefixLength && range.Contains(admitted.BaseAddress)));
 
         IEnumerable<IPNetwork> RangesOf(ServiceSpec owner) => GatewayOptions.AllowedClients
             .Read(RouteOverrides.LabelsAt(owner, scope.Host, scope.Path)).Select(IPNetwork.Parse);

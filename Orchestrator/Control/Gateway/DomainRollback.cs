@@ -10,7 +10,10 @@ namespace Orchestrator.Control.Gateway;
 internal static class DomainRollback
 {
     /// <param name="merged">the current spec with the task template of the restored revision</param>
-    public static ServiceSpec Adjust(StateSnapshot state, ServiceRevision restoredRevision, ServiceSpec merged)
+    public static ServiceSpec Adjust(StateSnapshot state, ServiceRevision restoredRevision, ServiceSpec merged) =>
+        WithRemovedDomains(state, restoredRevision, AdjustOptions(state, restoredRevision, merged));
+
+    private static ServiceSpec AdjustOptions(StateSnapshot state, ServiceRevision restoredRevision, ServiceSpec merged)
     {
         if (!merged.Labels.Keys.Any(label => GatewayRules.IsProxyOption(label) || IsNetworkPolicy(label)))
             return merged;
@@ -42,14 +45,40 @@ internal static class DomainRollback
         {
             var withPaths = EarlierPaths.WithRoutes(state, service, spec, routingSource);
             var withHosts = EarlierPaths.WithRoutes(state, service, spec, routingSource, includesHosts: true);
-            // A dropped host may have another owner by now, or the current certificates may lack it.
-            var canServeHosts = RouteAdmission.Check(state, service with { Spec = withHosts }) is null
-                && GatewayOptions.Certificates.TextIn(spec) == GatewayOptions.Certificates.TextIn(routingSource);
+            if (HostsOf(withHosts).Except(HostsOf(withPaths)).Any())
+                withHosts = WithCertificatesOf(state, withHosts, routingSource);
+            var canServeHosts = RouteAdmission.Check(state, service with { Spec = withHosts }) is null;
             spec = EarlierPaths.WithStripPrefixOf(canServeHosts ? withHosts : withPaths, routingSource);
         }
         var history = state.RevisionsOf(revision.ServiceId).Select(stored => stored.Spec)
             .SkipWhile(stored => !ReferenceEquals(stored, routingSource));
         return AccessRules.Restore(spec, routingSource, [.. history]);
+    }
+
+    private static IEnumerable<string> HostsOf(ServiceSpec spec) =>
+        GatewayOptions.Domains.Of(spec).Select(route => route.Host);
+
+    /// <summary>Adds the earlier certificates that still exist, which the restored hosts may need.</summary>
+    private static ServiceSpec WithCertificatesOf(StateSnapshot state, ServiceSpec spec, ServiceSpec earlier)
+    {
+        var option = GatewayOptions.Certificates;
+        var names = option.Of(spec)
+            .Union(option.Of(earlier).Where(name => state.In(spec.Namespace).SecretNamed(name) is not null)).ToList();
+        return names.Count == option.Of(spec).Length
+            ? spec
+            : spec with { Labels = spec.Labels.SetItem(option.Label, string.Join(',', names)) };
+    }
+
+    /// <summary>Restores all gateway options if the update of the tasks also removed the last domain.</summary>
+    private static ServiceSpec WithRemovedDomains(StateSnapshot state, ServiceRevision restored, ServiceSpec spec)
+    {
+        if (GatewayOptions.Domains.IsSet(spec) || state.Service(restored.ServiceId) is not { } service
+            || state.Revision(service.Id, service.TemplateRevision - 1)?.Spec is not { } before
+            || !GatewayOptions.Domains.IsSet(before) || !TemplateIdentity.AreSameVersion(before, restored.Spec)
+            || GatewayOptions.Domains.IsSet(state.Revision(service.Id, service.TemplateRevision)!.Spec))
+            return spec;
+        var withDomains = RestoreLabels(spec, before, GatewayRules.DependsOnProxy);
+        return RouteAdmission.Check(state, service with { Spec = withDomains }) is null ? withDomains : spec;
     }
 
     /// <summary>Restores the ports on which the tasks receive mesh and gateway requests, and backend TLS.</summary>

@@ -156,14 +156,15 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
                 + "data is kept, but not copied");
     }
 
-    /// <summary>Whether only the gateway reads the secret, for the hosts that the revision has too.</summary>
+    /// <summary>Whether only the gateway reads the secret. A certificate must cover the revision's hosts.</summary>
     private bool IsOnlyForGateway(Secret secret, List<RecordedService> services)
     {
         var specs = services.ConvertAll(service => service.Spec);
         var hosts = DomainSecrets.UsersOf(state, secret).SelectMany(service => HostsOf(service.Spec)).ToList();
         var recordedHosts = specs.Where(spec => GatewayOptions.SecretsOf(spec).Contains(secret.Name))
             .SelectMany(HostsOf).ToList();
-        return recordedHosts.Count > 0 && recordedHosts.TrueForAll(hosts.Contains)
+        var hasPasswords = specs.Exists(spec => GatewayOptions.PasswordFilesOf(spec.Labels).Contains(secret.Name));
+        return recordedHosts.Count > 0 && (hasPasswords || recordedHosts.TrueForAll(hosts.Contains))
             && !specs.SelectMany(spec => spec.Template.AllSecrets()).Any(file => file.Name == secret.Name);
 
         static IEnumerable<string> HostsOf(ServiceSpec spec) =>
