@@ -163,7 +163,7 @@ public sealed class DeploymentOutcomeTests
     }
 
     [Test]
-    public async Task A_rotation_repeats_no_migration_and_does_not_hide_the_previous_release()
+    public async Task A_rotation_repeats_a_migration_until_a_rollback_to_the_previous_release()
     {
         Plane.AddVersion("key");
         foreach (var number in (int[])[1, 2])
@@ -174,12 +174,43 @@ public sealed class DeploymentOutcomeTests
             CompleteMigration();
         }
         Plane.AddVersion("key");
-        Run(30);
-        Assert.That(RunningImages("migrate"), Is.Empty);
+        Run(10);
+        CompleteMigration();
         Plane.Apply([.. DeploymentLifecycle.RecordChanges(new ReconcileContext(State, Plane.Now, Plane.Ids), "shop")]);
         await _commands.SucceedAsync("stack rollback -d shop");
         Run(30);
+        Plane.AddVersion("key");
+        Run(30);
+        Assert.That(RunningImages("migrate").Concat(RunningImages("web")), Is.EqualTo(["web:1"]));
+    }
+
+    [Test]
+    public async Task A_failed_migration_holds_a_service_that_awaits_an_unchanged_step_after_it()
+    {
+        await DeployAsync(Chain(1));
+        Run(5);
+        CompleteMigration();
+        Plane.Report(Plane.Running(_commands.IdOf("seed")).Single(), TaskState.Complete);
+        Run(20);
+        _crashing = ["migrate:2"];
+        await DeployAsync(Chain(2));
+        Run(30);
         Assert.That(RunningImages("web"), Is.EqualTo(["web:1"]));
+
+        static string Chain(int number) => $"migrate: {{image: 'migrate:{number}'}}, seed: {{image: seed, {AfterMigration}}}, "
+            + $"web: {{image: 'web:{number}', {AfterMigration.Replace("migrate", "seed", StringComparison.Ordinal)}}}";
+    }
+
+    [Test]
+    public async Task An_update_of_the_database_waits_for_its_migration()
+    {
+        await DeployAsync($"db: {{image: 'db:1'}}, migrate: {{image: migrate, depends_on: [db]}}, web: {{image: web, {AfterMigration}}}");
+        Run(10);
+        await _commands.SucceedAsync("service update -d --no-resolve-image --image db:2 shop_db");
+        Run(20);
+        Assert.That(RunningImages("db"), Is.EqualTo(["db:1"]));
+        CompleteMigration();
+        Assert.That(RunningImages("db"), Is.EqualTo(["db:2"]));
     }
 
     [Test]

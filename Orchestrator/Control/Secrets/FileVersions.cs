@@ -2,6 +2,7 @@ using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Secrets;
 
@@ -41,13 +42,19 @@ public static class FileVersions
     private static IEnumerable<Change> UpdateService(
         StateSnapshot state, Service service, SecretOrConfig[] older, FileId next, DateTimeOffset now)
     {
+        if (!SpecReferences.FilesOf(service.Spec).Any(IsRotated) || OneShots.IsAbandoned(state, service))
+            return [];
         // Rotation does not affect addresses or ports, so it needs no allocation and cannot be rejected.
-        return SpecReferences.FilesOf(service.Spec).Any(IsRotated) && !OneShots.MustNotRerun(state, service)
-            ? Revisions.AddNext(state, service, service with
-            {
-                Spec = ServiceFiles.MapReferences(service.Spec, use => IsRotated(use) ? use with { Id = next } : use),
-            }, UpdateState.Updating, Revisions.InProgress, now)
-            : [];
+        var changes = Revisions.AddNext(state, service, service with
+        {
+            Spec = ServiceFiles.MapReferences(service.Spec, use => IsRotated(use) ? use with { Id = next } : use),
+        }, UpdateState.Updating, Revisions.InProgress, now);
+        if (state.Format < Formats.Version05 || service.Spec.Mode.IsJob)
+            return changes;
+        var awaited = OneShots.MigrationsUsing(state, service).Select(task => task.Id).ToImmutableArray();
+        return changes.Select(change => change.Value is Service rotated && !awaited.IsEmpty
+            ? change with { Value = rotated with { AwaitedTasks = awaited } }
+            : change);
 
         bool IsRotated(FileReference use) => !use.IsPinned && older.Any(file => file.Id == use.Id);
     }

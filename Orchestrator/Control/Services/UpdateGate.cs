@@ -36,7 +36,7 @@ public static class UpdateGate
             ? RequiredJobs(state, service).Where(job => OutcomeOf(state, job, service) != JobOutcome.Complete)
             : [];
 
-    /// <summary>Includes the jobs that hold the update of a dependency, as Compose's start order does.</summary>
+    /// <summary>Includes the jobs of a job, and those that hold a dependency's update, as Compose does.</summary>
     private static List<Service> RequiredJobs(StateSnapshot state, Service service)
     {
         var (jobs, seen, pending) = (new List<Service>(), new HashSet<ServiceId>(), new Stack<Service>([service]));
@@ -45,9 +45,10 @@ public static class UpdateGate
             {
                 if (state.In(service.Namespace).ResolveService(dependency.Service) is not { } other)
                     continue;
-                if (dependency.Condition == StartCondition.Completed)
+                var isJob = dependency.Condition == StartCondition.Completed;
+                if (isJob)
                     jobs.Add(other);
-                else if (IsUpdatingTemplate(other) && seen.Add(other.Id))
+                if ((isJob || IsUpdatingTemplate(other)) && seen.Add(other.Id))
                     pending.Push(other);
             }
         return jobs;

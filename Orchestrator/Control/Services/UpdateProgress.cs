@@ -61,8 +61,11 @@ internal sealed class UpdateProgress
         if (IsOutdated(task))
             return StopCause.Update;
         var cause = MoveCauseOf(task);
-        // Like a job, a migration finishes where it is. Only a drain's deadline stops it.
-        return cause is not null && OneShots.IsMigrating(_plan.State, task) ? null : cause;
+        if (cause is null || !OneShots.MigrationsUsing(_plan.State, _service).Any())
+            return cause;
+        // Like a job, a migration finishes where it is, and keeps its database. Only a drain's deadline stops them.
+        _plan.RequeueAt(_plan.Now + OneShots.PollInterval);
+        return null;
     }
 
     private StopCause? MoveCauseOf(ServiceTask task)

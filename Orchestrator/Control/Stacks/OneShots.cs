@@ -1,5 +1,4 @@
 using Orchestrator.Control.Nodes;
-using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -40,16 +39,30 @@ public static class OneShots
         state.Service(task.ServiceId) is { } service && RunsToCompletion(service.Spec)
         && IsInProgress(state, task) && IsMigration(state, service);
 
-    /// <summary>Whether an update would wrongly run a migration again: it is running, has completed, or a rollback has
-    /// abandoned it. A job is left out, because a new version of a secret does not start it.</summary>
-    internal static bool MustNotRerun(StateSnapshot state, Service service)
+    /// <summary>Whether a rollback has left the migration behind: no service awaits it any more, or they have since
+    /// returned to an earlier image. A job is left out, because a new version of a secret does not start it.</summary>
+    internal static bool IsAbandoned(StateSnapshot state, Service service)
     {
         if (service.Spec.Mode.IsJob || !RunsToCompletion(service.Spec) || !IsMigration(state, service))
             return false;
-        var isAwaited = state.In(service.Namespace).Services.Values.Any(other => Awaits(other.Spec, service.Spec));
-        return !isAwaited || StartGate.HasReached(state, service, StartCondition.Completed)
-            || state.TasksOf(service.Id).Values.Any(task => IsInProgress(state, task));
+        var since = state.Revision(service.Id, service.TemplateRevision)!.Meta.CreatedAt;
+        var dependents = state.In(service.Namespace).Services.Values.Where(other => Awaits(other.Spec, service.Spec));
+        return dependents.All(HasReturned);
+
+        bool HasReturned(Service dependent)
+        {
+            var image = dependent.Spec.Template.Container.Image;
+            return state.RevisionsOf(dependent.Id).SkipWhile(old => old.Spec.Template.Container.Image != image)
+                .Any(old => old.Spec.Template.Container.Image != image && old.Meta.CreatedAt >= since);
+        }
     }
+
+    /// <summary>The migrations in progress that an update of the service would interrupt: its own, and those that
+    /// depend on it, as on their database.</summary>
+    public static IEnumerable<ServiceTask> MigrationsUsing(StateSnapshot state, Service service) => state.IndexEntries
+        .StartingWith(IndexKey.OnDependency(service.Namespace, service.Spec.Name))
+        .Select(indexed => state.Services.GetValueOrDefault(indexed.Value)).OfType<Service>().Append(service)
+        .SelectMany(user => state.TasksOf(user.Id).Values).Where(task => IsMigrating(state, task));
 
     /// <summary>The tasks of the stack's one-shot services that run, or may start at any moment.</summary>
     /// <param name="state">the view of the stack's namespace</param>

@@ -27,6 +27,12 @@ public static class VolumeLocks
         copies.SelectMany(copy => UsersOf(state, copy))
             .FirstOrDefault(task => task.Run > 0 || OneShots.IsMigrating(state, task)); // only jobs have runs
 
+    /// <summary>Also finds a migration whose database uses a copy. A restore does not wait for that one, which may be
+    /// stuck on the damaged data.</summary>
+    public static ServiceTask? JobNeeding(StateSnapshot state, IReadOnlyList<Volume> copies) => JobUsing(state, copies)
+        ?? copies.SelectMany(copy => UsersOf(state, copy)).Select(task => state.Service(task.ServiceId))
+            .OfType<Service>().SelectMany(service => OneShots.MigrationsUsing(state, service)).FirstOrDefault();
+
     /// <summary>The copy into which this task, or a task that shares its network or volumes, is restoring a database
     /// dump; null if there is none. Stopping the task would leave the database partly restored.</summary>
     public static Volume? DumpTargetOf(StateSnapshot state, ServiceTask task)

@@ -14,13 +14,12 @@ internal static class OneShotRetries
                 change.Desired.TaskTemplate!.ForceUpdate++;
     }
 
-    /// <summary>Repeats an unchanged migration for a service's new image, if its earlier run proves nothing: the data
-    /// may have been restored after a rollback, and the project files that it mounts may have changed.</summary>
+    /// <summary>Repeats an unchanged migration whose earlier run proves nothing: its files may have changed, or the
+    /// data may have been restored after a rollback.</summary>
     /// <param name="changes">with their images resolved</param>
-    public static void AddForNewImages(StackChanges changes)
+    public static void AddForNewInputs(StackChanges changes)
     {
-        var dependents = changes.Services.Where(HasNewImage)
-            .SelectMany(change => change.AwaitedJobs, (change, job) => (change, job))
+        var dependents = changes.Services.SelectMany(change => change.AwaitedJobs, (change, job) => (change, job))
             .ToLookup(pair => pair.job, pair => pair.change);
         foreach (var change in changes.Services.Where(change => dependents.Contains(change.Name)))
         {
@@ -28,10 +27,22 @@ internal static class OneShotRetries
                 continue;
             var readsProject = change.Desired.Mounts()
                 .Any(mount => changes.ProjectPaths.ContainsKey(mount.Source ?? ""));
-            if (readsProject || dependents[change.Name].Any(WasRolledBack))
+            var isNeeded = dependents[change.Name].Where(HasNewImage)
+                .Any(dependent => readsProject || WasRolledBack(dependent) || ImageOf(dependent) == ImageOf(change));
+            if (isNeeded || HasNewConfig(change, changes))
                 change.Desired.TaskTemplate!.ForceUpdate = stored.ForceUpdate + 1;
         }
     }
+
+    /// <summary>The managers start no job for a new version of a config, but that may be the migration's SQL.</summary>
+    private static bool HasNewConfig(ServiceChange job, StackChanges changes) =>
+        job.Current!.JobStatus is { NextExecution: null }
+        && (job.Desired.TaskTemplate!.ContainerSpec!.Configs ?? []).Any(used =>
+            changes.Configs.Any(config => config.Kind != FileChangeKind.None && config.Name == used.ConfigName));
+
+    /// <summary>The digest, if there is one: services that are built from one source differ only in the name.</summary>
+    private static string? ImageOf(ServiceChange change) =>
+        change.Desired.TaskTemplate!.ContainerSpec!.Image?.Split('@')[^1];
 
     private static bool HasNewImage(ServiceChange change) => change.Current is { } stored
         && stored.Spec.TaskTemplate?.ContainerSpec?.Image != change.Desired.TaskTemplate!.ContainerSpec!.Image;

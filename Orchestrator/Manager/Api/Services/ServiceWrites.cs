@@ -333,7 +333,7 @@ internal static class ServiceWrites
             var changes = UpdateChanges(state, old, next, phase, message, manager.Time.GetUtcNow(), isDeployment);
             // Unless forced, the update waits until a running migration ends. A stack deployment adds its own wait.
             var awaitsJob = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
-                && OneShots.IsMigration(state, old);
+                && (OneShots.IsMigration(state, old) || OneShots.MigrationsUsing(state, old).Any());
             return awaitsJob ? OneShots.WaitForRunning(state, old, [.. changes]) : changes;
         }, ct);
 }
