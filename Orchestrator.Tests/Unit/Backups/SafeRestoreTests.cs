@@ -46,16 +46,16 @@ internal sealed class SafeRestoreTests
     }
 
     [Test]
-    public void A_second_PostgreSQL_in_the_stack_does_not_make_the_load_overwrite_the_data()
+    public void A_second_database_in_the_stack_does_not_make_the_load_overwrite_the_data([Values("postgres:17", "mariadb")] string image)
     {
-        _rig.Cluster.Update(_rig.Db, AsPostgres);
-        _rig.Cluster.Create("other", VolumeCluster.Named("other"), change: AsPostgres);
+        _rig.Cluster.Update(_rig.Db, AsDatabase);
+        _rig.Cluster.Create("other", VolumeCluster.Named("other"), change: AsDatabase);
         Assert.That(Plan(_rig).CopiesFiles);
 
-        static ServiceSpec AsPostgres(ServiceSpec spec) => spec with
+        ServiceSpec AsDatabase(ServiceSpec spec) => spec with
         {
             Labels = spec.Labels.Add(Core.Names.StackLabels.Namespace, "shop"),
-            Template = spec.Template.MapContainers(container => container with { Image = "postgres:17" }),
+            Template = spec.Template.MapContainers(container => container with { Image = image }),
         };
     }
 

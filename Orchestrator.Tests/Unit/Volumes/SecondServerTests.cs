@@ -29,6 +29,16 @@ internal sealed class SecondServerTests : RouteFixture
     }
 
     [Test]
+    public async Task A_host_path_and_a_stopped_service_are_protected_too()
+    {
+        const string Create = "service create -d --no-resolve-image --mount type=bind,source=/srv/db,target=/var/lib/mysql";
+        await SucceedAsync($"{Create} --name one mariadb");
+        Assert.That(await RefusalAsync($"{Create} --name two --mode global mariadb", ExitCode.Conflict), Does.Contain("path /srv/db"));
+        await SucceedAsync("service scale -d one=0");
+        await RefusalAsync("service scale -d one=2", ExitCode.Conflict);
+    }
+
+    [Test]
     public async Task A_stopped_server_can_be_replaced_but_not_started_again()
     {
         await SucceedAsync("service scale -d db=0");

@@ -25,6 +25,29 @@ public sealed class UnknownDataTests
     }
 
     [Test]
+    public void A_database_stays_when_its_node_has_less_capacity_and_returns_to_a_full_disk_after_a_drain()
+    {
+        var cluster = new VolumeCluster(Formats.Version05);
+        var db = cluster.CreateOnA("db", VolumeCluster.Named("data"), spec => spec with
+        {
+            Template = spec.Template with { Resources = new() { Reservations = new() { MemoryBytes = 4000 * ControlPlane.MiB } } },
+        });
+        var before = cluster.State.Node(new("a"))!.Description;
+        Describe(before with { Resources = before.Resources with { MemoryBytes = 3000 * ControlPlane.MiB } });
+        Assert.That(cluster.NodesOf(db), Is.EqualTo("a"));
+        Describe(before with { EngineLabels = before.EngineLabels.Add(LabelNames.DiskFull, "no space") });
+        cluster.Set(Availability.Drain, "a");
+        cluster.Set(Availability.Active, "a");
+        Assert.That(cluster.NodesOf(db), Is.EqualTo("a"));
+
+        void Describe(NodeDescription description)
+        {
+            cluster.Plane.ChangeNode("a", node => node with { Description = description });
+            cluster.Set(Availability.Active, "a");
+        }
+    }
+
+    [Test]
     public void A_bound_folder_is_created_only_for_the_first_task()
     {
         var cluster = new VolumeCluster(Formats.Version05);

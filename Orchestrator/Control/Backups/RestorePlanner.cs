@@ -158,9 +158,11 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         if (node.Volumes?.Find(copy.EngineName) is { Fingerprint: not 0 })
             return false; // the volume has driver options
         var service = state.Service(writer.ServiceId)!;
-        // A PostgreSQL standby catches up after the load. In place, any client's session would make the load fail.
-        var needsPeers = !DatabaseImages.IsPostgres(service.Spec.Template.Container)
-            && !DatabasePeers.OthersOf(state, service).IsEmpty;
+        // An SQL standby catches up after the load, unlike a member of a Galera cluster or of a replica set.
+        var container = service.Spec.Template.Container;
+        var loadsAlone = DatabaseImages.IsPostgres(container) || (DatabaseImages.IsMySql(container)
+            && !container.Args.Any(argument => argument.StartsWith("--wsrep", StringComparison.Ordinal)));
+        var needsPeers = !loadsAlone && !DatabasePeers.OthersOf(state, service).IsEmpty;
         var hasSeparateLog = RestoreEffects.OtherDataOf(state, writer, copy).Any(DatabaseImages.MayBeLog);
         return LoadReadiness.WriterOf(state, copy) is not null && !ReplicaVolumes.MayBeReplica(state, copy)
             && !needsPeers && !hasSeparateLog;

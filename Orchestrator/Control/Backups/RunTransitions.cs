@@ -135,12 +135,19 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Restore.CutOverWhenStopped(active);
         if (!active.All(copy => VolumeLocks.AreUsersStopped(state, copy)))
             return [];
-        return Backup.RequeueIfVolumeAdded() ?? _changes.Enter(BackupPhase.Saving, Runs);
+        var killed = active.SelectMany(copy => VolumeLocks.UsersOf(state, copy))
+            .FirstOrDefault(task => task.Status.Suspension is { WasKilled: true });
+        var saving = killed is null || !DatabaseImages.IsDatabase(state.SpecOf(killed).Template.Container)
+            ? Runs
+            : Runs.Select(member => member.WithWarning($"task {state.NameOf(killed)} was killed before it had shut "
+                + "down, and may have lost data: raise its --stop-grace-period"));
+        return Backup.RequeueIfVolumeAdded() ?? _changes.Enter(BackupPhase.Saving, saving);
     }
 
     private ImmutableArray<Change> BeginStop(Volume[] active)
     {
-        if (VolumeLocks.JobUsing(state, active.Where(_changes.IsReachable)) is { } job)
+        var copies = Array.FindAll(active, _changes.IsReachable);
+        if ((run.IsRestore ? VolumeLocks.JobUsing(state, copies) : VolumeLocks.JobNeeding(state, copies)) is { } job)
             return Wait($"the job {state.NameOf(job)} is using the volume");
         var volumeLock = RunChangeSet.LockOf(run);
         if (!run.IsRestore && state.Format >= Formats.DataSafety)

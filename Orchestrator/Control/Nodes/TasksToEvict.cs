@@ -39,7 +39,7 @@ public static class TasksToEvict
                 remaining.Add(placed);
         }
         remaining.Sort(PlacedTask.Compare);
-        toEvict.AddRange(OverCapacity(remaining, node, state.Cluster?.Spec.Overcommit ?? 0));
+        toEvict.AddRange(OverCapacity(state, remaining, node));
         return toEvict.ToImmutable();
     }
 
@@ -84,11 +84,14 @@ public static class TasksToEvict
     }
 
     /// <param name="remaining">the tasks that hold resources on the node, in eviction order</param>
-    private static IEnumerable<TaskToEvict> OverCapacity(List<PlacedTask> remaining, Node node, double overcommit)
+    private static IEnumerable<TaskToEvict> OverCapacity(StateSnapshot state, List<PlacedTask> remaining, Node node)
     {
         var allocated = remaining.Aggregate(
             NodeAllocation.None, (sum, placed) => sum.WithTask(placed.Spec, placed.Record, +1));
-        var capacity = Capacities.Of(node.Description, overcommit);
+        var capacity = Capacities.Of(node.Description, state.Cluster?.Spec.Overcommit ?? 0);
+        if (ExceededResource(allocated, capacity, node) is not null) // a task that its data pins could start nowhere
+            remaining.RemoveAll(placed => placed.Record.Status.State == TaskState.Running
+                && VolumeFailover.IsPinnedByData(state, placed.Record));
         var victims = new List<PlacedTask>();
         while (ExceededResource(allocated, capacity, node) is { } amountOf
             && remaining.Find(placed => amountOf(placed.SubtractFrom(allocated)) < amountOf(allocated)) is { } victim)

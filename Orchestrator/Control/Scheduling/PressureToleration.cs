@@ -45,7 +45,7 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
         var limits = new Dictionary<string, int>(StringComparer.Ordinal);
         bool? fitsOtherNode = null;
         foreach (var task in state.TasksOf(group.Request.Service).Values.Where(state.IsUnscheduled))
-            if (PlacedPredecessorOf(task) is { NodeId: { } node, Eviction: null } // an evicted task must leave its node
+            if (PlacedPredecessorOf(task) is { NodeId: { } node } old && MayReturn(task, old, node)
                 && (IsPinned(task, node, group) || !(fitsOtherNode ??= FitsOtherNode(group))))
                 limits[node.Value] = limits.GetValueOrDefault(node.Value) + 1;
         foreach (var (node, count) in state.TaskCountsByNode(group.Request.Service))
@@ -53,6 +53,10 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
                 limits[node] = replacements + count;
         return limits;
     }
+
+    /// <summary>An evicted task must leave its node, unless only a drain has separated it from its data.</summary>
+    private bool MayReturn(ServiceTask task, ServiceTask old, NodeId node) => old.Eviction is null
+        || (old.Eviction.IsDrain && LocalData.KindOn(state, task, node) == LocalDataKind.Pinned);
 
     private ServiceTask? PlacedPredecessorOf(ServiceTask? task)
     {

@@ -15,18 +15,22 @@ public static class SecondServers
                 continue;
             var old = state.Service(next.Id)?.Spec;
             var isNew = old is null || DataOf(old) != data;
-            if (!isNew && IsScaledOntoOneVolume(old!, next.Spec))
+            if (MayDoubleUp(next.Spec) && (isNew ? HasData(state, next, data) : !MayDoubleUp(old!)))
                 return $"{next.Spec.Mode.Replicas} replicas of {next.Spec.Name} would run two database servers on "
-                    + $"volume {data.Volume}, which corrupts it: keep one replica";
+                    + $"{data.Text}, which corrupts it: keep one replica";
             if (isNew && OtherServer(state, changes, next, data) is { } other)
-                return $"{next.Spec.Name} and service {other.Spec.Name} would run two database servers on volume "
-                    + $"{data.Volume}, which corrupts it: use another volume, or first remove {other.Spec.Name}";
+                return $"{next.Spec.Name} and service {other.Spec.Name} would run two database servers on "
+                    + $"{data.Text}, which corrupts it: use another one, or first remove {other.Spec.Name}";
         }
         return null;
     }
 
-    private static bool IsScaledOntoOneVolume(ServiceSpec old, ServiceSpec next) =>
-        old.Mode.Replicas == 1 && next.Mode.Replicas > 1 && next.Template.Placement?.MaxReplicasPerNode != 1;
+    private static bool MayDoubleUp(ServiceSpec spec) => spec.Mode is { Kind: ModeKind.Replicated, Replicas: > 1 }
+        && spec.Template.Placement?.MaxReplicasPerNode != 1;
+
+    private static bool HasData(StateSnapshot state, Service service, DataDirectory data) =>
+        state.Service(service.Id) is not null
+        || CurrentCopies.Of(state, EngineNames.Of(service.Namespace, data.Volume)).Length == 1;
 
     private static Service? OtherServer(
         StateSnapshot state, ImmutableArray<Change> changes, Service next, DataDirectory data)
@@ -46,20 +50,23 @@ public static class SecondServers
         return first.IsEmpty || second.IsEmpty || first.SequenceEqual(second);
     }
 
-    /// <returns>null unless the service runs a database server on a volume with a fixed name</returns>
+    /// <returns>null unless the service runs a database server on a volume or host path with a fixed name</returns>
     private static DataDirectory? DataOf(ServiceSpec spec)
     {
         var container = spec.Template.Container;
-        if (spec.Mode is not { Kind: ModeKind.Replicated, Replicas: > 0 } || container.Mounts.IsEmpty
+        if (spec.Mode is { IsJob: true } or { Kind: ModeKind.Replicated, Replicas: 0 } || container.Mounts.IsEmpty
             || !DatabaseImages.RunsServer(container))
             return null;
-        var mount = WritableMounts.Of(container).FirstOrDefault(candidate => candidate.Type == MountType.Volume
-            && DatabaseImages.IsDataDirectory(candidate.Target)
+        var mount = WritableMounts.Of(container).FirstOrDefault(candidate =>
+            DatabaseImages.IsDataDirectory(candidate.Target)
             && !candidate.Source.Contains("{{", StringComparison.Ordinal));
         var setting = container.Env.FirstOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal));
         return mount is null ? null : new(mount.Source, mount.Volume?.Subpath ?? "", mount.Target, setting);
     }
 
     /// <param name="Setting">the environment variable that selects a directory within the mount</param>
-    private sealed record DataDirectory(string Volume, string Subpath, string Target, string? Setting);
+    private sealed record DataDirectory(string Volume, string Subpath, string Target, string? Setting)
+    {
+        public string Text => $"{(Volume.StartsWith('/') ? "path" : "volume")} {Volume}";
+    }
 }

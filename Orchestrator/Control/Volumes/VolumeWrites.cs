@@ -129,6 +129,8 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
             .Where(copy => chosen.Length > 0 ? copy.EngineName == chosen : !IsRecordedAsIncomplete(copy))
             // Prefer an active copy that was lost and recreated by hand, then the default name, then any active copy.
             .MaxBy(copy => (copy.IsActive && _users.IsMissing(copy), copy.EngineName == name, copy.IsActive));
+        if (chosen.Length == 0 && target is { IsActive: false })
+            RequireSingleStaleCopy(node);
         if (target is null && chosen.Length > 0)
             throw StorageException.Missing(
                 $"volume {_displayName} has no copy {chosen} on node {node.Description.Hostname}");
@@ -137,6 +139,17 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
                 + "create it there with docker volume create" + (name == _displayName ? "" : $" {name}")
                 + ", and copy the data into it first");
         return target;
+    }
+
+    /// <summary>After several moves, the copy with the volume's own name is the oldest one.</summary>
+    private void RequireSingleStaleCopy(Node node)
+    {
+        var copies = AllCopies.Where(copy => copy.NodeId == node.Id && copy is { IsIncomplete: false, RemovalId: "" }
+            && Exists(node, copy.EngineName)).OrderByDescending(copy => copy.Generation).ToList();
+        if (copies.Count > 1 && !copies.Exists(copy => copy.IsActive))
+            throw StorageException.Conflict($"node {node.Description.Hostname} has several copies of volume "
+                + $"{_displayName}: choose one with --copy. Newest first: "
+                + string.Join(", ", copies.Select(copy => copy.EngineName)));
     }
 
     private bool IsRecordedAsIncomplete(Volume copy) => AllCopies.Any(old => old.Key == copy.Key && old.IsIncomplete);

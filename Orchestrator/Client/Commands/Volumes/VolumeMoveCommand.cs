@@ -41,11 +41,15 @@ internal static class VolumeMoveCommand
                 throw new CliException(ExitCode.Failed, MoveWatcher.Describe(move), null,
                     $"The volume is still on node {move.From}.");
             cli.Error.WriteLine(MoveWatcher.Describe(move));
+            if (move.Message is not null) // the data has moved, but a task has not started on it yet
+            {
+                if (!cancels)
+                    cli.Error.WriteLine($"To move the volume back: swarmnet volume move {name} {move.From}");
+                return ExitCode.Failed;
+            }
             if (!cancels)
                 cli.Error.WriteLine($"The old copy on node {move.From} is kept. To delete it: swarmnet volume rm "
                     + $"--stale {string.Join(' ', move.Volumes)}");
-            if (move.Message is not null) // the data has moved, but a task has not started on it yet
-                return ExitCode.Failed;
         }
         cli.Out.WriteLine(name);
         return ExitCode.Ok;

@@ -157,7 +157,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     private string? ReasonToWait()
     {
-        if (VolumeLocks.JobUsing(state, SourceCopies) is { } job)
+        if (VolumeLocks.JobNeeding(state, SourceCopies) is { } job)
             return $"task {state.NameOf(job)} of a job is using the volume";
         return UnreadyNode() is { } node ? $"node {node.Description.Hostname} is not responding" : null;
     }
@@ -215,9 +215,14 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             .FirstOrDefault(task => IsYetToStart(task) && MountsAny(task, copies));
         if (late is null)
             return new([Update(WithPhase(VolumeMovePhase.Completed))]);
-        return TimeInPhase < StartTimeout
-            ? MoveDecision.Nothing
-            : new([Update(WithPhase(VolumeMovePhase.Completed, $"task {state.NameOf(late)} has not started yet"))]);
+        // A missing host path does not appear by waiting.
+        var missing = state.SpecOf(late).Template.AllMounts().FirstOrDefault(mount => mount.Type == MountType.Bind
+            && state.TasksOf(late.ServiceId).Values.Any(task => task.NodeId == move.Target
+                && task.Meta.CreatedAt >= move.StoppedAt && task.Status.CannotMount(mount.Source)));
+        if (missing is null && TimeInPhase < StartTimeout)
+            return MoveDecision.Nothing;
+        var problem = missing is null ? "has not started yet" : $"cannot start: the node lacks {missing.Source}";
+        return new([Update(WithPhase(VolumeMovePhase.Completed, $"task {state.NameOf(late)} {problem}"))]);
     }
 
     private static bool IsYetToStart(ServiceTask task) => // Run is 0 unless the task belongs to a job

@@ -11,6 +11,16 @@ public static class DatabaseImages
         || NameOf(container) is "mysql" or "mariadb" or "percona-server" or "mongo" or "mongodb" or "redis" or "valkey"
             or "mysql-server" or "mongodb-community-server" or "redis-stack" or "redis-stack-server";
 
+    public static bool IsMySql(ContainerSpec container) =>
+        NameOf(container) is "mysql" or "mariadb" or "percona-server" or "mysql-server";
+
+    /// <summary>Redis saves its data when it stops, and a kill loses the writes since its last save.</summary>
+    /// <returns>null for the usual default</returns>
+    public static TimeSpan? DefaultStopGraceOf(ContainerSpec container) =>
+        !container.Mounts.IsEmpty && NameOf(container) is "redis" or "valkey" or "redis-stack" or "redis-stack-server"
+            ? TimeSpan.FromMinutes(2)
+            : null;
+
     /// <summary>False if the image runs one of its tools instead, such as a loop of dumps.</summary>
     public static bool RunsServer(ContainerSpec container) => IsDatabase(container) && container.Command.IsEmpty
         && container.Args.FirstOrDefault() is null or ['-', ..] or "postgres" or "mysqld" or "mariadbd" or "mongod";
