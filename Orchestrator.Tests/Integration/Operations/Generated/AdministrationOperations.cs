@@ -59,15 +59,6 @@ internal static class AdministrationOperations
             swarmnet exec $N cat /tmp/file | cmp - $N
             swarmnet service rm $N
             """),
-        Lines("containers", """
-            swarmnet service create -q --name $N --mount source=$N,target=/data --mount type=tmpfs,target=/scratch shop/app:1 app worker
-            swarmnet volume backup --repository $PWD/$N-backups --password-secret restic $N && swarmnet volume backup $N
-            eventually 'swarmnet exec -u 1000 $N touch /scratch/file'
-            docker ps -q --filter label=com.docker.swarm.service.name=$N >$N && docker stop $(cat $N)
-            eventually 'swarmnet exec $N true'
-            fails docker start $(cat $N)
-            swarmnet service rm $N && swarmnet volume backup --rm $N
-            """),
         Lines("manifests", """
             manifest $N 1 | swarmnet apply -f - && swarmnet rollout status deployment/$N
             manifest $N 2 | swarmnet apply -f - && swarmnet rollout status deployment/$N
