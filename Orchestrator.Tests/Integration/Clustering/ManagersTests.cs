@@ -182,6 +182,21 @@ internal sealed class ManagersTests
     }
 
     [Test]
+    public async Task Neither_force_flag_destroys_a_quorum()
+    {
+        var forced = await _managers[0].SwarmnetAsync("init", "--force-new-cluster");
+        Assert.That(forced.Errors, Does.Contain("the cluster has a quorum"), forced.ToString());
+        await _managers[2].Kill9Async();
+        await Eventually.Get("an unreachable manager", () => _managers[1].SwarmnetAsync("node", "ls"),
+            listed => listed.Output.Contains("Unreachable", StringComparison.Ordinal));
+
+        var left = await _managers[1].SwarmnetAsync("leave", "--force");
+
+        Assert.That(left.Errors, Does.Contain("would lose its quorum"), left.ToString());
+        await _managers[0].Api.CreateAsync(ServiceSpecs.Web("web", 0));
+    }
+
+    [Test]
     [Category("Long")]
     public async Task After_force_new_cluster_the_other_managers_rejoin_only_as_new_members()
     {

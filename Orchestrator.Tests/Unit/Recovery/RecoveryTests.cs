@@ -134,21 +134,13 @@ public sealed class RecoveryTests
     }
 
     [Test]
-    public async Task Force_on_a_group_that_has_a_leader_is_warned_of_and_done()
+    public async Task A_forced_cluster_names_its_only_manager()
     {
-        const string Nodes = """
-            [{"ID":"a","Description":{"Hostname":"host1"},"ManagerStatus":{"Leader":true,"Reachability":"reachable"}},
-             {"ID":"b","Description":{"Hostname":"host2"},"ManagerStatus":{"Reachability":"reachable"}}]
-            """;
-        await using var daemon = (await FakeDaemon.StartAsync()).On("GET /nodes", Nodes).On("POST /swarm/init", "\"b\"");
+        await using var daemon = (await FakeDaemon.StartAsync()).On("POST /swarm/init", "\"b\"");
         var outcome = await CliRun.RunAsync(daemon, "init", "--force-new-cluster");
         Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
-        Assert.That(outcome.Error, Does.StartWith("Warning: the cluster has a leader, host1, and works without --force-new-cluster.")
-            .And.Contain("continues with this host, node b, as its only manager"));
+        Assert.That(outcome.Error, Does.Contain("continues with this host, node b, as its only manager"));
         Assert.That(daemon.Seen.Last().Body, Does.Contain("\"ForceNewCluster\":true"));
-        await using var lonely = (await FakeDaemon.StartAsync()).On("GET /nodes", """{"message":"no leader"}""", 500)
-            .On("POST /swarm/init", "\"b\"");
-        Assert.That((await CliRun.RunAsync(lonely, "init", "--force-new-cluster")).Error, Does.StartWith("The cluster continues"));
     }
 
     private static Task<CliOutcome> RunAsync(FakeDaemon daemon, string passphrase, params string[] args) => CliRun.RunAsync(

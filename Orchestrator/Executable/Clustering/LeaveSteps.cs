@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Orchestrator.Contracts;
 using Orchestrator.Executable.Composition;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
@@ -102,6 +103,7 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
     }
 
     /// <summary>A dead member would cost Raft fault tolerance. Times out, so as not to block a forced leave.</summary>
+    /// <exception cref="ApiException">the cluster has a quorum, and would lose it</exception>
     public async Task StepDownAsync(ManagerContext manager, ManagerReplica replica, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(StepDownTimeout, context.Time);
@@ -132,15 +134,25 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
             var self = replica.Node.Status.Membership.Find(replica.Node.Status.Self)?.Node ?? "";
             if (manager.Store.Current.Node(new NodeId(self)) is not { } row)
                 return "it has not finished joining the group";
+            RequireQuorumWithout(manager, row.Id);
             await NodeWrites.UpdateAsync(
                 manager, new NodeVersion(self, row.Meta.Version), row.Spec with { Role = NodeRole.Worker }, force: true,
                 ct);
             return null;
         }
-        catch (Exception e) when (e is ApiException or ProposalException)
+        catch (Exception e) when (e is ProposalException or ApiException { Code: not ErrorCodes.InUse })
         {
             return e.Message;
         }
+    }
+
+    private static void RequireQuorumWithout(ManagerContext manager, NodeId self)
+    {
+        var voters = RemainingVoters.Of(manager.Group.Status, member => member.Node != self);
+        if (voters is { All: > 0, FaultTolerance: < 0 })
+            throw ApiException.Conflict($"the cluster would lose its quorum without this manager. {voters.Text}Bring "
+                + "the unreachable managers back, or first remove them: swarmnet node rm --force NODE",
+                ErrorCodes.InUse);
     }
 
     /// <summary>For a node that was removed from the cluster. Never forces, because no user has requested it.</summary>

@@ -353,6 +353,9 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         NodeRoleErrors.RequireManager(Status);
         var current = _runningNode!;
+        if (current.Manager?.Replica.Group.Status is { Leader: not null, FaultTolerance: >= 0, ReachableVoters: > 1 })
+            throw ApiException.Conflict("the cluster has a quorum, so its other managers would continue as a second "
+                + "cluster: nothing was changed. To keep only this manager, use swarmnet node demote on the others");
         var state = current.State.Copy();
         state.Managers = []; // the former managers might report this node as removed
         if (ForcedAddress.Of(command, state, _context) is { } chosen)

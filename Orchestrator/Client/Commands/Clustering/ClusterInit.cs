@@ -51,8 +51,6 @@ internal static class ClusterInit
             AutoLockManagers = spec.EncryptionConfig?.AutoLockManagers ?? false,
         };
         await UsageWeightsFlag.RequireSupportAsync(cli, ct);
-        if (request.ForceNewCluster)
-            await WarnOfLeaderAsync(cli, ct);
         var id = await cli.Api.InitSwarmAsync(request, ct);
         if (request.ForceNewCluster)
         {
@@ -76,23 +74,6 @@ internal static class ClusterInit
 
     /// <summary>Returns 0, which selects the default, if the flag is not given.</summary>
     private static uint Number(Invocation cli, string flag) => (uint)Math.Min(cli.Count(flag) ?? 0, uint.MaxValue);
-
-    /// <summary>If the nodes can be listed, the managers have a quorum and forcing is unnecessary.</summary>
-    private static async Task WarnOfLeaderAsync(Invocation cli, CancellationToken ct)
-    {
-        try
-        {
-            var nodes = await cli.Api.ListNodesAsync(null, ct);
-            var managers = nodes.Where(node => node.ManagerStatus is not null).ToArray();
-            if (managers.Length > 1 && managers.FirstOrDefault(node => node.ManagerStatus!.Leader) is { } leader)
-                cli.Error.WriteLine($"Warning: the cluster has a leader, {leader.Description.Hostname}, and works "
-                    + "without --force-new-cluster. Forcing a new cluster disconnects the other managers.");
-        }
-        catch (CliException)
-        {
-            // Expected: forcing a new cluster is meant for a cluster without a leader.
-        }
-    }
 
     private static void WriteForced(TextWriter error, string id)
     {
