@@ -1,9 +1,8 @@
+using static Orchestrator.Tests.Integration.Operations.Generated.ShellOperation;
+
 namespace Orchestrator.Tests.Integration.Operations.Generated;
 
-/// <summary>
-/// The life cycles of other objects, as shell lines that must all succeed: each command is followed by an observation.
-/// <c>$N</c> is a unique name, and <c>$ONE</c> a number from 1 to 3.
-/// </summary>
+/// <summary>The life cycles of objects other than the stack and its data.</summary>
 internal static class AdministrationOperations
 {
     private const string AsUser = "SWARMNET_HOST=$API SWARMNET_CA_CERT=ca.pem SWARMNET_TOKEN=$(cat $N.token)";
@@ -59,6 +58,15 @@ internal static class AdministrationOperations
             swarmnet exec $N cat /tmp/file | cmp - $N
             swarmnet service rm $N
             """),
+        Lines("containers", """
+            swarmnet service create -q --name $N --mount source=$N,target=/data --mount type=tmpfs,target=/scratch shop/app:1 app worker
+            swarmnet volume backup --repository $PWD/$N-backups --password-secret restic $N && swarmnet volume backup $N
+            eventually 'swarmnet exec -u 1000 $N touch /scratch/file'
+            docker ps -q --filter label=com.docker.swarm.service.name=$N >$N && docker stop $(cat $N)
+            eventually 'swarmnet exec $N true'
+            fails docker start $(cat $N)
+            swarmnet service rm $N && swarmnet volume backup --rm $N
+            """),
         Lines("manifests", """
             manifest $N 1 | swarmnet apply -f - && swarmnet rollout status deployment/$N
             manifest $N 2 | swarmnet apply -f - && swarmnet rollout status deployment/$N
@@ -100,21 +108,4 @@ internal static class AdministrationOperations
             swarmnet ca | fails cmp -s - $N
             """),
     ];
-
-    private static Operation Lines(string name, string lines) => new(name, Subject.OwnObjects, 1, async step =>
-    {
-        var (lab, unique) = (step.Hosts.Lab, $"n{step.World.NextNumber()}");
-        await File.WriteAllTextAsync($"{step.Hosts.Folder}/{unique}.sh", $$"""
-            N={{unique}} ONE={{step.Random.Next(1, 4)}} CLIENT=http://192.0.2.10:8000
-            API=tcp://{{lab.Address(Hosts.First)}}:2376 ENGINE=unix://{{lab.Socket(Hosts.Builder)}}
-            manifest() {
-              echo "{apiVersion: apps/v1, kind: Deployment, metadata: {name: $1}, spec: {selector: {matchLabels: {app: $1} },
-                template: {metadata: {labels: {app: $1} }, spec: {containers:
-                  [{name: app, image: '{{Project.Image}}', command: [app, web], env: [{name: VERSION, value: '$2'}]}]} } } }"
-            }
-            """);
-        foreach (var line in Site.Lines(lines))
-            if (!await step.RunAsync($". ./{unique}.sh; {line}"))
-                return;
-    });
 }

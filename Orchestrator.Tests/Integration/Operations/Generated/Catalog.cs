@@ -53,7 +53,7 @@ internal static class Catalog
     public static readonly ImmutableArray<Operation> Operations =
     [
         .. DeploymentOperations.All, .. ServiceOperations.All, .. DataOperations.All, .. NodeOperations.All,
-        .. AdministrationOperations.All,
+        .. AdministrationOperations.All, .. CoupledOperations.All,
     ];
 
     public static ImmutableArray<HostEvent> HostEvents => HostEventCatalog.All;

@@ -166,7 +166,8 @@ internal static class DeploymentOperations
         var (update, rollback) = step.Pick(
             ("swarmnet secret update salt -", "swarmnet secret rollback salt"),
             ("swarmnet config update motd -", "swarmnet config rollback motd"));
-        step.World.RollbackTargets = [];
+        if (step.IsDisturbed) // otherwise the previous release remains the target, because the files are external
+            step.World.RollbackTargets = [];
         if (!await step.RunAsync($"echo {value} | {update}"))
             return;
         await step.ExpectAsync("the site has the new file", () => AllPagesAsync(hasValue: true), seconds: 90);

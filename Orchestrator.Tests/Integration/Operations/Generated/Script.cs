@@ -24,8 +24,8 @@ internal sealed record Script(int Seed, ImmutableArray<ImmutableArray<Draw>> Rou
     public static Script Generate(int seed, int count)
     {
         var random = RandomOf($"script {seed}");
-        var operations = Deck(Catalog.Operations.Where(one => one.Applies(new Setup(seed))), count, random);
-        var events = Deck(Catalog.HostEvents, count, random);
+        var operations = Deck(Catalog.Operations.Where(one => one.Applies(new Setup(seed))), seed, count, random);
+        var events = Deck(Catalog.HostEvents, seed, count, random);
         var rounds = new List<ImmutableArray<Draw>>();
         while (rounds.Sum(round => round.Length) < count)
         {
@@ -54,11 +54,16 @@ internal sealed record Script(int Seed, ImmutableArray<ImmutableArray<Draw>> Rou
 
     public override string ToString() => $"{Seed}: {string.Join(' ', Rounds.Select(round => string.Join('+', round)))}";
 
-    /// <summary>Selects entries, always with the everyday ones. Each shuffle has an entry as often as its weight.</summary>
-    private static Queue<CatalogEntry> Deck(IEnumerable<CatalogEntry> entries, int shuffles, Random random)
+    /// <summary>Selects entries, always with the everyday ones. Each shuffle has an entry as often as its weight. Every
+    /// entry also comes early in one default seed, so that these seeds cover a catalog of any size.</summary>
+    private static Queue<CatalogEntry> Deck(IEnumerable<CatalogEntry> entries, int seed, int shuffles, Random random)
     {
         var cards = entries.Where(entry => random.Next(2) == 0 || entry.Weight >= CatalogEntry.Everyday)
             .SelectMany(entry => Enumerable.Repeat(entry, entry.Weight)).ToArray();
-        return new(Enumerable.Range(0, shuffles).SelectMany(_ => cards.OrderBy(_ => random.Next())));
+        var deck = Enumerable.Range(0, shuffles).SelectMany(_ => cards.OrderBy(_ => random.Next())).ToList();
+        var seeds = GeneratedOperationsTests.DefaultSeeds;
+        foreach (var entry in entries.Where((_, index) => seeds[index % seeds.Length] == seed))
+            deck.Insert(random.Next(Math.Min(deck.Count, entry is HostEvent ? 2 : shuffles / 2)), entry);
+        return new(deck);
     }
 }

@@ -8,6 +8,7 @@ internal static class ServiceOperations
         new("update", Subject.Services, 4, UpdateAsync),
         new("update-typo", Subject.Services, 4, MistypeAsync),
         new("canary", Subject.Services, 2, CanaryAsync),
+        new("revoke", Subject.Services, 2, RevokeAsync),
         new("scale", Subject.Services, 2, ScaleAsync),
     ];
 
@@ -72,6 +73,27 @@ internal static class ServiceOperations
         var command = promotes ? "swarmnet service promote" : "swarmnet service abort";
         if (await step.RunAsync($"{command} -q --timeout 100s tool") && !step.IsDisturbed)
             await step.ExpectVersionAsync(Visitors.Tool, promotes ? version : previous);
+    }
+
+    /// <summary>Access is withdrawn between a release and its rollback, and must stay withdrawn.</summary>
+    private static async Task RevokeAsync(Step step)
+    {
+        const string Update = "swarmnet service update -q --timeout 100s";
+        step.World.Versions.TryRemove(Visitors.Tool, out _);
+        step.CleanUp($"{Update} --label-rm swarmnet.domain.option tool");
+        step.AfterRound(() => ResetAsync(step, "tool"));
+        string[] commands =
+        [
+            $"{Update} --label-add 'swarmnet.domain.option=/admin allow-ip=192.0.2.0/24' tool",
+            $"{Update} --env-add VERSION={step.World.NextNumber()} tool",
+            $"{Update} --label-add 'swarmnet.domain.option=/admin allow-ip=198.51.100.0/24' tool",
+            "swarmnet service rollback -q --timeout 100s tool",
+        ];
+        foreach (var command in commands)
+            if (!await step.RunAsync(command))
+                return;
+        if ((await step.World.Visitors.GetFromAllAsync(Visitors.Tool, "/admin/")).Any(page => page.Status == 200))
+            step.Report(Property.Availability, "a protected path is open", step.Result.All);
     }
 
     private static async Task ScaleAsync(Step step)
