@@ -25,8 +25,8 @@ public static class PullCredentials
             return stored;
         var secrets = names.Take(MaxSecrets).Select(state.In(service.Namespace).SecretNamed) // the current versions
             .OfType<Secret>().Where(secret => secret.Data.Length <= MaxSecretBytes).ToArray();
-        return images.SelectMany(image => secrets.Select(secret => Find(secret, image)))
-            .FirstOrDefault(found => found is not null)?.ToHeader() ?? stored;
+        return images.Select(image => FindBest(secrets, image)).FirstOrDefault(found => found is not null)?.ToHeader()
+            ?? stored;
     }
 
     /// <summary>The credentials of the newest service in the state's namespace that runs this repository.</summary>
@@ -57,20 +57,27 @@ public static class PullCredentials
 
     private static bool IsCopy(string header) => header.Length > 0 && RegistryCredentials.Read(header)?.IsCopy == true;
 
-    private static RegistryCredentials? Find(Secret secret, string image)
+    /// <summary>As with the kubelet, the key with the longest matching path wins.</summary>
+    private static RegistryCredentials? FindBest(Secret[] secrets, string image)
     {
         if (!ImageName.TryParse(image, out var name))
             return null;
+        return secrets.Select(secret => Find(secret, name)).Where(found => found.Login is not null)
+            .DefaultIfEmpty().MaxBy(found => found.Rank).Login;
+    }
+
+    private static (RegistryCredentials? Login, int Rank) Find(Secret secret, ImageName image)
+    {
         try
         {
             var config = JsonNode.Parse(TextFile.Decode(secret.Data.Span)) as JsonObject;
             // The older format, .dockercfg, has the logins at the top level.
-            return RegistryLogins.Find(config?["auths"] ?? config, RegistryLogins.ServerOf(name.Registry));
+            return RegistryLogins.FindFor(config?["auths"] ?? config, image);
         }
         catch (Exception e) when (e is JsonException or FormatException or ArgumentException
             or InvalidOperationException)
         {
-            return null; // the pull is anonymous, and the task reports the registry's refusal
+            return default; // the pull is anonymous, and the task reports the registry's refusal
         }
     }
 }

@@ -8,9 +8,30 @@ public static class RegistryLogins
 {
     /// <returns>null if there are no credentials for the server</returns>
     /// <exception cref="FormatException">its field <c>auth</c> is invalid</exception>
-    public static RegistryCredentials? Find(JsonNode? logins, string server)
+    public static RegistryCredentials? Find(JsonNode? logins, string server) =>
+        Read((logins as JsonObject)?.FirstOrDefault(entry => IsSame(entry.Key, server)).Value, server);
+
+    /// <returns>the login whose key has the longest path that contains the image, and that length. Any other login for
+    /// the registry has rank 0 without a path, and -1 with one</returns>
+    public static (RegistryCredentials? Login, int Rank) FindFor(JsonNode? logins, ImageName image)
     {
-        if ((logins as JsonObject)?.FirstOrDefault(entry => IsSame(entry.Key, server)).Value is not JsonObject login)
+        var server = ServerOf(image.Registry);
+        var best = (logins as JsonObject ?? []).Where(entry => IsSame(entry.Key, server))
+            .Select(entry => (entry.Value, Rank: RankOf(entry.Key))).DefaultIfEmpty().MaxBy(entry => entry.Rank);
+        return (Read(best.Value, server), best.Rank);
+
+        int RankOf(string key)
+        {
+            var path = key.Split("://")[^1].Split('/', 2).ElementAtOrDefault(1)?.Trim('/');
+            if (path is null or "" or "v1" or "v2") // API versions, as in Docker Hub's key
+                return 0;
+            return $"{image.Path}/".StartsWith($"{path}/", StringComparison.Ordinal) ? path.Length : -1;
+        }
+    }
+
+    private static RegistryCredentials? Read(JsonNode? entry, string server)
+    {
+        if (entry is not JsonObject login)
             return null;
         var (user, password) = (Text(login["username"]), Text(login["password"]));
         if (Text(login["auth"]) is { } pair)
