@@ -8,9 +8,9 @@ namespace Orchestrator.Control.Gateway;
 /// old tasks stay protected during a rolling update and after a rollback. Pure.</summary>
 /// <remarks>An option's label applies to the whole service. A <see cref="RouteOverride"/> overrides the label for one
 /// scope, which is a host, a path prefix, or both.</remarks>
-internal static class AccessRules
+public static class AccessRules
 {
-    private static readonly ServiceOption[] AccessOptions =
+    public static readonly ImmutableArray<ServiceOption> AccessOptions =
         [GatewayOptions.AllowedClients, GatewayOptions.BasicAuth, RouteOptions.ForwardAuth];
 
     private static readonly ServiceOption[] Logins = [GatewayOptions.BasicAuth, RouteOptions.ForwardAuth];
@@ -18,6 +18,11 @@ internal static class AccessRules
     /// <summary>For an update: adds back the rules that were removed. A changed rule keeps its new value.</summary>
     public static ServiceSpec KeepRemoved(ServiceSpec spec, ServiceSpec earlier) =>
         Merge(spec, earlier, revertsChange: _ => false, isSeparate: _ => false);
+
+    /// <summary>Returns to the earlier address of each auth server that has changed.</summary>
+    public static ServiceSpec KeepAuthServers(ServiceSpec spec, ServiceSpec earlier) => Merge(
+        spec, earlier, scope => scope.Option == RouteOptions.ForwardAuth || scope.Option == RouteOptions.SignIn,
+        isSeparate: _ => false);
 
     /// <summary>For a rollback: adds back the rules that were removed, and reverts the changes that came with new
     /// tasks. A change by a separate update stays, such as a revoked password. So does a narrowed allow-list.</summary>

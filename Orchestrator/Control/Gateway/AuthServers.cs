@@ -100,13 +100,12 @@ public static class AuthServers
         .ServicesWithPrefix(state, RouteIndexKeys.OnForwardAuth)
         .UnionBy(RouteIndexKeys.ServicesWithPrefix(state, RouteIndexKeys.OnEarlierRules), service => service.Id);
 
-    /// <summary>Earlier specs still apply during a rolling update, or while a removed route awaits its new service. The
-    /// result must not depend on tasks: <see cref="Affected"/> keeps the cache when only tasks change.</summary>
+    /// <summary>Earlier specs still apply during a rolling update, or while a removed route or an auth server awaits
+    /// its successor. The result must not depend on tasks: <see cref="Affected"/> keeps the cache if only they change.
+    /// </summary>
     private static IEnumerable<AuthAddress> EarlierAddressesOf(StateSnapshot state, Service backend) =>
-        state.IndexEntries.ContainsKey(RouteIndexKeys.OnEarlierRules + backend.Key)
-            ? state.RevisionsOf(backend.Id).Select(revision => revision.Spec.Labels)
-                .Append(backend.FormerRoutes?.Labels ?? StringMap.Empty).SelectMany(GatewayOptions.AuthAddressesOf)
-            : [];
+        state.RevisionsOf(backend.Id).Select(revision => revision.Spec.Labels)
+            .Append(backend.FormerRoutes?.Labels ?? StringMap.Empty).SelectMany(GatewayOptions.AuthAddressesOf);
 
     private static string NamespaceOf(Service backend, AuthAddress address) =>
         address.Namespace is null ? backend.Namespace : Namespaces.ToStored(address.Namespace);

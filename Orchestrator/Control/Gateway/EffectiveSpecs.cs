@@ -23,6 +23,8 @@ public static class EffectiveSpecs
                 if (revision == service.UpdateStatus?.From && !HasServingCurrentTask(state, service))
                     spec = EarlierPaths.WithStripPrefixOf(spec, earlier);
             }
+        if (GatewayOptions.Domains.IsSet(spec) && AuthCutovers.SpecToKeep(state, service) is { } deployed)
+            spec = AccessRules.KeepAuthServers(spec, deployed);
         return ReferenceEquals(spec, service.Spec) ? service : service with { Spec = spec };
     }
 

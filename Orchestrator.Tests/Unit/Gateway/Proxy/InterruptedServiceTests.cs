@@ -39,6 +39,26 @@ internal sealed class InterruptedServiceTests
     }
 
     [Test]
+    public async Task A_download_of_unknown_length_continues_while_its_task_stops()
+    {
+        await using var rig = await StartAsync();
+        var rest = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await rig.ServeAsync(async http =>
+        {
+            http.Response.Headers.ContentDisposition = "attachment; filename=export.csv";
+            await http.Response.WriteAsync("first ");
+            await rest.Task;
+            await http.Response.WriteAsync("last");
+        });
+        using var response = await rig.Client.GetAsync($"http://{Host}/", HttpCompletionOption.ResponseHeadersRead);
+
+        rig.Apply(Interrupted());
+        rig.Time.Advance(TimeSpan.FromSeconds(8));
+        rest.SetResult();
+        Assert.That(await response.Content.ReadAsStringAsync(), Is.EqualTo("first last"));
+    }
+
+    [Test]
     public async Task A_WebSocket_stays_open_while_another_task_serves()
     {
         await using var rig = await StartAsync();

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Certificates;
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
@@ -12,8 +13,8 @@ internal sealed record DesiredCertificate(string Namespace, CertificateSource So
     public static SortedDictionary<string, DesiredCertificate> Of(StateSnapshot state)
     {
         var desiredByHost = new SortedDictionary<string, DesiredCertificate>(StringComparer.Ordinal);
-        foreach (var service in state.Services.Values.Where(item => GatewayOptions.Domains.IsSet(item.Spec))
-            .OrderBy(item => item.Meta.CreatedAt))
+        foreach (var service in state.Services.Values.SelectMany(item => WithFormerRoutes(state, item))
+            .Where(item => GatewayOptions.Domains.IsSet(item.Spec)).OrderBy(item => item.Meta.CreatedAt))
             foreach (var host in CertificateSources.HostsOf(service.Spec))
             {
                 var source = CertificateSources.Of(state, service, host);
@@ -27,6 +28,11 @@ internal sealed record DesiredCertificate(string Namespace, CertificateSource So
             }
         return desiredByHost;
     }
+
+    /// <summary>A service that awaits a cutover still serves hosts that its spec no longer has.</summary>
+    private static Service[] WithFormerRoutes(StateSnapshot state, Service service) => service.FormerRoutes is null
+        ? [service]
+        : [service, service with { Spec = RouteCutovers.EffectiveSpec(state, service) }];
 
     /// <summary>A secret beats ACME, which beats the internal CA. Among secrets, the latest expiry wins.</summary>
     private bool IsBetterThan(DesiredCertificate other) =>

@@ -46,6 +46,9 @@ internal sealed class RouteChanges
             AddAffected(node);
         foreach (var task in MapDifference.Between(before.Tasks, after.Tasks))
             AddAffected(task.Before, task.After);
+        // A site switches to a new auth server once that is ready.
+        foreach (var server in _services.ToArray())
+            _services.UnionWith(AuthServers.ProtectedServicesOf(after, new(server)).Select(service => service.Key));
     }
 
     public IReadOnlyCollection<string> Nodes => _nodes;

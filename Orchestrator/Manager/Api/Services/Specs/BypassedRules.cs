@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>Warns about a route whose requests bypass the login or allow-list of another route. Pure.</summary>
+/// <summary>Warns about a route that bypasses the login, allow-list or certificate of another route. Pure.</summary>
 internal static class BypassedRules
 {
     private static readonly (string Name, ServiceOption[] Options)[] Rules =
@@ -63,6 +63,34 @@ internal static class BypassedRules
             .Where(own => own.Host == by.Host && RouteOverrides.IsUnder(path, own.Path))
             .Max(own => (int?)own.Path.Length) < by.Path.Length;
     }
+
+    /// <summary>A rule for one host does not follow the host's new name.</summary>
+    public static IEnumerable<string> OfRenamedHosts(ServiceSpec stored, ServiceSpec spec)
+    {
+        var (before, after) = (HostsOf(stored), HostsOf(spec));
+        return
+            from rule in Rules
+            from added in after.Except(before)
+            let lost = RouteOptions.Overrides.Of(stored).FirstOrDefault(item => item.Host.Length > 0
+                && !after.Contains(item.Host) && Protects(stored, item.Host, item.Path, rule.Options)
+                && !Protects(spec, added, item.Path, rule.Options))
+            where lost is not null
+            select $"the new host {added} of {spec.Name} lacks the {rule.Name} of {lost.Host}{lost.Path}, and also "
+                + "leads to the running tasks";
+    }
+
+    /// <summary>An exact host gets a certificate of its own, even if only one of its paths is routed.</summary>
+    public static IEnumerable<string> OfCertificates(ServiceSpec spec, StateSnapshot state) =>
+        from host in GatewayOptions.Certificates.IsSet(spec) ? [] : HostsOf(spec)
+        where !RouteIndex.Of(state).OwnersOf(host).Any()
+        let wildcard = $"*.{host.Split('.', 2)[^1]}"
+        from owner in RouteIndex.Of(state).OwnersOf(wildcard)
+        where owner.Namespace == state.Scope && GatewayOptions.Certificates.IsSet(owner.Spec)
+        select $"{host} no longer uses the certificate of {wildcard}, for any path: to keep it, give {spec.Name} the "
+            + $"{GatewayOptions.Certificates.Flag} of {owner.Spec.Name}";
+
+    private static List<string> HostsOf(ServiceSpec spec) =>
+        [.. GatewayOptions.Domains.Of(spec).Select(route => route.Host).Distinct()];
 
     /// <summary>The paths of an authentication server must be reachable without a login.</summary>
     private static bool IsAuthServerOf(ServiceSpec protectedSpec, ServiceSpec spec) =>

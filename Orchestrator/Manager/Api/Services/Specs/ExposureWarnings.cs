@@ -1,3 +1,4 @@
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
@@ -7,12 +8,9 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 /// <summary>Warns about changes to a service's access restrictions, including those made by a rollback.</summary>
 internal static class ExposureWarnings
 {
-    private static readonly ServiceOption[] AccessOptions =
-        [GatewayOptions.AllowedClients, GatewayOptions.BasicAuth, RouteOptions.ForwardAuth];
-
     /// <summary>Also names the rules whose value changes, because the user has not typed the earlier one.</summary>
     public static IEnumerable<string> OfRollback(ServiceSpec spec, StateSnapshot state) => Of(spec, state).Concat(
-        from option in ChangedOptions(state.ServiceNamed(spec.Name)?.Spec ?? spec, spec, AccessOptions)
+        from option in ChangedOptions(state.ServiceNamed(spec.Name)?.Spec ?? spec, spec, AccessRules.AccessOptions)
         where RouteOverrides.ScopesOf(spec).Any(scope => HasOptionAt(spec, scope, option))
         select $"{spec.Name} returns to an earlier {option.Flag}: check who may access its domains now");
 
@@ -26,12 +24,12 @@ internal static class ExposureWarnings
             yield return older;
         if (!GatewayOptions.Domains.IsSet(spec))
             yield break;
-        foreach (var warning in BypassedRules.OfNewRules(spec, state))
+        foreach (var warning in BypassedRules.OfNewRules(spec, state).Concat(BypassedRules.OfCertificates(spec, state)))
             yield return warning;
         if (state.ServiceNamed(spec.Name) is not { Spec: var stored } service)
             yield break;
         if (service.PendingRoutes is [var pending, ..]
-            && ChangedOptions(stored, spec, [.. AccessOptions, RouteOptions.MaintenancePage]).Any())
+            && ChangedOptions(stored, spec, [.. AccessRules.AccessOptions, RouteOptions.MaintenancePage]).Any())
             yield return $"{spec.Name} has not taken over {pending}, whose present service keeps its own rules until "
                 + "then: repair the deployment, or roll the stack back";
         if (ChangedOptions(stored, spec, [GatewayOptions.StripPrefix]).Any()
@@ -45,7 +43,7 @@ internal static class ExposureWarnings
             LossWarning(stored, spec, "require no login", GatewayOptions.BasicAuth, RouteOptions.ForwardAuth),
             LossWarning(stored, spec, "require no login", RouteOptions.ForwardAuth, GatewayOptions.BasicAuth),
         ];
-        foreach (var loss in losses.OfType<string>())
+        foreach (var loss in losses.OfType<string>().Concat(BypassedRules.OfRenamedHosts(stored, spec)))
             yield return loss;
     }
 
@@ -75,7 +73,7 @@ internal static class ExposureWarnings
     }
 
     private static IEnumerable<ServiceOption> ChangedOptions(
-        ServiceSpec stored, ServiceSpec spec, ServiceOption[] options) =>
+        ServiceSpec stored, ServiceSpec spec, IEnumerable<ServiceOption> options) =>
         options.Where(option => option.TextIn(stored) != option.TextIn(spec)
             || !RouteOptions.Overrides.Of(stored).Where(item => item.Option == option)
                 .SequenceEqual(RouteOptions.Overrides.Of(spec).Where(item => item.Option == option)));

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Scheduling.Affinities;
 using Orchestrator.Core.Options;
@@ -30,6 +31,7 @@ internal static class SpecValidator
         Affinities(spec, stored);
         if (OptionRules.Validate(spec) is { } problem)
             throw ApiException.Bad(problem);
+        MisplacedAccessRules(spec, before);
         PodValidator.Check(spec, before);
         ScratchValidator.RequireSameOptions(spec.Template);
         DependencyValidator.Check(spec);
@@ -41,6 +43,16 @@ internal static class SpecValidator
             TextChecks.NoNul("TaskTemplate.LogDriver.Name", driver.Name);
             TextChecks.Labels("TaskTemplate.LogDriver.Options", driver.Options);
         }
+    }
+
+    /// <summary>An error, because <c>docker stack deploy</c> shows no warnings, and the site would be open.</summary>
+    private static void MisplacedAccessRules(ServiceSpec spec, ServiceSpec? before)
+    {
+        foreach (var option in GatewayOptions.Domains.IsSet(spec) ? AccessRules.AccessOptions : [])
+            if (spec.Template.Container.Labels.ContainsKey(option.Label) && !option.IsSet(spec)
+                && before?.Template.Container.Labels.ContainsKey(option.Label) != true)
+                throw ApiException.Bad($"{option.Label} has no effect as a container label: make it a label of the "
+                    + "service, which is deploy.labels in a Compose file");
     }
 
     public static void Name(string name)

@@ -221,7 +221,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     {
         if (status == StatusCodes.Status101SwitchingProtocols || (isStream && IsEventStream(response)))
             Deadline.BeginStream(TimeSpan.Zero, _lastTaskStopping);
-        else if (isStream)
+        else if (isStream && !IsDownload(response))
             Deadline.BeginStream(StreamGrace, _lastTaskStopping);
     }
 
@@ -237,6 +237,10 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             && lengths.Distinct().ToArray() is [var length] && headers.Remove("Content-Length"))
             headers.TryAddWithoutValidation("Content-Length", length);
     }
+
+    /// <summary>A file ends by itself, so it gets the task's grace period like a response of known length.</summary>
+    private static bool IsDownload(HttpResponse response) =>
+        response.Headers.ContentDisposition.ToString().StartsWith("attachment", StringComparison.OrdinalIgnoreCase);
 
     private static bool IsEventStream(HttpResponse response) =>
         response.ContentType?.StartsWith("text/event-stream", StringComparison.OrdinalIgnoreCase) == true;
