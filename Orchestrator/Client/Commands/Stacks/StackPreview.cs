@@ -19,6 +19,9 @@ internal static class StackPreview
         plan = await LegacyAliases.OmitAsync(cli, plan, state, ct); // with older managers, new aliases restart tasks
         var changes = StackChanges.Diff(plan, state, prunes);
         ServiceUpdateCalls.Warn(cli, RenamedData.Check(plan, state, changes)); // a rename may abandon a volume's data
+        foreach (var change in changes.Services)
+            foreach (var name in UnsetVariables(change))
+                cli.Error.WriteLine($"Warning: service {change.Name} loses its variable {name}, which is not set here");
         var disabled = state.Services.Select(item => item.Spec.Name!).Where(plan.DisabledServices.Contains);
         foreach (var kept in prunes ? disabled : [])
             cli.Error.WriteLine($"Warning: service {kept} is neither updated nor pruned, because its profile is not "
@@ -70,4 +73,10 @@ internal static class StackPreview
             ? throw ComposeFiles.ErrorOf(exitCode, errors, plan.IsFromManifests)
             : changes with { Services = services.ToImmutable() };
     }
+
+    /// <summary>The deployed variables that the files pass through, but that this client lacks.</summary>
+    private static IEnumerable<string> UnsetVariables(ServiceChange change) =>
+        (change.Current?.Spec.TaskTemplate?.ContainerSpec?.Env ?? []).Select(entry => entry.Split('=', 2))
+            .Where(pair => pair.Length == 2).Select(pair => pair[0])
+            .Intersect(change.Desired.TaskTemplate!.ContainerSpec!.Env ?? []);
 }

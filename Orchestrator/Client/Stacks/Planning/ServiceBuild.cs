@@ -129,7 +129,10 @@ internal static class ServiceBuild
             build.Error("platforms", "a pushed image has one platform: use a registry for multi-platform images");
         if ((platforms is [var only] ? only : platform) is { } chosen)
             yield return $"--platform={chosen}";
-        foreach (var key in Unsupported.Where(build.Has))
-            build.Error(key, "not supported: build the image with docker, and send it with swarmnet image push");
+        // A pushed image has no attestations, which is what provenance: false and sbom: false ask for.
+        foreach (var key in Unsupported.Where(key => build.Find(key) is not (null or YamlText { Text: "false" })))
+            build.Error(key, key == "dockerfile_inline"
+                ? "not supported: save the text in a file, and name that in dockerfile"
+                : "not supported: build the image with docker, and send it with swarmnet image push");
     }
 }

@@ -22,7 +22,7 @@ internal sealed class ServiceConnections
     public static ServiceConnections Of(string key, Section service, Stack stack)
     {
         var ports = ServicePorts.Of(service);
-        var mode = service.Text(Mode);
+        var mode = ModeOf(service, stack.Services);
         if (mode is null or "default" || !AcceptModeOrWarn(mode, service))
             return new ServiceConnections { Attachments = Attach(key, service, stack), Ports = ports };
         if (ports is not null)
@@ -41,11 +41,21 @@ internal sealed class ServiceConnections
         return new ServiceConnections { Labels = [label] };
     }
 
-    public static IEnumerable<string> NetworksOf(Section service)
+    public static IEnumerable<string> NetworksOf(Section service, ServiceSelection services)
     {
         if (ListsNetworks(service))
             return service.Children(Networks).Select(network => network.Key);
-        return service.Text(Mode) is { } mode && IsSupported(mode) ? [] : [StackNetworks.Default];
+        return ModeOf(service, services) is { } mode && IsSupported(mode) ? [] : [StackNetworks.Default];
+    }
+
+    /// <summary><c>container:NAME</c> equals <c>service:</c> if a service has that container name.</summary>
+    private static string? ModeOf(Section service, ServiceSelection services)
+    {
+        var mode = service.Text(Mode);
+        if (mode?.Split(':', 2) is not ["container", var name])
+            return mode;
+        var owner = services.Enabled.FirstOrDefault(other => other.Value.Text(StackAliases.ContainerName) == name).Key;
+        return owner is null ? mode : ServicePrefix + owner;
     }
 
     private static bool IsSupported(string mode) =>

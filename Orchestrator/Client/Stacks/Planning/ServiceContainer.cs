@@ -90,7 +90,11 @@ internal static class ServiceContainer
             return service.List(key);
         try
         {
-            return ShellWords.Split(text.Text) is { Count: > 0 } words ? words : null;
+            var words = ShellWords.Split(text.Text);
+            if (CountEscapes(text.Text) > words.Sum(CountEscapes))
+                service.Warning(key, @"\n and \t lose their backslash, as with docker stack deploy. For a line "
+                    + "break or a tab, write the command as a list");
+            return words.Count > 0 ? words : null;
         }
         catch (FormatException e)
         {
@@ -98,6 +102,8 @@ internal static class ServiceContainer
             return null;
         }
     }
+
+    private static int CountEscapes(string text) => text.AsSpan().Count(@"\n") + text.AsSpan().Count(@"\t");
 
     private static HealthcheckDto Health(Section health)
     {

@@ -67,7 +67,10 @@ internal static class ServiceOrder
             if (stack.Services.OwnerOf(other) is { } owner
                 && stack.Services.Enabled.GetValueOrDefault(owner) == service)
                 continue;
-            if (stack.Services.ProblemOf(other) is not { } problem)
+            var problem = stack.Services.ProblemOf(other);
+            if (problem is null && !isRequired && condition is (Completed or "service_healthy"))
+                options.Warning("required", $"the service waits for {other} even if that fails");
+            if (problem is null)
                 yield return stack.Naming.HostNameOf(other) + (condition switch
                 {
                     "service_healthy" => ":healthy",

@@ -36,6 +36,10 @@ internal static class ServicePlanner
             RollbackConfig = deployment.Update("rollback_config", "pause", "continue"),
             EndpointSpec = new EndpointSpecDto { Mode = deployment.EndpointMode, Ports = connections.Ports },
         };
+        if (spec.TaskTemplate.RestartPolicy?.Condition == "none" && container.Healthcheck?.Test is [not "NONE", ..]
+            && !stack.Services.OneShots.Contains(key))
+            service.Warning("healthcheck", "an unhealthy task is stopped, and this restart policy does not replace "
+                + "it: use restart: on-failure");
         spec.Labels = ServiceDomains.ResolveLabels(spec, service, stack);
         var build = ServiceBuild.Of(service, container.Image, stack);
         spec.TaskTemplate.Pod = ServicePod.Of(key, build?.Image, stack);

@@ -17,7 +17,7 @@ internal sealed partial class StackAliases
             .Where(network => ExternalName.Of(network.Value, network.Key) is not null)
             .Select(network => network.Key).ToArray();
         var uses = services.Enabled.SelectMany(pair =>
-            OwnNames(pair.Key, pair.Value).Concat(LinkAliases(pair.Value, services, external)));
+            OwnNames(pair.Key, pair.Value, services).Concat(LinkAliases(pair.Value, services, external)));
         _implied = uses.GroupBy(use => (use.Network, use.Name.ToLowerInvariant()))
             .SelectMany(group => AliasesToAdd([.. group])).OrderBy(use => use.Name, StringComparer.Ordinal)
             .ToLookup(use => (use.Service, use.Network), use => use.Name);
@@ -26,10 +26,10 @@ internal sealed partial class StackAliases
     /// <summary>The names that the service has in addition to its key and its explicit aliases.</summary>
     public IEnumerable<string> Of(string service, string network) => _implied[(service, network)];
 
-    private static IEnumerable<NameUse> OwnNames(string key, Section service)
+    private static IEnumerable<NameUse> OwnNames(string key, Section service, ServiceSelection services)
     {
         var container = service.Text(ContainerName);
-        foreach (var network in ServiceConnections.NetworksOf(service))
+        foreach (var network in ServiceConnections.NetworksOf(service, services))
         {
             yield return new NameUse(key, network, key);
             if (service.Text("hostname") is { } hostname)
@@ -52,8 +52,8 @@ internal sealed partial class StackAliases
             if (link.Text.Split(':') is not [var target, var alias] || target == alias)
                 continue;
             string[] common = services.Enabled.TryGetValue(target, out var other)
-                ? [.. ServiceConnections.NetworksOf(service).Intersect(ServiceConnections.NetworksOf(other))
-                    .Except(external)]
+                ? [.. ServiceConnections.NetworksOf(service, services)
+                    .Intersect(ServiceConnections.NetworksOf(other, services)).Except(external)]
                 : [];
             if (common.Length == 0)
                 service.Warning(Links, $"the alias {Excerpt.Of(alias)} has no effect: "

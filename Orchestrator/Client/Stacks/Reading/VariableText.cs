@@ -13,6 +13,7 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
     private const int MaxLength = 1_000_000;
 
     private int _position;
+    private int _closingBraces = text.Count(letter => letter == '}'); // those not read yet
 
     /// <param name="onUnset">called with the name of each unset variable that expands to an empty string</param>
     /// <param name="onKept">if given, an unknown <c>$NAME</c> is kept and reported through this callback; for env
@@ -31,14 +32,18 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
         if (depth > MaxDepth)
             throw new FormatException($"more than {MaxDepth} variables are nested in each other");
         var result = new StringBuilder();
-        while (_position < text.Length && (depth == 0 || text[_position] != '}'))
+        var open = 0; // literal braces within an operand, as in ${JSON:-{}}
+        while (_position < text.Length && (depth == 0 || open > 0 || text[_position] != '}'))
         {
-            var literalLength = text.AsSpan(_position).IndexOfAny('$', depth == 0 ? '$' : '}');
-            var end = literalLength < 0 ? text.Length : _position + literalLength;
-            result.Append(text, _position, end - _position);
-            _position = end;
-            if (_position < text.Length && text[_position] == '$')
+            var next = text[_position];
+            if (next == '{' && depth > 0 && _closingBraces > open + depth)
+                open++;
+            else if (next == '}' && open > 0)
+                open--;
+            if (next == '$')
                 result.Append(ReadVariable(isUsed, depth));
+            else if (Accept(next))
+                result.Append(next);
             if (result.Length > MaxLength)
                 throw new FormatException($"after interpolation, the value is longer than {MaxLength} characters");
         }
@@ -106,6 +111,8 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
         if (_position >= text.Length || text[_position] != expected)
             return false;
         _position++;
+        if (expected == '}')
+            _closingBraces--;
         return true;
     }
 
