@@ -98,14 +98,19 @@ public static class DeploymentLifecycle
 
     /// <summary>Adds a deployment that waits for the services that changed since the last success.</summary>
     public static StackRevision WithDeployment(
-        StackRevision current, IEnumerable<StackRevision> earlier, DateTimeOffset now)
+        StackRevision current, IReadOnlyList<StackRevision> earlier, DateTimeOffset now)
     {
         var lastGood = (earlier.LastOrDefault(item => item.HasSucceeded)?.Services ?? [])
             .ToDictionary(item => item.Spec.Name, item => item.Spec, StringComparer.Ordinal);
-        var changed = current.Services.Select(item => item.Spec)
+        var target = earlier.FirstOrDefault(item => item.Number == current.RollbackTo);
+        var changed = current.Services.Select(item => item.Spec).Where(spec => !WasSkipped(spec))
             .Where(spec => !lastGood.TryGetValue(spec.Name, out var old) || !StackObjects.AreSame(old, spec));
         var deployment = new Deployment { StartedAt = now, Services = [.. changed.Select(spec => spec.Name)] };
         return current with { Deployment = deployment };
+
+        // A rollback leaves a migration as it is, even a failed one.
+        bool WasSkipped(ServiceSpec spec) => target is not null && OneShots.RunsToCompletion(spec)
+            && !target.Services.Any(old => StackObjects.AreSame(old.Spec, spec));
     }
 
     /// <summary>Some clients send changes one by one. Their revision gets no deployment until the last one.</summary>

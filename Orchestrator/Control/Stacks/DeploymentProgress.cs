@@ -1,4 +1,5 @@
 using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 
 namespace Orchestrator.Control.Stacks;
@@ -18,7 +19,7 @@ public static class DeploymentProgress
         foreach (var recorded in revision.Services.Where(item => names.Contains(item.Spec.Name)))
         {
             var service = context.State.ServiceNamed(recorded.Spec.Name);
-            if (service is not null && TemplateIdentity.AreSameVersion(service.Spec, recorded.Spec))
+            if (service is not null && RunsRelease(service, recorded.Spec))
                 rollouts.Add(new(context, service, deployment.StartedAt) { IsMonitored = prunes });
             else
                 statuses.Add((recorded.Spec.Name, OfSupersededSpec(service)));
@@ -37,6 +38,16 @@ public static class DeploymentProgress
         return new(
             worst.Stage, worst.Reason.Length > 0 ? $"service {name}: {worst.Reason}" : "",
             statuses.Min(item => item.Status.RequeueAt));
+    }
+
+    /// <summary>A secret that is rotated during a deployment does not replace the release.</summary>
+    private static bool RunsRelease(Service service, ServiceSpec deployed)
+    {
+        if (TemplateIdentity.AreSameVersion(service.Spec, deployed))
+            return true;
+        return service.UpdateStatus?.State is UpdateState.Updating or UpdateState.Paused or UpdateState.Completed
+            && TemplateIdentity.AreSameVersion(
+                FileVersions.WithoutVersions(service.Spec), FileVersions.WithoutVersions(deployed));
     }
 
     /// <summary>The service no longer has the deployed spec. If it was rolled back, the deployment fails.</summary>

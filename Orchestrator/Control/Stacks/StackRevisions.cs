@@ -135,7 +135,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         StackRevision WithRolloutTracking(StackRevision revision) => state.Format < Formats.Version05
             ? revision
             : DeploymentLifecycle.WithDeployment(
-                revision, history.Where(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
+                revision, history.FindAll(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
     }
 
     /// <summary>Returns the writes that replace the stored history with these revisions, minus expired ones.</summary>

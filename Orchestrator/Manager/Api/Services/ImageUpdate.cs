@@ -24,6 +24,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             var desired = RequestedImage(service.Spec, tag, image);
             var found = await ResolveAsync(service, desired, isExplicit: tag.Length + image.Length > 0, ct);
             var changed = found.Image != before;
+            string[] skipped = [.. MigrationWarnings.Of(WithImage(service.Spec, found), manager.State)];
             var warnings = !changed ? [] : await ServiceWrites.ChangeAsync(
                 manager, webhook.ServiceId,
                 spec => spec.Template.Container.Image == before ? WithImage(spec, found) : null,
@@ -33,7 +34,8 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             return new ServiceHookAnswerDto
             {
                 Service = service.Spec.Name, Image = found.Image, Changed = changed,
-                Warning = Wire.OrNull(string.Join("; ", warnings.Prepend(found.Warning).OfType<string>())),
+                Warning = Wire.OrNull(
+                    string.Join("; ", warnings.Concat(skipped).Prepend(found.Warning).OfType<string>())),
             };
         }
     }

@@ -105,6 +105,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
         warnings.AddRange(references.Warnings);
         if (isDeployment || UserAgents.IsDocker(manager.UserAgent)) // a whole new spec may affect maintenance pages
             warnings.AddRange(MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id)));
+        else
+            warnings.AddRange(MigrationWarnings.Of(spec, before));
         warnings.AddRange(await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec));
         warnings.AddRange(UnpinnedPaths.WarningsAfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent));
         return PluginAdmission.Join(SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);

@@ -27,7 +27,8 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
                 return await ServiceWrites.RestoreAsync(manager, state =>
                 {
                     RequireToWrite(kind, name, state.ServiceNamed(name));
-                    return new RollbackTarget(state, revision).Resolve(service.Spec);
+                    var target = new RollbackTarget(state, revision);
+                    return target.WithoutRetries(service.Spec) ?? target.Resolve(service.Spec);
                 }, service.RegistryAuth, ct);
             case StackChangeDto.ServiceName: // a Kubernetes Service
                 var kubeService = Find(revision.ServiceNames, item => item.Name == name);

@@ -30,6 +30,9 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             AddFile(file, services);
         AddServiceNames();
         services.ForEach(AddService);
+        foreach (var job in revision.Services.Select(service => _target.WithoutRetries(service.Spec)))
+            if (job is not null)
+                AddCreateOrUpdate(StackChangeDto.Service, job.Name, state.ServiceNamed(job.Name));
         AddBackupPolicies();
         RemoveLaterBackupPolicies();
         AddRemovals();
@@ -103,6 +106,9 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             if (state.ServiceNamed(job.Name) is not { } kept || !StackObjects.AreSame(kept.Spec, _target.Resolve(job)))
                 _warnings.Add($"one-shot service {job.Name} does not run again, because it may be a migration: to run "
                     + "its earlier version, deploy the earlier files");
+        foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.ReplacesPendingMigration))
+            _warnings.Add($"one-shot service {job.Name} runs in its earlier version instead of the one that was "
+                + "waiting, on data that a newer version may have changed");
         foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.MayBeHook))
             if (!RollbackTarget.IsHook(job) && state.ServiceNamed(job.Name) is null)
                 _warnings.Add($"job {job.Name} is not created again, because it may be an install hook: deploy its "
@@ -216,6 +222,10 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         else if (_changes.Count > 0 && history.Newest is { IsExternal: true } newest && newest.Number > revision.Number)
             _warnings.Add($"the rollback reverts revision {newest.Number}, in which other commands changed the stack: "
                 + $"to go further back, see swarmnet stack history {revision.Stack}");
+        var isIntact = history.Newest is { RollbackTo: not null, HasSucceeded: true } && !history.HasExternalChanges;
+        if (_changes.Count > 0 && isIntact && history.Newest!.Number == revision.Number + 1)
+            _warnings.Add($"revision {revision.Number} is the one that the last rollback replaced: to go further back "
+                + $"instead, see swarmnet stack history {revision.Stack}");
         var others = history.All.Where(item => item.Number > revision.Number).SelectMany(item => item.OtherNamespaces);
         foreach (var ns in others.Distinct())
             _warnings.Add($"the stack's objects in namespace {ns} are rolled back separately: see "

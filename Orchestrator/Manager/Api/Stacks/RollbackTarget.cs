@@ -34,6 +34,21 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     public bool IsSkippedMigration(ServiceSpec recorded) =>
         !revision.HasFailed && IsMigration(recorded) && !HasPendingVersion(recorded);
 
+    /// <summary>A skipped migration may finish its present attempt, but is not retried afterwards.</summary>
+    /// <returns>the migration's current spec without retries; null if it cannot be retried anyway</returns>
+    public ServiceSpec? WithoutRetries(ServiceSpec recorded)
+    {
+        if (!IsSkippedMigration(recorded) || state.ServiceNamed(recorded.Name) is not { Spec: var spec } current
+            || spec is not { Mode.IsJob: false, Template.Restart: { Condition: RestartCondition.OnFailure } policy }
+            || TemplateIdentity.AreSameVersion(spec, recorded)
+            || !state.TasksOf(current.Id).Values.Any(task => OneShots.IsMigrating(state, task)))
+            return null;
+        var once = policy with { Condition = RestartCondition.None };
+        return spec with { Template = spec.Template with { Restart = once } };
+    }
+
+    public bool ReplacesPendingMigration(ServiceSpec recorded) => IsMigration(recorded) && HasPendingVersion(recorded);
+
     public bool IsSkipped(ServiceSpec recorded) => MayBeHook(recorded) || IsSkippedMigration(recorded);
 
     /// <summary>Version 0.3 stored a Helm hook as a plain Kubernetes Job, so any removed Job may be one.</summary>
