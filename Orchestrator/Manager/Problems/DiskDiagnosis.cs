@@ -2,7 +2,8 @@ namespace Orchestrator.Manager.Problems;
 
 internal static class DiskDiagnosis
 {
-    private const string Remedy = "free disk space on the node (swarmnet image prune, docker system df), or ";
+    private const string Remedy =
+        "free disk space on the node (swarmnet image prune, docker image prune, docker builder prune), or ";
 
     /// <returns>null if the reason is null or empty</returns>
     public static Finding? Full(string node, string? reason) => string.IsNullOrEmpty(reason)

@@ -1,5 +1,7 @@
 using Orchestrator.Control.Backups;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Leader.Backups;
 using Orchestrator.Manager.Problems;
 
@@ -44,11 +46,24 @@ internal static class BackupDiagnosis
                 + ". Unless it is a shared mount, each node has its own, and the backups are lost with the node");
         if (policy.Settings.Consistency == BackupConsistency.Live)
             warnings.Add("a live copy of a database may be unusable: prefer --consistency stop, or a dump --command");
+        if (policy.Settings.Consistency == BackupConsistency.Stop)
+            warnings.AddRange(volumes.SelectMany(name => BackupCatalog.ActiveCopies(state, policy.Namespace, name))
+                .Select(copy => BlockingBudgetOf(state, copy)).OfType<string>().Distinct());
         if (policy.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true, DumpsOneReplica: false })
             warnings.Add($"the policy of {policy.Volume} has no restore command (--restore-command), so node replace "
                 + "cannot restore its dumps");
         warnings.AddRange(BackupCoverage.WarningsOf(state, policy));
         return warnings;
+    }
+
+    /// <summary>A budget can forbid every stop, as <c>minAvailable: 1</c> does for a single replica.</summary>
+    private static string? BlockingBudgetOf(StateSnapshot state, Volume copy)
+    {
+        var tasks = VolumeLocks.UsersOf(state, copy).ToList();
+        return tasks.Exists(task => DisruptionCheck.HasBudget(state, task))
+            && new DisruptionCheck(state, default).ReasonToWait(tasks, StopCause.VolumeCopy) is { } reason
+            ? $"a backup of {copy.DisplayName} waits while {reason}: change that limit, or use a dump --command"
+            : null;
     }
 
     /// <summary>Returns an error for each node that cannot run restic. Other checks report unreachable nodes.</summary>

@@ -17,7 +17,7 @@ internal static class StrandedTasks
             if (TasksToEvict.UnmetConstraint(state, task) is not { } unmet || TasksToEvict.HasOtherNode(state, task))
                 continue;
             var spec = state.SpecOf(task);
-            var outcome = TasksToEvict.IsKeptByBudget(state, task) ? "keep running until one can" : "stop";
+            var outcome = TasksToEvict.IsKept(state, task) ? "keep running until one can" : "stop";
             warnings.Add($"{unmet}, and no other node can run the tasks of service "
                 + $"{Namespaces.Qualify(spec.Namespace, spec.Name)}, so they {outcome}");
         }

@@ -33,27 +33,37 @@ internal sealed class VolumeEndpoints(ApiContext context)
         routes.MapGet("/swarmnet/v1/nodes/{id}/volume-moves", DrainMovesAsync).Requires(Verb.Update, "node");
     }
 
-    private Task MoveAsync(HttpContext http) => WriteMoveAsync(http, (manager, state) => MoveRequests.Start(
-        state, EngineNameOf(http, manager), NodeOf(http, state, "from"),
-        NodeOf(http, state) ?? throw ApiException.Bad("node is missing: give the name or id of the target node"),
-        manager.Ids.Next(), manager.Time.GetUtcNow()));
-
-    private Task CancelMoveAsync(HttpContext http) => WriteMoveAsync(http, (manager, state) =>
-        MoveRequests.Cancel(state, EngineNameOf(http, manager), NodeOf(http, state, "from"), manager.Time.GetUtcNow()));
-
-    /// <param name="decide">returns the changes to commit; the first must contain the <see cref="VolumeMove"/></param>
-    private async Task WriteMoveAsync(
-        HttpContext http, Func<ManagerContext, StateSnapshot, ImmutableArray<Change>> decide)
+    private async Task MoveAsync(HttpContext http)
     {
         var manager = RequireMoveSupport(http);
+        var warnings = await MoveChecks.CheckAsync(manager, MoveIn(Start(manager.State)), http.RequestAborted);
+        await WriteMoveAsync(http, manager, Start, warnings);
+
+        ImmutableArray<Change> Start(StateSnapshot state) => MoveRequests.Start(
+            state, EngineNameOf(http, manager), NodeOf(http, state, "from"),
+            NodeOf(http, state) ?? throw ApiException.Bad("node is missing: give the name or id of the target node"),
+            manager.Ids.Next(), manager.Time.GetUtcNow());
+    }
+
+    private Task CancelMoveAsync(HttpContext http)
+    {
+        var manager = RequireMoveSupport(http);
+        return WriteMoveAsync(http, manager, state => MoveRequests.Cancel(
+            state, EngineNameOf(http, manager), NodeOf(http, state, "from"), manager.Time.GetUtcNow()), warnings: []);
+    }
+
+    private static async Task WriteMoveAsync(
+        HttpContext http, ManagerContext manager, Func<StateSnapshot, ImmutableArray<Change>> decide,
+        List<string> warnings)
+    {
         ImmutableArray<Change> changes = [];
-        await manager.CommitAsync(state => changes = decide(manager, state), http.RequestAborted);
-        var move = (VolumeMove)changes[0].Value!;
-        var dto = VolumeMoveMapper.ToDto(move);
-        if (!move.IsCancelRequested)
-            dto.Warning = CurrentCopies.OlderNodeWarning(manager.State.Node(move.Source), move.Volumes[0]);
+        await manager.CommitAsync(state => changes = decide(state), http.RequestAborted);
+        var dto = VolumeMoveMapper.ToDto(MoveIn(changes));
+        dto.Warning = Wire.OrNull(string.Join("; ", warnings));
         await Respond.JsonAsync(http, dto, VolumeJson.Wire.VolumeMoveDto);
     }
+
+    private static VolumeMove MoveIn(ImmutableArray<Change> changes) => (VolumeMove)changes[0].Value!;
 
     private Task InspectMoveAsync(HttpContext http)
     {

@@ -1,7 +1,9 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Locality;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 
@@ -56,12 +58,27 @@ internal static class VolumeWarnings
                 yield return
                     $"volume {EngineNames.DisplayName(name)} is on node {host}, which the service's constraints "
                     + "exclude: its tasks cannot use that data";
+            if (oldMount is null && OtherStackWriting(state, spec, name, mount) is { } stack)
+                yield return $"stack {stack} also writes to volume {EngineNames.DisplayName(name)}: give each stack "
+                    + "its own volume name, or declare the volume external if they are meant to share it";
             var isShared = VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsGlobal
                 && VolumeMounts.IsSharedByReplicas(spec, mount);
             var wasShared = oldMount is not null && VolumeMounts.IsSharedByReplicas(old!.Spec, oldMount);
             if (isShared && !wasShared && !ServiceOptions.VolumeFailover.Of(spec))
                 yield return SharingWarning(state, name, EngineNames.DisplayName(name));
         }
+    }
+
+    /// <summary>A volume with a fixed <c>name:</c> carries its stack's label, unlike an external one.</summary>
+    private static string? OtherStackWriting(StateSnapshot state, ServiceSpec spec, string name, Mount mount)
+    {
+        if (mount.Volume?.Labels.GetValueOrDefault(StackLabels.Namespace) is not { } own || mount.ReadOnly
+            || mount.Source.StartsWith($"{own}_", StringComparison.Ordinal) || spec.Mode.IsGlobal)
+            return null;
+        return state.Services.Values
+            .Where(other => VolumeMounts.Of(other.Spec, other.Id, slot: 1)
+                .Any(used => used.Name == name && !used.Mount.ReadOnly))
+            .Select(StackObjects.StackOf).FirstOrDefault(stack => stack is not null && stack != own);
     }
 
     /// <summary>Warns that a scale-down waits for tasks that are restoring a database dump into a volume.</summary>

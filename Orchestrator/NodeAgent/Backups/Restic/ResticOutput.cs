@@ -35,6 +35,9 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
             var lines = Errors.SkipWhile(line => Mentions("Fatal: ") && !IsFatal(line)) // from the fatal error, if any
                 .TakeWhile(line => !line.StartsWith("Is there a repository", StringComparison.Ordinal)).Distinct();
             var text = string.Join("; ", lines).Replace("Fatal: ", "", StringComparison.Ordinal);
+            if (Mentions("no space left on device"))
+                text = "a disk is full. The retention applies only after a successful backup, so enlarge the "
+                    + $"repository, or delete snapshots with restic forget --prune: {text}";
             return text.Length == 0 ? $"restic exited with code {Code}"
                 : "restic: " + (text.Length > MaxMessageLength ? text[..MaxMessageLength] + "…" : text);
         }

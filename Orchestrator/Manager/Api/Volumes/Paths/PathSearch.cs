@@ -38,6 +38,23 @@ internal static class PathSearch
         };
     }
 
+    /// <returns>the paths that have content on the first node, but not on the second. Omits unknown ones</returns>
+    public static async Task<List<string>> OnlyOnFirstAsync(
+        ManagerContext manager, IEnumerable<string> paths, NodeId first, NodeId second, CancellationToken ct)
+    {
+        using var timeout = new CancellationTokenSource(TotalTimeout, manager.Time);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        List<string> found = [];
+        foreach (var path in paths)
+        {
+            var request = new PathStreamRequest { Paths = [path] };
+            if (await QueryAsync(manager.Streams, second, request, lifetime.Token) is { HasAll: false }
+                && await QueryAsync(manager.Streams, first, request, lifetime.Token) is { HasAll: true })
+                found.Add(path);
+        }
+        return found;
+    }
+
     private static async Task<PathReport?> QueryAsync(
         INodeStreams streams, NodeId node, PathStreamRequest request, CancellationToken ct)
     {
