@@ -19,6 +19,8 @@ public sealed class DeploymentOutcomeTests
     /// <summary>Tasks of these images fail, or stay in their start. Those of <c>migrate</c> run until a test ends them.</summary>
     private HashSet<string> _crashing = [], _starting = [];
 
+    private TaskId? _slowToStop;
+
     private ControlPlane Plane => _commands.Cluster.Plane;
 
     private StateSnapshot State => Plane.State.In("");
@@ -29,7 +31,7 @@ public sealed class DeploymentOutcomeTests
     public async Task StartAsync()
     {
         _commands = await CommandCluster.StartAsync(Formats.Version05);
-        (_commands.RunsTasks, _crashing, _starting) = (false, [], []);
+        (_commands.RunsTasks, _crashing, _starting, _slowToStop) = (false, [], [], null);
     }
 
     [TearDown]
@@ -254,6 +256,145 @@ public sealed class DeploymentOutcomeTests
     }
 
     [Test]
+    public async Task A_rollback_ends_the_retries_of_a_running_migration()
+    {
+        static string Retried(int number) => Version(number).Replace("migrate: {image", "migrate: {restart: on-failure, image", StringComparison.Ordinal);
+        await DeployAsync(Retried(1));
+        Run(5);
+        CompleteMigration();
+        await DeployAsync(Retried(2));
+        Run(10);
+        var attempt = Plane.Running(_commands.IdOf("migrate")).Single();
+        await _commands.SucceedAsync("stack rollback -d shop");
+        Run(10);
+        Assert.That(Plane.Running(attempt.ServiceId).Single().Id, Is.EqualTo(attempt.Id));
+        Plane.Report(attempt, TaskState.Failed);
+        Run(60);
+        Assert.That((RunningImages("migrate"), RunningImages("web")), Is.EqualTo((Array.Empty<string>(), (string[])["web:1"])));
+        Assert.That(Outcomes, Does.EndWith("Succeeded"));
+        await DeployAsync(Retried(2));
+        Run(10);
+        Assert.That(RunningImages("migrate"), Is.EqualTo(["migrate:2"]));
+    }
+
+    [Test]
+    public async Task A_second_rollback_says_that_it_undoes_the_first()
+    {
+        foreach (var image in (string[])["web:1", "web:2"])
+        {
+            await DeployAsync($"web: {{image: '{image}'}}");
+            Run(20);
+        }
+        Assert.That(await _commands.SucceedAsync("stack rollback -d shop"), Does.Not.Contain("last rollback replaced"));
+        Run(20);
+        Assert.That(await _commands.SucceedAsync("stack rollback -d shop"), Does.Contain("last rollback replaced"));
+    }
+
+    [Test]
+    public async Task A_rotation_does_not_supersede_a_deployment()
+    {
+        Plane.AddVersion("key");
+        _starting.Add("web:1");
+        await _commands.SucceedAsync(
+            "stack deploy -d --resolve-image never shop", "{secrets: {key: {external: true}}, services: {web: {image: 'web:1', secrets: [key]}}}");
+        Run(3);
+        Plane.AddVersion("key");
+        Run(15);
+        _starting.Clear();
+        Run(30);
+        Assert.That(Outcomes, Does.StartWith("Succeeded"));
+    }
+
+    [Test]
+    public async Task A_new_image_outside_a_deployment_names_the_skipped_migration()
+    {
+        await DeployAsync($"migrate: {{image: 'app:1'}}, web: {{image: 'app:1', {AfterMigration}}}");
+        Run(5);
+        CompleteMigration();
+        Assert.That(await _commands.SucceedAsync("service update -d --no-resolve-image --image app:2 shop_web"), Does.Contain("shop_migrate keeps the earlier image"));
+    }
+
+    [Test]
+    public async Task A_site_keeps_its_auth_server_until_the_new_one_is_ready()
+    {
+        static string Protected(string server) => $"{server}: {{image: '{server}:1'}}, web: {{image: web, deploy: {{labels: "
+            + $"{{swarmnet.domain: a.test=80, swarmnet.domain.forward-auth: 'http://{server}:80/ok'}}}}}}";
+        string Server() => GatewayOptions.AuthAddressesOf(EffectiveSpecs.Of(Plane.State, State.ServiceNamed("shop_web")!).Spec.Labels).Single().Name;
+        await DeployAsync(Protected("sso"));
+        Run(20);
+        _starting.Add("auth:1");
+        await DeployAsync(Protected("auth"));
+        Run(20);
+        Assert.That((Server(), AuthServers.IsServer(Plane.State, _commands.IdOf("sso"))), Is.EqualTo(("shop_sso", true)));
+        _starting.Clear();
+        Run(1);
+        Assert.That(Server(), Is.EqualTo("shop_auth"));
+    }
+
+    [Test]
+    public async Task A_site_with_a_network_sidecar_stops_first()
+    {
+        static string Site(int number) => $"web: {{image: 'web:{number}', deploy: {{labels: {{swarmnet.domain: a.test=80}}}}}}, "
+            + "proxy: {image: proxy, network_mode: 'service:web'}";
+        await DeployAsync(Site(1));
+        Run(20);
+        _starting.Add("web:2");
+        await DeployAsync(Site(2));
+        Run(10);
+        var joined = Plane.Running(_commands.IdOf("proxy")).Single().Allocation!.Shared.Single().TaskId;
+        Assert.That(ImageOf(State.Task(joined)!), Is.EqualTo("web:2"));
+    }
+
+    [Test]
+    public async Task Min_ready_seconds_keeps_the_old_pod()
+    {
+        await DeployWorkloadAsync("web:1", "minReadySeconds: 40");
+        await DeployWorkloadAsync("web:2", "minReadySeconds: 40");
+        Assert.That(RunningImages("web"), Is.EquivalentTo(["web:1", "web:2"]));
+        Run(40);
+        Assert.That(RunningImages("web"), Is.EqualTo(["web:2"]));
+    }
+
+    [Test]
+    public async Task Recreate_starts_no_pod_until_all_old_ones_have_stopped()
+    {
+        const string Recreate = "replicas: 2, strategy: {type: Recreate}";
+        await DeployWorkloadAsync("web:1", Recreate);
+        _slowToStop = Plane.Running(_commands.IdOf("web"))[0].Id;
+        await DeployWorkloadAsync("web:2", Recreate);
+        Assert.That(RunningImages("web"), Is.Empty);
+        _slowToStop = null;
+        Run(5);
+        Assert.That(RunningImages("web"), Is.EqualTo(["web:2", "web:2"]));
+    }
+
+    [Test]
+    public async Task A_pod_with_two_containers_restarts_in_place_and_names_its_peer()
+    {
+        await DeployWorkloadAsync("web:1", "replicas: 1", ", {name: pool, image: pool}");
+        var assignment = _commands.Cluster.AssignmentOf(Plane.Running(_commands.IdOf("web")).Single());
+        Assert.That(assignment.InPlaceRestart, Is.Not.Null);
+        Assert.That(assignment.ServiceLabels[WorkloadLabels.Peers], Is.EqualTo("pool"));
+    }
+
+    [TestCase("web: {image: web, restart: 'no', healthcheck: {test: [CMD, 'true']}}", "an unhealthy task is stopped")]
+    [TestCase("web: {image: web, command: 'sh -c \"printf a\\nb\"'}", "lose their backslash")]
+    [TestCase("db: {image: db}, web: {image: web, depends_on: {db: {condition: service_healthy, required: false}}}", "even if that fails")]
+    [TestCase("web: {image: web, environment: [KEPT_ONLY_IN_CI]}", "loses its variable KEPT_ONLY_IN_CI")]
+    public async Task A_difference_from_Compose_gets_a_warning(string services, string warning)
+    {
+        Assert.That(await DeployAsync("web: {image: web, environment: [KEPT_ONLY_IN_CI=1]}"), Does.Not.Contain(warning));
+        Assert.That(await DeployAsync(services), Does.Contain(warning));
+    }
+
+    [Test]
+    public async Task A_container_name_selects_the_network_of_its_service()
+    {
+        await DeployAsync("vpn: {image: vpn, container_name: tunnel}, app: {image: app, network_mode: 'container:tunnel'}");
+        Assert.That(ServiceOptions.NetworkFrom.TextIn(State.ServiceNamed("shop_app")!.Spec), Is.EqualTo("shop_vpn"));
+    }
+
+    [Test]
     public async Task An_automatic_rollback_gives_an_added_route_the_earlier_port()
     {
         await DeployAsync(Site("web", "web:1", "a.test=80"));
@@ -380,6 +521,18 @@ public sealed class DeploymentOutcomeTests
     private Task<string> DeployAsync(string services) =>
         _commands.SucceedAsync("stack deploy -d --prune --resolve-image never shop", $"services: {{{services}}}");
 
+    private async Task DeployWorkloadAsync(string image, string settings, string others = "")
+    {
+        await _commands.SucceedAsync("stack deploy -d --resolve-image never -c compose.yaml shop", $$"""
+            apiVersion: apps/v1
+            kind: Deployment
+            metadata: {name: web}
+            spec: { {{settings}}, selector: {matchLabels: {app: web} },
+              template: {metadata: {labels: {app: web} }, spec: {containers: [{name: web, image: '{{image}}'}{{others}}]} } }
+            """);
+        Run(15);
+    }
+
     private string ImageOf(ServiceTask task) => State.SpecOf(task).Template.Container.Image;
 
     private string[] RunningImages(string name) => [.. Plane.Running(_commands.IdOf(name)).Select(ImageOf)];
@@ -398,7 +551,7 @@ public sealed class DeploymentOutcomeTests
             foreach (var task in Plane.State.Tasks.Values.Where(task => task.Status.State.HoldsResources()))
                 Plane.Report(task, task.Desired switch
                 {
-                    > TaskState.Complete => TaskState.Shutdown,
+                    > TaskState.Complete => task.Id == _slowToStop ? TaskState.Running : TaskState.Shutdown,
                     TaskState.Running when _crashing.Contains(ImageOf(task)) => TaskState.Failed,
                     TaskState.Running when _starting.Contains(ImageOf(task)) => TaskState.Starting,
                     _ => task.Desired,

@@ -256,17 +256,6 @@ public sealed class PushedImageTests
     }
 
     [Test]
-    public void A_global_job_does_not_wait_for_a_full_node()
-    {
-        AddNode("a");
-        AddNode("b");
-        ChangeLabels("a", labels => labels.Add(LabelNames.DiskFull, "no space"));
-        var job = _plane.AddService("job", 0, spec => spec with { Mode = new() { Kind = ModeKind.GlobalJob } });
-        _plane.Settle();
-        Assert.That(_plane.Wanted(job).Select(task => task.PinnedNode), Is.EqualTo(new[] { new NodeId("b") }));
-    }
-
-    [Test]
     public Task Nodes_that_never_reply_do_not_starve_the_collection_of_others()
     {
         foreach (var name in Enumerable.Range(0, 13).Select(number => $"n{number}"))

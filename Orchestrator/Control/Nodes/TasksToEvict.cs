@@ -59,9 +59,15 @@ public static class TasksToEvict
             && state.Nodes.Values.Any(node => node.IsSchedulable && NodeEligibility.RejectionOf(node, spec) is null);
     }
 
-    /// <summary>A disruption budget blocks an eviction that would be permanent, because no other node fits.</summary>
-    public static bool IsKeptByBudget(StateSnapshot state, ServiceTask task) =>
-        DisruptionCheck.HasBudget(state, task) && !HasOtherNode(state, task);
+    /// <summary>For a task with an unmet constraint: it keeps running if the stop would be permanent, and either a
+    /// budget forbids that, or the task has data and only its host has changed, as by a new host name.</summary>
+    public static bool IsKept(StateSnapshot state, ServiceTask task) => !HasOtherNode(state, task)
+        && (DisruptionCheck.HasBudget(state, task)
+            || (VolumeFailover.IsPinnedByData(state, task) && HasOnlyHostChanged(state, task)));
+
+    private static bool HasOnlyHostChanged(StateSnapshot state, ServiceTask task) =>
+        state.Node(task.NodeId!.Value) is { } node && ParsedConstraints.Of(state.SpecOf(task)).Hard
+            .All(constraint => constraint is null || constraint.IsReportedByHost || constraint.Matches(node));
 
     /// <summary>If a node or its engine is unreachable, its reported labels and resources may be incomplete.</summary>
     private static bool IsInfoReliable(Node node) => node.IsReady && node.Description

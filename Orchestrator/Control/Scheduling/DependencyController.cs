@@ -29,11 +29,17 @@ public sealed class DependencyController : IController
         var permit = StopPermit.Unconditional(state, StopCause.OwnerStopped, context.Now);
         var evictions = state.DependentTasksOf(new TaskId(key)).Values
             .Where(dependent => SharedTasks.IsActive(dependent) && !SharedTasks.IsActiveFor(shared, dependent))
+            .Where(dependent => !ServesDuringStop(state, dependent, shared))
             .Select(dependent => Change.Update(permit.Evict(dependent, ReasonOf(dependent, key, state))));
         var parts = evictions.Chunk(ControllerDecision.MaxPartSize)
             .Select(part => new Transaction { Changes = [.. part] });
         return new ControllerDecision([.. parts], null);
     }
+
+    /// <summary>A stopping task may need its sidecar, such as a proxy, until its grace period ends.</summary>
+    private static bool ServesDuringStop(StateSnapshot state, ServiceTask dependent, ServiceTask? shared) =>
+        shared is { Status.State: TaskState.Running } && dependent.Status.State == TaskState.Running
+        && shared.NodeId == dependent.NodeId && state.Node(shared.NodeId!.Value) is { IsReady: true };
 
     /// <summary>The tasks that a changed (perhaps just assigned) task depends on, and itself if it is shared.</summary>
     private static IEnumerable<string> KeysOf(string key, StateSnapshot state)

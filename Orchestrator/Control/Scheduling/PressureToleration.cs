@@ -45,7 +45,10 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
         var limits = new Dictionary<string, int>(StringComparer.Ordinal);
         bool? fitsOtherNode = null;
         foreach (var task in state.TasksOf(group.Request.Service).Values.Where(state.IsUnscheduled))
-            if (PlacedPredecessorOf(task) is { NodeId: { } node } old && MayReturn(task, old, node)
+            if (task.Run > 0 && OnlyNodeOfJob(task) is { } only
+                && table.Find(only.Value) is { IsUnderMemoryPressure: false })
+                limits[only.Value] = limits.GetValueOrDefault(only.Value) + 1;
+            else if (PlacedPredecessorOf(task) is { NodeId: { } node } old && MayReturn(task, old, node)
                 && (IsPinned(task, node, group) || !(fitsOtherNode ??= FitsOtherNode(group))))
                 limits[node.Value] = limits.GetValueOrDefault(node.Value) + 1;
         foreach (var (node, count) in state.TaskCountsByNode(group.Request.Service))
@@ -53,6 +56,10 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
                 limits[node] = replacements + count;
         return limits;
     }
+
+    /// <summary>A job's task has no predecessor. It may be the cleanup that a full disk needs.</summary>
+    private NodeId? OnlyNodeOfJob(ServiceTask task) => task.PinnedNode ?? VolumeMounts.Of(state, task)
+        .SelectMany(mount => CurrentCopies.Of(state, mount.Name)).FirstOrDefault(copy => copy.IsBound)?.NodeId;
 
     /// <summary>An evicted task must leave its node, unless only a drain has separated it from its data.</summary>
     private bool MayReturn(ServiceTask task, ServiceTask old, NodeId node) => old.Eviction is null

@@ -3,6 +3,7 @@ using Orchestrator.Control.Queues;
 using Orchestrator.Control.Scheduling.Preemption;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
+using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling;
 
@@ -152,11 +153,12 @@ public sealed class Scheduler
     {
         var request = new SchedulingRequest(first.ServiceId, first.Revision, state.SpecOf(first), state);
         // An update's new task sorts first within its priority, so that it gets the capacity that the old task frees.
-        var isUpdate = first.Restart is { } restart && state.Task(restart.Replaces) is { NodeId: not null } old
-            && old.Revision != first.Revision;
+        var old = first.Restart is { } restart ? state.Task(restart.Replaces) : null;
+        var isUpdate = old is { NodeId: not null } && old.Revision != first.Revision;
         return new TaskGroup(request, isUpdate ? 0 : first.Meta.CreatedAt.UtcTicks, from, to)
         {
             Priority = Priority.Of(state, first),
+            IsPinned = old is { NodeId: not null } && VolumeFailover.IsPinnedByData(state, old),
             IsWholeService = state.TasksOf(first.ServiceId).Count == to - from,
         };
     }
@@ -177,7 +179,7 @@ public sealed class Scheduler
         double SizeOf(SchedulingRequest request) =>
             (request.NanoCpus / (cpus + 1)) + (request.MemoryBytes / (memory + 1));
         TaskGroup[] sorted = [.. positions.Select(at => groups[at]).OrderByDescending(group => group.Priority.Level)
-            .ThenByDescending(group => SizeOf(group.Request))];
+            .ThenByDescending(group => group.IsPinned).ThenByDescending(group => SizeOf(group.Request))];
         for (var at = 0; at < positions.Length; at++)
             groups[positions[at]] = sorted[at];
     }
@@ -205,6 +207,9 @@ internal readonly record struct TaskGroup(SchedulingRequest Request, long Pendin
 {
     public Priority Priority { get; init; }
 
+    /// <summary>The first task's data allows it only one node, so it precedes tasks that have a choice.</summary>
+    public bool IsPinned { get; init; }
+
     /// <summary>The service has no other tasks, so there are no placements or failures to look up.</summary>
     public bool IsWholeService { get; init; }
 
@@ -222,6 +227,8 @@ internal readonly record struct TaskGroup(SchedulingRequest Request, long Pendin
     {
         if (Priority.Level != other.Priority.Level)
             return other.Priority.Level.CompareTo(Priority.Level);
+        if (IsPinned != other.IsPinned)
+            return IsPinned ? -1 : 1;
         return (PendingSince, From).CompareTo((other.PendingSince, other.From));
     }
 }

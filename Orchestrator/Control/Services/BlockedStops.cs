@@ -17,8 +17,8 @@ public sealed class BlockedStops(StateSnapshot state)
             return null;
         var needsUpdate = service.UpdateStatus is { IsInProgress: true } && task.Revision != service.TemplateRevision;
         var unmetConstraint = TasksToEvict.UnmetConstraint(state, task);
-        if (unmetConstraint is not null && TasksToEvict.IsKeptByBudget(state, task))
-            return $"{unmetConstraint}; the task stays, because no other node can run it and its service has a budget";
+        if (unmetConstraint is not null && TasksToEvict.IsKept(state, task))
+            return $"{unmetConstraint}; the task stays, because no other node can run it";
         var mustStop = needsUpdate || unmetConstraint is not null || task.Eviction is { IsGraceful: true };
         return mustStop ? BudgetReasonOf(task, service) : null;
     }

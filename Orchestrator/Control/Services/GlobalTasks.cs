@@ -143,7 +143,9 @@ internal static class GlobalTasks
         Replacement.FillSlots(plan, missing.Take(Scaling.MaxNewTasks), revision);
     }
 
-    private static bool AcceptsNewTask(Node node, ServiceSpec spec) => node.IsSchedulable && IsEligible(node, spec);
+    /// <summary>A job also runs on a node with a full disk, which it may be meant to clean up.</summary>
+    private static bool AcceptsNewTask(Node node, ServiceSpec spec) =>
+        (spec.Mode.IsJob ? node.IsAvailable : node.IsSchedulable) && IsEligible(node, spec);
 
     private static bool IsEligible(Node node, ServiceSpec spec) => NodeEligibility.RejectionOf(node, spec) is null;
 

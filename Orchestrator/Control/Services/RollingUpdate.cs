@@ -78,7 +78,8 @@ internal static class RollingUpdate
     {
         var prepared = plan.Active.Where(task => task.Desired == TaskState.Ready).ToList();
         var preparedSlots = prepared.Select(task => task.SlotKey).ToHashSet();
-        var occupied = plan.Tasks.Where(task => preparedSlots.Contains(task.SlotKey))
+        var recreates = prepared.Count > 0 && progress.Recreates(prepared[0]);
+        var occupied = plan.Tasks.Where(task => recreates || preparedSlots.Contains(task.SlotKey))
             .Where(task => IsStopping(plan.State, task) || WillStopFirst(plan, progress, task))
             .Select(task => task.SlotKey).ToHashSet();
         WriterGate? singleWriterCheck = null; // like ReadWriteOncePod; created on first use
@@ -92,7 +93,8 @@ internal static class RollingUpdate
             var startsAfter = occupied.Contains(task.SlotKey) ? sameNodeStarts.PredecessorOf(task) : null;
             var isSlotBlocked = occupied.Contains(task.SlotKey) && startsAfter is null;
             var awaitsLowerSlot = task.Slot > firstUnready && OrderedStart.AwaitsTurn(task); // as in a StatefulSet
-            if (isSlotBlocked || plan.WaitReason is not null || awaitsLowerSlot)
+            var awaitsOtherSlot = recreates && progress.IsUpdating(task) && occupied.Any(slot => slot != task.SlotKey);
+            if (isSlotBlocked || plan.WaitReason is not null || awaitsLowerSlot || awaitsOtherSlot)
                 continue;
             if (task.Restart is { } restart && restart.NotBefore > plan.Now)
                 plan.RequeueAt(restart.NotBefore);

@@ -1,9 +1,11 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Traffic;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 
@@ -94,7 +96,7 @@ internal sealed class UpdateProgress
             return false;
         if (!_violatesConstraintsCache.TryGetValue(task.Id, out var violates))
             _violatesConstraintsCache[task.Id] = violates = TasksToEvict.UnmetConstraint(_plan.State, task) is not null
-                && !TasksToEvict.IsKeptByBudget(_plan.State, task); // by a disruption budget, if no other node fits
+                && !TasksToEvict.IsKept(_plan.State, task);
         return violates;
     }
 
@@ -146,13 +148,23 @@ internal sealed class UpdateProgress
     public bool StopsFirst(ServiceTask oldTask)
     {
         if (ExclusiveServices.IsOnePerSlot(_service.Spec) || ExclusiveServices.IsOnePerSlot(_plan.State.SpecOf(oldTask))
-            || IsSingleWriter(oldTask))
+            || IsSingleWriter(oldTask) || (Policy.Order is null && IsOutdated(oldTask) && HasNetworkSidecar(oldTask)))
             return true;
         if (StaysBesideCanary(oldTask))
             return false;
         var order = Policy.Order ?? (IsOutdated(oldTask) ? DefaultUpdateOrder : UpdateOrder.StartFirst);
         return order == UpdateOrder.StopFirst;
     }
+
+    /// <summary>Such a sidecar joins a replacement only after the old task has stopped, so start-first would send
+    /// requests to a task without it.</summary>
+    private bool HasNetworkSidecar(ServiceTask task) => _plan.State.DependentTasksOf(task.Id).Values
+        .Any(dependent => ServiceOptions.NetworkFrom.IsSet(_plan.State.SpecOf(dependent)));
+
+    /// <summary>As with Kubernetes' strategy Recreate: no new task starts until the old ones of all slots have stopped.
+    /// A disruption budget could never allow that.</summary>
+    public bool Recreates(ServiceTask task) => Policy is { Order: UpdateOrder.StopFirst, Parallelism: 0 }
+        && WorkloadUpdates.AppliesTo(_service.Spec) && !DisruptionCheck.HasBudget(_plan.State, task);
 
     /// <summary>A removed ingress route still needs a running task until another service has taken it over.</summary>
     private UpdateOrder DefaultUpdateOrder => DefaultOrder.Of(
@@ -162,8 +174,13 @@ internal sealed class UpdateProgress
 
     /// <summary>Whether the old task must keep serving, because its replacement has not proved stable yet.</summary>
     public bool AwaitsStability(ServiceTask old, ServiceTask replacement) =>
-        (_update.Fallbacks is not null || _update.Retries?.MustStabilize(replacement) == true)
+        (_update.Fallbacks is not null || _update.Retries?.MustStabilize(replacement) == true
+            || AwaitsMinReadySeconds(replacement))
         && IsOutdated(old) && !StopsFirst(old);
+
+    /// <summary>A manifest's <c>minReadySeconds</c> is stored as the update's delay.</summary>
+    private bool AwaitsMinReadySeconds(ServiceTask task) => Policy.Delay > TimeSpan.Zero
+        && WorkloadUpdates.AppliesTo(_service.Spec) && (!task.Status.IsServing || IsInUpdateDelay(task));
 
     /// <summary>Whether to restart the old task if it ends, because retrying the new one can take minutes.</summary>
     public bool RestartsDuringRetry(ServiceTask old, ServiceTask replacement) =>

@@ -22,6 +22,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     private const int MaxFormerPaths = 50; // a pin keeps paths that are no longer mounted, for rollbacks
 
     private readonly SortedDictionary<string, PlacementRecord> _newRecords = new(StringComparer.Ordinal);
+    private readonly List<ServiceSpec> _specs = []; // of the services that have got a new pin
 
     public List<string> Warnings { get; } = [];
 
@@ -152,9 +153,22 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             Warnings.Add($"{name} starts on node {pin.Hostname}, but {hosts.Key} has content only on "
                 + $"{string.Join(", ", hosts)}. To use that data, run: swarmnet volume reset --node {hosts.First()} "
                 + $"{ShellWords.Quote(hosts.Key)}{Namespaces.Flag(service.Spec.Namespace)}");
+        if (state.Nodes.Count > 1 && _specs.Find(peer => IsPeerOn(pin, peer, service.Spec)) is { } member)
+            Warnings.Add($"{name} and {member.Name} both run on node {pin.Hostname}, which has {source}, so they fail "
+                + "together. To spread them, use a config instead");
+        _specs.Add(service.Spec);
         if (AutoscaleOptions.MaxConcurrency(service.Spec) > 1 && state.Nodes.Count > 1)
             Warnings.Add($"all replicas of {name} run on the node that has {source}. If every node has it, set "
                 + $"{ServiceOptions.VolumeFailover.Label}: \"true\" under deploy.labels");
+    }
+
+    /// <summary>The same image with separate volumes at one path suggests members of one cluster.</summary>
+    private bool IsPeerOn(HostPathPin pin, ServiceSpec peer, ServiceSpec spec)
+    {
+        var (one, other) = (peer.Template.Container, spec.Template.Container);
+        return _newRecords[HostPathPins.KeyOf(peer)].Pin?.NodeId == pin.NodeId && one.Image == other.Image
+            && one.Mounts.Where(VolumeMounts.IsLocal)
+                .Any(own => other.Mounts.Any(mount => mount.Target == own.Target && mount.Source != own.Source));
     }
 
     private HostPathPin NewPin(ServicePaths service, List<ServicePaths> group)

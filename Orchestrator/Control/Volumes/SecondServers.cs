@@ -1,3 +1,4 @@
+using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
@@ -40,14 +41,15 @@ public static class SecondServers
         return state.In(next.Namespace).Services.Values.ExceptBy(written.Select(change => change.Key), old => old.Key)
             .Concat(written.Select(change => change.Value).OfType<Service>())
             .FirstOrDefault(other => other.Id != next.Id && other.Namespace == next.Namespace
-                && DataOf(other.Spec) == data && MayShareNode(other.Spec, next.Spec));
+                && DataOf(other.Spec) == data && MayShareNode(state, other.Spec, next.Spec));
     }
 
     /// <summary>Services with different constraints may each have their own node's volume of that name.</summary>
-    private static bool MayShareNode(ServiceSpec one, ServiceSpec other)
+    private static bool MayShareNode(StateSnapshot state, ServiceSpec one, ServiceSpec other)
     {
         var (first, second) = (one.Template.Placement?.Constraints ?? [], other.Template.Placement?.Constraints ?? []);
-        return first.IsEmpty || second.IsEmpty || first.SequenceEqual(second);
+        return first.IsEmpty || second.IsEmpty || first.SequenceEqual(second)
+            || state.Nodes.Values.Any(node => NodeEligibility.Allows(node, one) && NodeEligibility.Allows(node, other));
     }
 
     /// <returns>null unless the service runs a database server on a volume or host path with a fixed name</returns>

@@ -9,6 +9,10 @@ public static class WorkloadLabels
     /// <summary>Present on a job with an <c>emptyDir</c> and the restart policy <c>OnFailure</c>.</summary>
     public const string RestartsOnFailure = "com.swarmnet.manifest.restarts-on-failure";
 
+    /// <summary>A pod's further <c>containers</c>, separated by commas. Unlike native sidecars, they get the stop
+    /// signal together with the main container.</summary>
+    public const string Peers = "com.swarmnet.manifest.peers";
+
     /// <summary>The event for which a Helm hook runs, such as <c>pre-install</c>.</summary>
     public const string Hook = "com.swarmnet.manifest.hook";
 

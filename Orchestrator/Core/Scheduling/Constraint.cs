@@ -24,6 +24,9 @@ public sealed class Constraint
     /// <summary>A soft constraint is ignored when no node satisfies it.</summary>
     public bool IsSoft => Expression.IsSoft;
 
+    /// <summary>False for the role and the node labels, which only a user's command changes.</summary>
+    public bool IsReportedByHost => !_attribute.IsSetByUser;
+
     public Expression Expression { get; }
 
     /// <summary>Null when the node does not have the attribute.</summary>

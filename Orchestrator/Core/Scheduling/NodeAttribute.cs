@@ -23,6 +23,8 @@ public sealed class NodeAttribute
 
     public bool IgnoresCase { get; private init; } = true;
 
+    public bool IsSetByUser { get; private init; }
+
     /// <summary>A value is an address or a network.</summary>
     public bool IsAddress { get; private init; }
 
@@ -73,14 +75,18 @@ public sealed class NodeAttribute
         "node.id" => new(static node => node.Id.Value),
         "node.hostname" => new(static node => node.Description.Hostname),
         "node.ip" => new(static node => node.Status.Address) { IsAddress = true },
-        "node.role" => new(static node => node.Spec.Role == NodeRole.Manager ? "manager" : "worker"),
+        "node.role" => new(static node => node.Spec.Role == NodeRole.Manager ? "manager" : "worker")
+        {
+            IsSetByUser = true,
+        },
         "node.platform.os" => new(static node => node.Description.Platform.Os),
         "node.platform.arch" => new(static node => node.Description.Platform.Architecture)
         {
             Normalize = Platforms.Normalize,
             Alias = static node => Platforms.Normalize(node.Description.Platform.Architecture),
         },
-        _ when NameAfter(NodeLabels, key) is { } name => new(node => node.Spec.Labels.GetValueOrDefault(name)),
+        _ when NameAfter(NodeLabels, key) is { } name =>
+            new(node => node.Spec.Labels.GetValueOrDefault(name)) { IsSetByUser = true },
         _ when NameAfter(EngineLabels, key) is { } name => EngineLabel(name, ignoresCase: true),
         _ when IsPrefixed(key) => null,
         _ => key switch

@@ -6,6 +6,7 @@ using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Quotas;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Rebalancing;
+using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
@@ -97,6 +98,7 @@ internal sealed class LeaderLoops
             new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(),
             new RebalancingController(), new NetworkController(), new VolumeController(),
             new SuspensionController(), new MemoryEvictionController(), new DeploymentController(),
+            new SourceReturnController(),
             new AutoscaleController
             {
                 Quota = QuotaHeadroom.MaxReplicas, Query = queries.Read,

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Like the kubelet, restarts a pod's main container in place, to keep its emptyDir (scratch) data.</summary>
+/// <summary>Like the kubelet, restarts a pod's main container in place, to keep emptyDir data and sidecars.</summary>
 internal static class InPlaceRestarts
 {
     /// <returns>the <see cref="Assignment.InPlaceRestart"/>; a null attempt limit means unlimited</returns>
@@ -12,7 +12,7 @@ internal static class InPlaceRestarts
     {
         if (state.Format < Formats.DataSafety || state.Service(task.ServiceId)?.Spec is not { } spec
             || !spec.Labels.ContainsKey(WorkloadLabels.Origin) // not from a Kubernetes manifest
-            || !state.SpecOf(task).Template.AllMounts().Any(PodFeatures.IsScratch))
+            || !HasMoreToKeep(state.SpecOf(task).Template))
             return null;
         // A manifest cannot have such a policy: it was set on the service, and only the managers enforce it.
         if (spec.Template.Restart is { Condition: RestartCondition.None } or { MaxAttempts: > 0 })
@@ -27,4 +27,7 @@ internal static class InPlaceRestarts
             }
             : null;
     }
+
+    private static bool HasMoreToKeep(TaskTemplate template) => template.AllMounts().Any(PodFeatures.IsScratch)
+        || template.PodContainers().Any(container => container.Kind == PodContainerKind.Sidecar);
 }

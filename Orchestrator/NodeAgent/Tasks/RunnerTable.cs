@@ -179,9 +179,21 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         if (status.State != TaskState.Running || !_hasDependents)
             return;
         foreach (var runner in All())
-            if (runner.View.Task.Assignment.Shared.Any(shared => shared.TaskId == task))
+            if (Find(task)?.View is { } owner && HasOutdatedNetwork(runner.View, owner))
+                runner.Fence(RestartReason(owner.Task));
+            else if (runner.View.Task.Assignment.Shared.Any(shared => shared.TaskId == task))
                 runner.Retry();
     }
+
+    /// <summary>The owner got a new network namespace without the agent, as by <c>docker restart</c>.</summary>
+    private static bool HasOutdatedNetwork(TaskAndContainer dependent, TaskAndContainer owner) =>
+        !owner.Task.IsPod && LosesNetwork(dependent, owner.Task.TaskId) && StartOf(dependent) < StartOf(owner);
+
+    private static DateTimeOffset? StartOf(TaskAndContainer view) =>
+        (view.Observed as InspectResult.Present)?.Container.StartedAt;
+
+    private static string RestartReason(TaskRecord owner) =>
+        $"{owner.Assignment.TaskName}, whose network this task shares, has restarted";
 
     private void StartReplacement(TaskId predecessor)
     {
@@ -204,7 +216,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         // Without a pause container, the task gets a new network namespace, so tasks that joined the old one must stop.
         foreach (var runner in _hasDependents && !task.IsPod ? All() : [])
             if (LosesNetwork(runner.View, task.TaskId))
-                runner.Fence($"{task.Assignment.TaskName}, whose network this task shares, has restarted");
+                runner.Fence(RestartReason(task));
         await VolumeReads.CancelAsync(task.Assignment, ct);
     }
 

@@ -8,7 +8,8 @@ internal static class WorkloadSchema
     private static readonly FieldRule Selector = Use("selector", "LabelSelector!", "must match the pod's labels");
     private static readonly FieldRule Template = Use("template", "PodTemplate!");
     private static readonly FieldRule Replicas = Use("replicas", "int", "without it, the current number stays");
-    private static readonly FieldRule MinReady = Use("minReadySeconds", "int", "the delay between update batches");
+    private static readonly FieldRule MinReady =
+        Use("minReadySeconds", "int", "the delay between update batches, during which a surge keeps the old pod");
 
     private static readonly FieldRule History =
         Warn("revisionHistoryLimit", "the number of stored revisions is fixed", unless: "10");

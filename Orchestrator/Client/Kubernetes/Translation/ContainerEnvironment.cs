@@ -23,10 +23,13 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
 
         var probeCommands = container.Entries.Where(entry => entry.Key.EndsWith("Probe", StringComparison.Ordinal))
             .SelectMany(entry => entry.Field["exec"]["command"].Texts);
-        var expands = _variables.Values.Where(definition => definition.Expands).Select(definition => definition.Text!)
-            .Concat(spec.Command ?? []).Concat(spec.Args ?? []).Concat(probeCommands)
-            .Any(text => text.Contains("$(", StringComparison.Ordinal)
-                || text.Contains("$$", StringComparison.Ordinal));
+        var texts = _variables.Values.Where(definition => definition.Expands).Select(definition => definition.Text!)
+            .Concat(spec.Command ?? []).Concat(spec.Args ?? []).Concat(probeCommands).ToList();
+        var expands = texts.Exists(text => text.Contains("$(", StringComparison.Ordinal)
+            || text.Contains("$$", StringComparison.Ordinal));
+        if (texts.SelectMany(text => text.Split("$(").Skip(1)).Select(rest => rest.Split(')')[0])
+            .FirstOrDefault(IsMissingServiceLink) is { } link)
+            container.Warn($"$({Excerpt.Of(link)}) is not expanded, because Services set no variables: use DNS");
         options.Set(ContainerOptions.ExpandsVariables, expands ? "true" : null, container);
         var literals = new List<string>();
         foreach (var (name, variable) in _variables)
@@ -36,6 +39,10 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
                 literals.Add($"{name}={(expands ? variable.Escaped : variable.Text)}");
         spec.Env = literals.Count > 0 ? literals : null;
     }
+
+    private bool IsMissingServiceLink(string name) => IsName(name) && !_variables.ContainsKey(name)
+        && (name.EndsWith("_SERVICE_HOST", StringComparison.Ordinal)
+            || name.Contains("_SERVICE_PORT", StringComparison.Ordinal));
 
     private static bool IsName(string name) => name.All(c => c is > ' ' and <= '~' and not ('=' or '{' or '/'));
 

@@ -41,6 +41,8 @@ internal static class PodTranslation
         var spec = task.ContainerSpec = translation.Translate(main, ContainerRole.Main, workload.Options);
         task.Resources = ContainerResources.Of(main["resources"]);
         task.Pod = others.Length > 0 ? new PodDto { Containers = others } : null;
+        var peers = regular.Where(container => container != main).Select(container => container["name"].Text);
+        workload.Options.Set(WorkloadLabels.Peers, regular.Length > 1 ? string.Join(',', peers) : null, pod);
         spec.StopGracePeriod = (pod["terminationGracePeriodSeconds"].Number ?? DefaultGraceSeconds) * Quantity.Nano;
         // As container labels, a changed checksum annotation replaces the tasks, which charts rely on.
         spec.Labels = workload.PodAnnotations.Map.SetItems(workload.PodLabels);

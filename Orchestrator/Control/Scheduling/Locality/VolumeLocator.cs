@@ -1,3 +1,4 @@
+using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
@@ -11,6 +12,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
     private readonly VolumeChangeSet _changeSet = new(state, now); // the stored copies, plus those of this cycle
     private readonly PendingReports _reports = new(state, now); // nodes yet to report after a cluster restore
+    private readonly UntrackedSharing _untracked = new(state);
     private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastTasks = [];
     private bool? _isAnyDumpLoading;
 
@@ -39,6 +41,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         let source = state.In(dependentService.Namespace).ResolveService(dependency.Service)
         where source is not null && BindMountPinOf(dependentService.Spec) is not null
         select (source.Id, placement.Pin!.NodeId)).ToLookup(pair => pair.Id, pair => pair.NodeId);
+
+    private ILookup<ServiceId, NodeId> NodesOfStrandedDependents => field ??= StrandedDependents.NodesBySource(state);
 
     /// <summary>Whether placement may depend on the tasks' data, a dependent's data, or a database restore.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
@@ -75,6 +79,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             var path = new PathLocation(state, spec, pin);
             required.Add(new VolumeLocation(path.Source, [(pin.NodeId, path.Hostname)]) { Path = path });
         }
+        if (HasStatefulDependent(task.ServiceId) && NodesOfStrandedDependents.Contains(task.ServiceId))
+            return new(required.ToImmutable(), [.. NodesOfStrandedDependents[task.ServiceId]]);
         return new(required.ToImmutable(), isRebalanced ? [] : PreferredNodes(task, spec, dataNodes, fallbackNodes));
 
         bool IsRequired(HostPathPin pin) =>
@@ -119,6 +125,11 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         preferred.AddRange(HostPathPins.StoredFor(state, spec) is { Paths.IsEmpty: true } pin
             ? [pin.NodeId]
             : NodesOfPinnedDependents[task.ServiceId]);
+        // A host directory on the last node may hold data, which matters more than the other users' present node.
+        var mayReturnToData = LastTaskOf(task) is { } last && LocalData.Has(state, last)
+            && !IsUnusable(last.NodeId!.Value, task, spec);
+        if (preferred.Count == 0 && !mayReturnToData)
+            preferred.AddRange(_untracked.NodesOfOtherUsers(task));
         if (preferred.Count > 0 || LastNodeOf(task) is not { } lastNode || !Dependencies.Of(spec).IsEmpty)
             return;
         if (spec.Template.AllMounts().Any(VolumeMounts.MayContainUntrackedData) || HasStatefulDependent(task.ServiceId))
@@ -196,9 +207,13 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             mount => VolumeMounts.IsLocal(mount.Mount) && _changeSet.CopiesOf(mount.Name).Count == 0);
 
     /// <summary>Records that the task's data is on the node. Store the result together with the placement.</summary>
-    public ImmutableArray<Volume> Bind(ServiceTask task, Node node) => ClusterStoresVolumes
-        ? [.. VolumeMounts.Of(state, task).Select(mount => Binder.Bind(task, mount, node)).OfType<Volume>()]
-        : [];
+    public ImmutableArray<Volume> Bind(ServiceTask task, Node node)
+    {
+        _untracked.Place(task, node.Id);
+        return ClusterStoresVolumes
+            ? [.. VolumeMounts.Of(state, task).Select(mount => Binder.Bind(task, mount, node)).OfType<Volume>()]
+            : [];
+    }
 
     private string ServiceNameOf(ServiceTask task) => HostPathPins.KeyOf(state.SpecOf(task));
 

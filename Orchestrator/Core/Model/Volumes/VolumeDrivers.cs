@@ -20,6 +20,9 @@ public static class VolumeDrivers
     public static bool IsRemote(DriverConfig? driver) =>
         !IsLocal(driver) && !IsBind(driver!) && driver!.Name != PodNames.ScratchDriver;
 
+    public static bool IsTmpfs(DriverConfig? driver) =>
+        driver is not null && NameOf(driver) == Local && driver.Options.GetValueOrDefault("type") == "tmpfs";
+
     public static bool AreSame(DriverConfig? one, DriverConfig? other) =>
         NameOf(one ?? new()) == NameOf(other ?? new())
         && (one?.Options ?? StringMap.Empty).SequenceEqual(other?.Options ?? StringMap.Empty);

@@ -1,0 +1,28 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Scheduling.Sharing;
+
+/// <summary>Finds pending tasks that need two things on one node: their own volume, and a task of the service whose
+/// network or volumes they share (the source). A drain or an outage can separate the two. Pure.</summary>
+internal static class StrandedDependents
+{
+    /// <summary>For each source service, the schedulable nodes on which such a task waits for it.</summary>
+    public static ILookup<ServiceId, NodeId> NodesBySource(StateSnapshot state) => (
+        from service in state.Services.Values
+        where service.Spec.Template.HasMounts() && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never
+        from dependency in Dependencies.Of(service.Spec)
+        let source = state.In(service.Namespace).ResolveService(dependency.Service)
+        where source is not null
+        from task in state.TasksOf(service.Id).Values.Where(state.IsUnscheduled)
+        from node in DataNodesOf(state, task)
+        where state.Node(node) is { IsSchedulable: true }
+        where !state.TasksOf(source.Id).Values.Any(other => other.NodeId == node && SharedTasks.IsActive(other))
+        select (source.Id, node)).Distinct().ToLookup(pair => pair.Id, pair => pair.node);
+
+    private static IEnumerable<NodeId> DataNodesOf(StateSnapshot state, ServiceTask task) =>
+        from mount in VolumeMounts.Of(state, task)
+        from copy in CurrentCopies.Of(state, mount.Name)
+        where copy.Slots.Contains(state.NameOf(task))
+        select copy.NodeId;
+}
