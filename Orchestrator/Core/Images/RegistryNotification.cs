@@ -23,6 +23,40 @@ public static class RegistryNotification
         }
     }
 
+    /// <summary>Whether the notification reports only pushes of other repositories or tags. False if unknown.</summary>
+    public static bool IsAboutOtherImages(ReadOnlyMemory<byte> body, ImageName image)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(body);
+            var pushes = PushesIn(json.RootElement).ToList();
+            return pushes.Count > 0 && pushes.TrueForAll(IsOther);
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return false;
+        }
+
+        // Only the last segment is compared, because a proxy or a mirror may add a prefix to the path.
+        bool IsOther((string Repository, string Tag) push) =>
+            (push.Repository.Length > 0 && push.Repository.Split('/')[^1] != image.Path.Split('/')[^1])
+            || (push.Tag.Length > 0 && push.Tag != (image.Tag.Length > 0 ? image.Tag : "latest"));
+    }
+
+    /// <summary>Reads the formats of distribution, Docker Hub and Harbor. An unknown part is empty.</summary>
+    private static IEnumerable<(string Repository, string Tag)> PushesIn(JsonElement root)
+    {
+        if (Member(root, "events") is { ValueKind: JsonValueKind.Array } events)
+            return events.EnumerateArray().Where(item => !IsOtherDistributionEvent(item))
+                .Select(item => Member(item, "target")).Select(push => (Text(push, "repository"), Text(push, "tag")));
+        if (Member(root, "push_data") is { ValueKind: JsonValueKind.Object } hub)
+            return [(Text(Member(root, "repository"), "repo_name"), Text(hub, "tag"))];
+        var data = Member(root, "event_data") is { ValueKind: JsonValueKind.Object } own ? own : Member(root, "data");
+        return Member(data, "resources") is { ValueKind: JsonValueKind.Array } resources
+            ? resources.EnumerateArray().Select(item => (Text(Member(data, "repository"), "name"), Text(item, "tag")))
+            : [];
+    }
+
     private static bool IsOtherDistributionEvent(JsonElement item) => Text(item, "action") switch
     {
         "pull" or "mount" or "delete" => true,

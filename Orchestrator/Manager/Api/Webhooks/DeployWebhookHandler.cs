@@ -58,13 +58,18 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
         var webhook = http.Features.GetRequiredFeature<DeployWebhook>();
         manager.Audit?.Name = manager.State.Service(webhook.ServiceId)?.Spec.Name;
         // Resolving a tag is a pull, which the registry reports in turn. Such calls must not use up the rate limit.
-        if (RegistryNotification.ChangesNoTag(await ReadBodyAsync(http)))
+        var body = await ReadBodyAsync(http);
+        var spec = (manager.State.Service(webhook.ServiceId) ?? throw NotFound()).Spec;
+        var isNoPush = RegistryNotification.ChangesNoTag(body);
+        // Resolving the service's tag for the push of another image would undo a rollback.
+        if (isNoPush || (!http.Request.QueryString.HasValue
+            && ImageName.TryParse(spec.Template.Container.Image, out var image)
+            && RegistryNotification.IsAboutOtherImages(body, image)))
         {
-            var spec = (manager.State.Service(webhook.ServiceId) ?? throw NotFound()).Spec;
             await Respond.JsonAsync(http, new ServiceHookAnswerDto
             {
                 Service = spec.Name, Image = spec.Template.Container.Image,
-                Warning = "ignored: the notification is not about an image push",
+                Warning = $"ignored: the notification is not about {(isNoPush ? "an image push" : "this image")}",
             }, WireJson.Default.ServiceHookAnswerDto);
             return;
         }
