@@ -146,8 +146,13 @@ public static class UserCertificates
     {
         if (hosts.FirstOrDefault(name => Covers(before, name) && !Covers(after, name)) is { } host)
             return $"the new certificate is not valid for {host}";
+        if (after.Length == 1 && hosts.Any(name => LosesChain(before[0], after[0], name)))
+            return "the intermediate certificate is missing, so clients would reject it: use the full chain";
         return after.All(file => file.Bundle is { Keys.IsEmpty: true }) ? "the private key is missing" : null;
     }
+
+    private static bool LosesChain(PemFile before, PemFile after, string host) => LeavesOf(after, host)
+        .Any(leaf => IntermediatesOf([after], leaf).Count == 0 && IntermediatesOf([before], leaf).Count > 0);
 
     private static string? FirstProblem(IEnumerable<string?> problems) => problems.OfType<string>().FirstOrDefault();
 

@@ -22,6 +22,6 @@ public static class AuthCutovers
 
         bool IsReady(AuthAddress address) => AuthServers.Resolve(state, service, address).Server is { } server
             && state.AllNamespaces.TasksOf(server.Service).Values
-                .Any(task => task.Status is { IsServing: true, Detected: null or { Listening.IsEmpty: false } });
+                .Any(task => task.Status.IsServing && task.Status.Detected?.Listening.Contains(server.Port) != false);
     }
 }

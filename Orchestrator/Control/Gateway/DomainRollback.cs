@@ -40,6 +40,10 @@ internal static class DomainRollback
     {
         // The earlier tasks' newest spec may have removed their domains, so this prefers one that still has them.
         var routingSource = EffectiveSpecs.NewestSpecOf(state, revision.ServiceId, revision.Number);
+        List<ServiceSpec> history = [.. state.RevisionsOf(revision.ServiceId).Select(item => item.Spec)
+            .SkipWhile(item => !ReferenceEquals(item, routingSource))];
+        if (history is [_, var release, ..] && state.Service(revision.ServiceId) is { } stored)
+            spec = new ReleasedRouting(state, stored, routingSource, release).Undo(spec);
         spec = WithPorts(spec, routingSource);
         if (GatewayOptions.Domains.IsSet(spec) && state.Service(revision.ServiceId) is { } service)
         {
@@ -50,9 +54,7 @@ internal static class DomainRollback
             var canServeHosts = RouteAdmission.Check(state, service with { Spec = withHosts }) is null;
             spec = EarlierPaths.WithStripPrefixOf(canServeHosts ? withHosts : withPaths, routingSource);
         }
-        var history = state.RevisionsOf(revision.ServiceId).Select(stored => stored.Spec)
-            .SkipWhile(stored => !ReferenceEquals(stored, routingSource));
-        return AccessRules.Restore(spec, routingSource, [.. history]);
+        return AccessRules.Restore(spec, routingSource, history);
     }
 
     private static IEnumerable<string> HostsOf(ServiceSpec spec) =>

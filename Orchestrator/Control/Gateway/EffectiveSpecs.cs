@@ -17,7 +17,10 @@ public static class EffectiveSpecs
             foreach (var revision in EarlierRevisions(state, service))
             {
                 var earlier = NewestSpecOf(state, service.Id, revision);
-                var withEarlierRoutes = EarlierPaths.WithRoutes(state, service, spec, earlier);
+                // A renamed host keeps its old name until a new task is ready, if it can keep its certificate.
+                var keepsHosts = revision == service.UpdateStatus?.From && !HasServingCurrentTask(state, service)
+                    && GatewayOptions.Certificates.TextIn(earlier) == GatewayOptions.Certificates.TextIn(spec);
+                var withEarlierRoutes = EarlierPaths.WithRoutes(state, service, spec, earlier, keepsHosts);
                 spec = AccessRules.KeepRemoved(withEarlierRoutes, earlier);
                 // Until a new task is ready, path prefixes are stripped as before the update.
                 if (revision == service.UpdateStatus?.From && !HasServingCurrentTask(state, service))

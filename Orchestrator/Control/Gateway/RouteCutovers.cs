@@ -1,3 +1,4 @@
+using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
@@ -65,7 +66,8 @@ public static class RouteCutovers
         {
             if (service.FormerRoutes is not null && ClearOrRestoreFormer(context, service) is { IsEmpty: false } step)
                 return new(step, null);
-            if (service.PendingRoutes.IsEmpty || Revisions.WasRolledBack(service))
+            if (service.PendingRoutes.IsEmpty || Revisions.WasRolledBack(service)
+                || HasReturnedToOlderVersion(context.State, service, stack))
                 continue;
             var rollout = new ServiceRollout(context, service, DateTimeOffset.MinValue);
             var status = rollout.Decide();
@@ -74,6 +76,20 @@ public static class RouteCutovers
             requeueAt = new[] { requeueAt, status.RequeueAt }.Min();
         }
         return new([], requeueAt);
+    }
+
+    /// <summary>Whether the service no longer has the deployed version, but one from before its pending routes. Unlike
+    /// the update status, this outlasts later changes such as scaling.</summary>
+    private static bool HasReturnedToOlderVersion(StateSnapshot state, Service service, string stack)
+    {
+        var deployed = new StackRevisions(state, stack).All.LastOrDefault(revision => !revision.IsExternal)?.Services
+            .FirstOrDefault(recorded => recorded.Spec.Name == service.Spec.Name)?.Spec;
+        return deployed is not null && !IsCurrentVersion(deployed) && state.RevisionsOf(service.Id).Any(old =>
+            IsCurrentVersion(old.Spec)
+            && !GatewayOptions.RoutesOf(old.Spec).Select(GatewayOptions.NameOf).Contains(service.PendingRoutes[0]));
+
+        bool IsCurrentVersion(ServiceSpec spec) => TemplateIdentity.AreSameVersion(
+            FileVersions.WithoutVersions(spec), FileVersions.WithoutVersions(service.Spec));
     }
 
     /// <summary>The rollout status of a service whose tasks are ready, but whose cutover is still pending.</summary>

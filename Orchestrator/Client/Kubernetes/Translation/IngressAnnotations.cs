@@ -23,7 +23,8 @@ internal static class IngressAnnotations
     private static readonly string[] Restrictions =
     [
         "auth", "whitelist", "allowlist", "allow-list", "blacklist", "denylist", "deny-list", "snippet", "middlewares",
-        "plugins", "inbound-cidrs", "security-groups", "waf", "modsecurity",
+        "plugins", "inbound-cidrs", "security-groups", "waf", "modsecurity", "pomerium.io", "policies",
+        "traffic-policy", "jwt", "client-ca", "private-ip", "blocklist", "tls.options",
     ];
 
     /// <summary>Parts of the names of classes whose controller is not reachable from the internet.</summary>

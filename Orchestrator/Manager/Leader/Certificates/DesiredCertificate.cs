@@ -29,10 +29,11 @@ internal sealed record DesiredCertificate(string Namespace, CertificateSource So
         return desiredByHost;
     }
 
-    /// <summary>A service that awaits a cutover still serves hosts that its spec no longer has.</summary>
-    private static Service[] WithFormerRoutes(StateSnapshot state, Service service) => service.FormerRoutes is null
-        ? [service]
-        : [service, service with { Spec = RouteCutovers.EffectiveSpec(state, service) }];
+    /// <summary>During a cutover or an update, a service still serves hosts that its spec no longer has.</summary>
+    private static Service[] WithFormerRoutes(StateSnapshot state, Service service) =>
+        service is { FormerRoutes: null, UpdateStatus: not { State: UpdateState.Updating or UpdateState.Paused } }
+            ? [service]
+            : [service, EffectiveSpecs.Of(state, service)];
 
     /// <summary>A secret beats ACME, which beats the internal CA. Among secrets, the latest expiry wins.</summary>
     private bool IsBetterThan(DesiredCertificate other) =>

@@ -117,7 +117,7 @@ internal sealed class Exchange
     public void CloseAfterResponse() =>
         _http.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>().RequestClose();
 
-    public void Respond(int status)
+    public void Respond(int status, bool isRelayed = false)
     {
         (Status, _responded) = (status, Time.GetTimestamp());
         Hold?.Release();
@@ -128,6 +128,9 @@ internal sealed class Exchange
                 _http.Response.Headers.Remove(header.Name);
             else
                 _http.Response.Headers[header.Name] = header.Value;
+        // A route's cache lifetime is meant for its content, not for errors or the redirect to a sign-in page.
+        if ((isRelayed || status >= (int)HttpStatusCode.BadRequest) && Route.Policy.ResponseHeaders.Any(SetsCaching))
+            _http.Response.Headers.CacheControl = "no-store";
         if (Approval is { Cookies.Count: > 0 })
             _http.Response.Headers.SetCookie = StringValues.Concat(_http.Response.Headers.SetCookie, Approval.Cookies);
     }
@@ -159,12 +162,13 @@ internal sealed class Exchange
         if (reply.Closes && !HttpProtocol.IsHttp2(_http.Request.Protocol))
             response.Headers.Connection = "close";
         (Error, IsLimited) = (isError ? reply.Text : null, reply.IsLimit);
-        Respond(reply.Status);
-        if (isError && response.Headers.CacheControl.Count > 0) // the route's header is meant for the task's responses
-            response.Headers.CacheControl = "no-store";
+        Respond(reply.Status, isRelayed: reply.Relayed is not null);
         if (Route?.Rules.Pages?.For(reply) is { } page)
             await ErrorPages.WriteAsync(response, page);
         else
             await response.Body.WriteAsync(body);
     }
+
+    private static bool SetsCaching(GatewayHeader header) =>
+        header.Value.Length > 0 && header.Name.Equals("Cache-Control", StringComparison.OrdinalIgnoreCase);
 }

@@ -71,7 +71,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
                 using var response = await client.SendAsync(request, linked.Token);
                 await response.Content.LoadIntoBufferAsync(MaxBodyBytes, linked.Token);
                 if ((int)response.StatusCode is < 200 or >= 500)
-                    return LocalReply.AuthUnavailable;
+                    return Failed(backend);
                 backend.Breaker.RecordSuccess();
                 return ReplyFor(exchange, response, await response.Content.ReadAsByteArrayAsync(linked.Token));
             }
@@ -79,7 +79,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
                 or ObjectDisposedException)
             {
                 if (!MayRetry(request, e))
-                    return aborted.IsCancellationRequested ? LocalReply.ClientClosed : LocalReply.AuthUnavailable;
+                    return aborted.IsCancellationRequested ? LocalReply.ClientClosed : Failed(backend);
                 _server!.Pool.RecordFailure(
                     backend, _server.Service.Http.Policy, isUnreachable: true, exchange.Time.GetTimestamp());
             }
@@ -89,6 +89,13 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
             }
         }
         return LocalReply.NoTask;
+
+        LocalReply Failed(Backend backend)
+        {
+            var now = exchange.Time.GetTimestamp();
+            _server!.Pool.RecordFailure(backend, _server.Service.Http.Policy, isUnreachable: false, now);
+            return LocalReply.AuthUnavailable;
+        }
     }
 
     /// <summary>A request that was sent may have crashed the task, so no other task receives it.</summary>

@@ -14,8 +14,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 {
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
-    /// <summary>How long a response of unknown length may continue once the service's last task is about to stop. It is
-    /// not ended at once, because it may be a normal page.</summary>
+    /// <summary>How long a gRPC call or a feed may continue once the service's last task is about to stop. It is not
+    /// ended at once, because it may be a short one.</summary>
     private static readonly TimeSpan StreamGrace = TimeSpan.FromSeconds(5);
 
     private CancellationToken _lastTaskStopping; // cancelled by a planned stop, during which new requests are queued
@@ -221,7 +221,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     {
         if (status == StatusCodes.Status101SwitchingProtocols || (isStream && IsEventStream(response)))
             Deadline.BeginStream(TimeSpan.Zero, _lastTaskStopping);
-        else if (isStream && !IsDownload(response))
+        else if (isStream && (IsGrpc || IsFeed(response)))
             Deadline.BeginStream(StreamGrace, _lastTaskStopping);
     }
 
@@ -238,9 +238,10 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             headers.TryAddWithoutValidation("Content-Length", length);
     }
 
-    /// <summary>A file ends by itself, so it gets the task's grace period like a response of known length.</summary>
-    private static bool IsDownload(HttpResponse response) =>
-        response.Headers.ContentDisposition.ToString().StartsWith("attachment", StringComparison.OrdinalIgnoreCase);
+    /// <summary>Any other response is expected to end by itself, and gets the task's grace period.</summary>
+    private static bool IsFeed(HttpResponse response) =>
+        response.ContentType?.Split(';')[0] is "application/x-ndjson" or "multipart/x-mixed-replace"
+        && response.Headers.ContentDisposition.Count == 0;
 
     private static bool IsEventStream(HttpResponse response) =>
         response.ContentType?.StartsWith("text/event-stream", StringComparison.OrdinalIgnoreCase) == true;
