@@ -28,4 +28,7 @@ internal static class ImageFlags
     /// <summary>null if neither flag was given.</summary>
     public static string? WhenToResolve(Invocation cli) =>
         cli.IsOn(NoResolve) ? Never : cli.Choice(Resolve, Always, Changed, Never);
+
+    /// <summary>Whether the user typed <c>--resolve-image always</c>, as opposed to getting it by default.</summary>
+    public static bool IsAlwaysStated(Invocation cli) => cli.IsGiven(Resolve) && cli.Text(Resolve) == Always;
 }

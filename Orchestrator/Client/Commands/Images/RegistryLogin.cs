@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Credentials;
 using Orchestrator.Core.Images;
 
@@ -101,7 +102,13 @@ internal static class RegistryLogin
         }
         catch (CliException e) when (e.Status is not null)
         {
-            throw new CliException(ExitCode.Failed, e.Message, null, "Nothing was stored.");
+            // A role such as deployer may not have the manager contact a registry of its choice.
+            var caller = e.Status != 403 ? null : await OptionalCall.TryAsync(
+                () => cli.Api.GetIdentityAsync(null, null, null, ct), failure => failure.Status is not null);
+            if (caller?.Permissions.Contains("create registry-login") != false)
+                throw new CliException(ExitCode.Failed, e.Message, null, "Nothing was stored.");
+            cli.Error.WriteLine($"Warning: the credentials are stored without a check: {e.Message}");
+            return "";
         }
     }
 }

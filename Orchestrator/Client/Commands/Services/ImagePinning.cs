@@ -53,13 +53,14 @@ internal static class ImagePinning
 
     /// <param name="isExplicit">whether the user specified the image; false resolves the current tag again</param>
     /// <param name="before">the current image, if it has the same tag; kept if the registry lookup fails</param>
-    internal static async Task PinAsync(
+    /// <returns>false if the lookup failed, and the current image was kept</returns>
+    internal static async Task<bool> PinAsync(
         Invocation cli, ServiceSpecDto spec, bool isExplicit, string? auth, string? before, CancellationToken ct)
     {
         var container = spec.Container();
         var reference = isExplicit ? container.Image : StripDigest(container.Image);
         if (!ImageName.TryParse(reference, out var image) || image.Digest.Length > 0)
-            return; // the path of a program that runs without a container, or already pinned by the user
+            return true; // the path of a program that runs without a container, or already pinned by the user
         try
         {
             var found = await cli.Api.ResolveImageAsync(reference!, auth, ct);
@@ -71,7 +72,8 @@ internal static class ImagePinning
         {
             var isDenied = e.Status is 401 or 403; // the nodes may still have credentials, stored with the service
             var mayKeepDigest = !isDenied || !isExplicit;
-            if (mayKeepDigest && ImageName.TryParse(before, out var pinned) && pinned.Digest.Length > 0)
+            var keepsDigest = mayKeepDigest && ImageName.TryParse(before, out var pinned) && pinned.Digest.Length > 0;
+            if (keepsDigest)
             {
                 container.Image = before; // otherwise an unreachable registry would cause all tasks to be replaced
                 cli.Error.WriteLine($"Warning: {reference} keeps its previous digest: {e.Message}");
@@ -82,11 +84,13 @@ internal static class ImagePinning
                 cli.Error.WriteLine(
                     $"  The registry may require credentials: run swarmnet login {image.Registry}, "
                     + $"then use {ImageFlags.WithAuth}");
+            return !keepsDigest;
         }
         catch (CliException e) when (e.Status == 501)
         {
             // No node runs images: there is nothing to pin.
         }
+        return true;
     }
 
     private static void LeaveUnpinned(

@@ -2,6 +2,7 @@ using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Images;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Specs;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Images;
 
@@ -30,8 +31,16 @@ internal static class BuildNames
         {
             var privateName = PrivateImages.NameOf(caller.Namespace, image);
             var isAvailable = builtNow.Contains(image) || pushedTags.Contains(privateName);
-            if (isAvailable && (IsDeployed(privateName) || BecomesPrivate(image))) // a deployed private name is kept
-                names[image] = privateName;
+            if (!isAvailable || !(IsDeployed(privateName) || BecomesPrivate(image))) // a deployed private name is kept
+                continue;
+            var mayBeInRegistry = !builtNow.Contains(image) && !defaultNames.Contains(ImageName.NamesOf(image)[^1])
+                && privateName != ImageName.NamesOf(image)[^1];
+            if (mayBeInRegistry && await TakesFromRegistryAsync(cli, image, ct))
+                continue;
+            if (mayBeInRegistry && !plan.BuildableImages.Contains(image))
+                cli.Error.WriteLine($"Warning: {image} is the image that a deployment built. To take the tag from its "
+                    + $"registry, add {ImageFlags.Resolve} {ImageFlags.Always}");
+            names[image] = privateName;
         }
         return names;
 
@@ -47,6 +56,23 @@ internal static class BuildNames
             // image, and the stack does not run the original name. In the default namespace, only a deployer uses it.
             var mayUseEarlierPush = buildsPrivately || caller.Namespace != TargetNamespaces.Default;
             return mayUseEarlierPush && plan.BuildableImages.Contains(image) && !IsDeployed(image);
+        }
+    }
+
+    private static async Task<bool> TakesFromRegistryAsync(Invocation cli, string image, CancellationToken ct)
+    {
+        if (!ImageFlags.IsAlwaysStated(cli))
+            return false;
+        var auth = cli.IsOn(ImageFlags.WithAuth) ? await ImagePinning.CredentialsAsync(cli, image, ct) : null;
+        try
+        {
+            await cli.Api.ResolveImageAsync(image, auth, ct);
+            return true;
+        }
+        catch (CliException e) when (e.Status is not null)
+        {
+            cli.Error.WriteLine($"Warning: {image} stays the image that a deployment built: {e.Message}");
+            return false;
         }
     }
 

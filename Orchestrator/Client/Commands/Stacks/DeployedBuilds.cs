@@ -31,7 +31,7 @@ internal static class DeployedBuilds
         if (plan is { BuildableImages.Count: 0 })
             return plan;
         // 2. Fetch the deployed images. If step 3 needs them, it reports a clearer error than a failed request does.
-        var resolvesAlways = cli.IsGiven(ImageFlags.Resolve) && cli.Text(ImageFlags.Resolve) == ImageFlags.Always;
+        var resolvesAlways = ImageFlags.IsAlwaysStated(cli);
         var deployed = await ListDeployedAsync(cli, input.Name, onlyWarnsOnError: plan is null, ct);
         var reusable = deployed.Where(IsReusable).ToLookup(image => WithTag(image.Name));
         // 3. Plan again if step 1 failed, and pin each container that has "build" to its deployed image.

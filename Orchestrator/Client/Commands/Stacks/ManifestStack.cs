@@ -55,6 +55,8 @@ internal sealed class ManifestStack
             await attempt.SendAsync(retrier, waits: !_cli.IsOn("--detach"), ct);
             return (plannedTargets, plannedNamespaces, attempt);
         });
+        foreach (var unchanged in namespaces.All(ns => ns.IsEmpty) ? namespaces : [])
+            StackImages.RequireResolved(unchanged.Changes);
         // A service without changes is still applied if it has registry credentials, which cannot be compared.
         if (namespaces.All(ns => ns.IsEmpty && !ns.Changes.Services.Any(change => change.NeedsApply)))
             _cli.Error.WriteLine(StackDeploy.UpToDate);

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -29,7 +30,7 @@ internal static class OneShotRetries
                 .Any(mount => changes.ProjectPaths.ContainsKey(mount.Source ?? ""));
             var isNeeded = dependents[change.Name].Where(HasNewImage)
                 .Any(dependent => readsProject || WasRolledBack(dependent) || ImageOf(dependent) == ImageOf(change));
-            if (isNeeded || HasNewConfig(change, changes))
+            if (isNeeded || HasNewConfig(change, changes) || HasNewDatabase(change, changes))
                 change.Desired.TaskTemplate!.ForceUpdate = stored.ForceUpdate + 1;
         }
     }
@@ -39,6 +40,14 @@ internal static class OneShotRetries
         job.Current!.JobStatus is { NextExecution: null }
         && (job.Desired.TaskTemplate!.ContainerSpec!.Configs ?? []).Any(used =>
             changes.Configs.Any(config => config.Kind != FileChangeKind.None && config.Name == used.ConfigName));
+
+    /// <summary>A dependency that is created again, or gets another volume, may start empty.</summary>
+    private static bool HasNewDatabase(ServiceChange job, StackChanges changes) =>
+        ServiceOptions.DependsOn.Read(job.Desired.Labels).Any(dependency => changes.Services.Any(other =>
+            other.Name == dependency.Service && VolumesOf(other.Desired).Except(VolumesOf(other.Current?.Spec)).Any()));
+
+    private static IEnumerable<string?> VolumesOf(ServiceSpecDto? spec) =>
+        (spec?.Mounts() ?? []).Where(mount => mount.Type == "volume").Select(mount => mount.Source);
 
     /// <summary>The digest, if there is one: services that are built from one source differ only in the name.</summary>
     private static string? ImageOf(ServiceChange change) =>

@@ -10,6 +10,9 @@ internal sealed record ServiceChange(ServiceSpecDto Desired, ServiceDto? Current
     /// <summary>Credentials for the image's registry; null keeps the stored ones.</summary>
     public string? RegistryAuth { get; init; }
 
+    /// <summary>The registry lookup of an image failed, so the service keeps its stored digest.</summary>
+    public bool KeepsDigest { get; init; }
+
     /// <summary>The diff from the managers; null for a new service, or if they returned none.</summary>
     public ServiceChangeDto? Diff { get; init; }
 

@@ -84,6 +84,7 @@ internal static class StackDeploy
             StackDiff.Write(cli.Out, changes);
             return changes.IsEmpty ? ExitCode.Ok : ExitCode.Changes;
         }
+        StackImages.RequireResolved(changes);
         // Even an unchanged service is applied to resume its paused update, or to send registry credentials.
         if (changes.IsEmpty && !changes.Services.Any(change => change.NeedsApply))
             cli.Error.WriteLine(UpToDate);

@@ -29,34 +29,49 @@ internal static class StackImages
         if (login.Auth == RegistryCredentials.None && current is not null)
             login.Auth = null; // keep the stored credentials, which may still work
         var resolveMode = cli.Choice(ImageFlags.Resolve, ImageFlags.Always, ImageFlags.Changed, ImageFlags.Never);
-        await PinAsync(cli, change.Desired, current, resolveMode, login, ct);
+        var isResolved = await PinAsync(cli, change.Desired, current, resolveMode, login, ct);
         foreach (var container in change.Desired.TaskTemplate?.Pod?.Containers ?? []) // sidecars and init containers
         {
             var old = current?.Pod?.Containers?.FirstOrDefault(item => item.Name == container.Name);
             var oldTask = old is null ? null : PodImages.AsService(old).TaskTemplate;
-            await PinAsync(cli, PodImages.AsService(container), oldTask, resolveMode, login, ct);
+            isResolved &= await PinAsync(cli, PodImages.AsService(container), oldTask, resolveMode, login, ct);
         }
-        return change with { RegistryAuth = login.Auth };
+        return change with { RegistryAuth = login.Auth, KeepsDigest = !isResolved };
+    }
+
+    /// <summary>A deployment that changes nothing else may exist only to roll out a moved tag.</summary>
+    /// <exception cref="CliException">a registry did not say what a tag refers to now</exception>
+    public static void RequireResolved(StackChanges changes)
+    {
+        if (changes.IsEmpty && changes.Services.FirstOrDefault(change => change.KeepsDigest) is { } service)
+            throw new CliException(
+                ExitCode.Failed, $"nothing was deployed, and service {service.Name} may have a newer image", null,
+                $"Try again when its registry responds. To skip this check: {ImageFlags.Resolve} {ImageFlags.Changed}");
     }
 
     /// <summary>Pins one image. An unchanged tag keeps its stored digest and platforms unless it is resolved.</summary>
-    private static async Task PinAsync(Invocation cli, ServiceSpecDto spec, TaskSpecDto? stored, string? resolveMode,
+    /// <returns>false if the registry lookup failed, and the stored digest was kept</returns>
+    private static async Task<bool> PinAsync(
+        Invocation cli, ServiceSpecDto spec, TaskSpecDto? stored, string? resolveMode,
         (string? Registry, string? Auth) login, CancellationToken ct)
     {
         var (image, old) = (spec.Container().Image, stored?.ContainerSpec?.Image);
         if (!ImageName.TryParse(image, out var name) || name.Digest.Length > 0)
-            return; // a program that runs without a container, or pinned in the file
+            return true; // a program that runs without a container, or pinned in the file
         var declared = spec.TaskTemplate?.Placement?.Platforms;
         var auth = name.Registry == login.Registry ? login.Auth : null;
         var isSameTag = old is not null && ImagePinning.StripDigest(old) == ImagePinning.StripDigest(image);
         if (isSameTag && stored?.Placement?.Platforms is { Count: > 0 } platforms)
             spec.Placement().Platforms = platforms;
+        var isResolved = true;
         if (isSameTag && resolveMode is ImageFlags.Changed or ImageFlags.Never)
             spec.Container().Image = old;
         else if (resolveMode != ImageFlags.Never && await ImagePinning.CanResolveAsync(cli, spec, ct))
-            await ImagePinning.PinAsync(cli, spec, isExplicit: !isSameTag, auth, isSameTag ? old : null, ct);
+            isResolved = await ImagePinning.PinAsync(
+                cli, spec, isExplicit: !isSameTag, auth, isSameTag ? old : null, ct);
         if (declared is not null) // platforms in the file override the stored and the resolved ones
             spec.Placement().Platforms = declared;
+        return isResolved;
     }
 
     /// <summary>A service stores one credential: that of its first image whose registry has one.</summary>

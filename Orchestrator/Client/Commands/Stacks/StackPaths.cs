@@ -50,23 +50,42 @@ internal static class StackPaths
         List<string> failures = [];
         foreach (var change in changes.Services.Where(item => item.Desired.TaskTemplate.Containers().Any(MountsUpload)))
         {
-            var tasks = await cli.Api.ListTasksAsync(
-                [new("service", change.Name), new("desired-state", "running")], ct);
-            var notices = tasks.Select(task => task.Status)
-                .Where(status => status.UploadsNotApplied ?? LegacyErrors.HasUnappliedUploads(status))
-                .Select(status => $"{change.Name}: {status.Notice}").Distinct().ToList();
+            var notices = await UnappliedUploadsAsync(cli, change.Name, ct);
             if (change.Desired.Mounts().Any(mount => changes.PopulatedVolumes.Contains(mount.Source ?? "")))
                 failures.AddRange(notices);
             else
                 ServiceUpdateCalls.Warn(cli, notices);
         }
-        if (failures.Count > 0)
-            throw new CliException(
-                ExitCode.NotConverged, "tasks do not have the local files of their project paths",
-                string.Join('\n', failures), PathUploads.PopulateHint);
+        RequireNoFailures(failures, "the local files");
 
         static bool MountsUpload(ContainerSpecDto container) =>
             container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload);
+    }
+
+    /// <exception cref="CliException">a volume keeps the files of a later revision</exception>
+    public static async Task VerifyRestoredUploadsAsync(Invocation cli, StackRollbackDto plan, CancellationToken ct)
+    {
+        List<string> failures = [];
+        foreach (var service in plan.Changes.Where(change =>
+            change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Update }))
+            failures.AddRange(await UnappliedUploadsAsync(cli, service.Name, ct));
+        RequireNoFailures(failures, "the earlier files");
+    }
+
+    private static async Task<List<string>> UnappliedUploadsAsync(Invocation cli, string service, CancellationToken ct)
+    {
+        var tasks = await cli.Api.ListTasksAsync([new("service", service), new("desired-state", "running")], ct);
+        return tasks.Select(task => task.Status)
+            .Where(status => status.UploadsNotApplied ?? LegacyErrors.HasUnappliedUploads(status))
+            .Select(status => $"{service}: {status.Notice}").Distinct().ToList();
+    }
+
+    private static void RequireNoFailures(List<string> failures, string files)
+    {
+        if (failures.Count > 0)
+            throw new CliException(
+                ExitCode.NotConverged, $"tasks do not have {files} of their project paths",
+                string.Join('\n', failures), PathUploads.PopulateHint);
     }
 
     /// <returns>the request that binds the paths to nodes; null if there is nothing to bind</returns>

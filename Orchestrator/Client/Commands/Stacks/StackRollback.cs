@@ -99,11 +99,15 @@ internal static class StackRollback
     {
         await cli.Out.FlushAsync(ct);
         var newRevision = plan.Deployment; // created by the rollback, whereas plan.Revision is the one being restored
-        return cli.IsOn("--detach")
-            ? ExitCode.Ok
-            : await new StackWatcher(cli, stack, StackNames.Filter(stack)) { Revision = newRevision }.WatchAsync(
+        if (cli.IsOn("--detach"))
+            return ExitCode.Ok;
+        var exitCode = await new StackWatcher(cli, stack, StackNames.Filter(stack)) { Revision = newRevision }
+            .WatchAsync(
                 plan.Services, plan.Services.ToHashSet(StringComparer.Ordinal),
                 cli.IsOn("--quiet") ? null : ProgressPrinter.For(cli.Context), timeout, ct);
+        if (exitCode == ExitCode.Ok && plan.Changes.Any(change => change.Kind == StackChangeDto.Secret)) // or uploads
+            await StackPaths.VerifyRestoredUploadsAsync(cli, plan, ct);
+        return exitCode;
     }
 
     private static string LineOf(StackChangeDto change)

@@ -46,5 +46,6 @@ internal static class SingleHostAssumptions
     private static bool KeepsDataByHostname(PlannedService service) =>
         service.Spec.TaskTemplate!.ContainerSpec is { Hostname: null or "", Mounts: [_, ..] } container
         && container.Image?.Split('/')[^1].Split(':', '@')[0] == "rabbitmq"
-        && !(container.Env ?? []).Any(text => text.StartsWith("RABBITMQ_NODENAME=", StringComparison.Ordinal));
+        && !(container.Env ?? []).Any(text => text.StartsWith("RABBITMQ_NODENAME=", StringComparison.Ordinal)
+            && text.Contains('@', StringComparison.Ordinal));
 }
