@@ -17,7 +17,7 @@ public sealed class DeploymentOutcomeTests
     private CommandCluster _commands = null!;
 
     /// <summary>Tasks of these images fail, or stay in their start. Those of <c>migrate</c> run until a test ends them.</summary>
-    private HashSet<string> _crashing = [], _starting = [];
+    private HashSet<string> _crashing = [], _starting = [], _completing = [];
 
     private TaskId? _slowToStop;
 
@@ -31,7 +31,7 @@ public sealed class DeploymentOutcomeTests
     public async Task StartAsync()
     {
         _commands = await CommandCluster.StartAsync(Formats.Version05);
-        (_commands.RunsTasks, _crashing, _starting, _slowToStop) = (false, [], [], null);
+        (_commands.RunsTasks, _crashing, _starting, _completing, _slowToStop) = (false, [], [], [], null);
     }
 
     [TearDown]
@@ -275,6 +275,59 @@ public sealed class DeploymentOutcomeTests
         await DeployAsync(Retried(2));
         Run(10);
         Assert.That(RunningImages("migrate"), Is.EqualTo(["migrate:2"]));
+    }
+
+    [TestCase("restart: on-failure"), TestCase("deploy: {mode: replicated-job}")]
+    [TestCase("deploy: {update_config: {failure_action: rollback}, restart_policy: {condition: on-failure}}")]
+    public async Task A_failing_migration_never_falls_back_and_stops_after_a_rollback(string settings)
+    {
+        string Release(int number) => Version(number).Replace("migrate: {image", $"migrate: {{{settings}, image", StringComparison.Ordinal);
+        IEnumerable<ServiceTask> Attempts() => State.TasksOf(_commands.IdOf("migrate")).Values;
+        await DeployAsync(Release(1));
+        (_completing, _crashing) = (["migrate:1"], ["migrate:2"]);
+        Run(20);
+        var first = Attempts().Single().Id;
+        await DeployAsync(Release(2));
+        Run(20);
+        await _commands.SucceedAsync("stack rollback -d shop");
+        var started = Attempts().Where(task => task.MayStart).Select(task => task.Id).ToList();
+        Run(120);
+        Assert.That(Attempts().Where(task => task.Id != first).Select(ImageOf), Is.Not.Empty.And.All.EqualTo("migrate:2"));
+        Assert.That(Attempts().Where(task => task.MayStart).Select(task => task.Id), Is.SubsetOf(started));
+        Assert.That(Outcomes, Does.EndWith("Succeeded"));
+        (_completing, _crashing) = (["migrate:2"], []);
+        await DeployAsync(Release(2));
+        Run(120);
+        Assert.That(RunningImages("web"), Is.EqualTo(["web:2"]));
+    }
+
+    [Test]
+    public async Task A_service_that_was_rolled_back_takes_no_route_when_it_is_scaled()
+    {
+        await DeployAsync($"{Site("web", "web:1", "a.test=80,a.test/shop=80")}, {Site("api", "api:1", "b.test=80", action: "rollback")}");
+        Run(10);
+        _crashing.Add("api:2");
+        await DeployAsync($"{Site("web", "web:1", "a.test=80")}, {Site("api", "api:2", "b.test=80,a.test/shop=80", action: "rollback")}");
+        Run(40);
+        await _commands.SucceedAsync("service scale -d shop_api=2");
+        Run(20);
+        foreach (var task in Plane.Running(_commands.IdOf("api")))
+            Plane.Apply(Change.Update(task with { Status = task.Status with { Detected = new() { Listening = [80] } } }));
+        Run(20);
+        Assert.That(State.ServiceNamed("shop_api")!.PendingRoutes, Is.EqualTo(["a.test/shop"]));
+    }
+
+    [Test]
+    public async Task An_automatic_rollback_undoes_a_swap_of_a_domain_and_its_redirect()
+    {
+        static string Web(int version, string host, string other) => $"web: {{image: 'web:{version}', deploy: {{update_config: "
+            + $"{{failure_action: rollback}}, labels: {{swarmnet.domain: {host}=80, swarmnet.domain.redirect: {other}={host}}}}}}}";
+        await DeployAsync(Web(1, "a.test", "www.a.test"));
+        Run(10);
+        _crashing.Add("web:2");
+        await DeployAsync(Web(2, "www.a.test", "a.test"));
+        Run(40);
+        Assert.That(GatewayOptions.Domains.Of(State.ServiceNamed("shop_web")!.Spec).Select(route => route.Host), Is.EqualTo(["a.test"]));
     }
 
     [Test]
@@ -552,7 +605,8 @@ public sealed class DeploymentOutcomeTests
                 Plane.Report(task, task.Desired switch
                 {
                     > TaskState.Complete => task.Id == _slowToStop ? TaskState.Running : TaskState.Shutdown,
-                    TaskState.Running when _crashing.Contains(ImageOf(task)) => TaskState.Failed,
+                    >= TaskState.Running when _completing.Contains(ImageOf(task)) => TaskState.Complete,
+                    >= TaskState.Running when _crashing.Contains(ImageOf(task)) => TaskState.Failed,
                     TaskState.Running when _starting.Contains(ImageOf(task)) => TaskState.Starting,
                     _ => task.Desired,
                 });

@@ -18,6 +18,8 @@ public static class StartGate
     {
         if (OneShots.AwaitedBy(state, service) is { } running && !IsRestart(state, service))
             return $"waiting for {running}";
+        if (HasCancelledRetry(state, service))
+            return "waiting for the next deployment, because a rollback has ended the retries";
         var dependencies = ServiceOptions.DependsOn.Of(service.Spec);
         if (dependencies.IsEmpty)
             return null;
@@ -31,6 +33,16 @@ public static class StartGate
                 return reason;
         }
         return null;
+    }
+
+    /// <summary>A rollback sets a migration's restart policy to none, but a retry may be prepared already.</summary>
+    private static bool HasCancelledRetry(StateSnapshot state, Service service)
+    {
+        if (service.Spec.Template.Restart?.Condition != RestartCondition.None)
+            return false;
+        var prepared = state.TasksOf(service.Id).Values.Where(task => task.Desired == TaskState.Ready).ToList();
+        return prepared.Count > 0 && OneShots.IsMigration(state, service) && prepared.TrueForAll(task =>
+            OneShots.IsPendingRetry(task) && state.SpecOf(task).Template.Restart?.Condition != RestartCondition.None);
     }
 
     private static string? ReasonToWaitFor(

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
@@ -74,7 +75,7 @@ internal sealed class UpdateFailures(TaskPlan plan, Service service, UpdateConte
         if (update.Status!.State == UpdateState.RollbackStarted)
             return [update.SetStatus(
                 update.Status.WithMessage($"rollback paused {reason}") with { State = UpdateState.RollbackPaused })];
-        if (update.Policy.FailureAction == FailureAction.Rollback
+        if (update.Policy.FailureAction == FailureAction.Rollback && !OneShots.IsMigration(plan.State, service)
             && Revisions.RollBack(plan.State, service, $"update rolled back {reason}", plan.Now) is [_, ..] changes)
             return changes;
         var paused = update.Status.WithMessage($"update paused {reason}");

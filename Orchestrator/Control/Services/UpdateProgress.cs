@@ -203,7 +203,8 @@ internal sealed class UpdateProgress
         return _status switch
         {
             { From: not null } when _update.AwaitsJobOrNode || _update.IsRetrying => replaced.Revision,
-            { State: UpdateState.Paused, From: { } previous } when IsBrokenNewTask(replaced) => previous,
+            { State: UpdateState.Paused, From: { } previous } when IsBrokenNewTask(replaced) && !IsMigration =>
+                previous,
             { IsPaused: true } or { State: UpdateState.Updating, Canary: > 0 } => replaced.Revision,
             _ => _service.TemplateRevision,
         };
@@ -225,13 +226,16 @@ internal sealed class UpdateProgress
     private static bool IsRestartOfPod(ServiceTask task) => VolumeLocks.EvictedByLock(task)
         || task is { Eviction: null, Status.State: TaskState.Failed or TaskState.Complete };
 
+    /// <summary>A migration never falls back to its earlier version, which may undo the new schema.</summary>
+    private bool IsMigration => OneShots.IsMigration(_plan.State, _service);
+
     private bool IsBrokenNewTask(ServiceTask task) =>
         _update.HasNewRevision(task) && (TaskExits.HasFailed(task) || IsAbandonedTask(task));
 
     /// <summary>Whether the update failed before this task ran. Its slot then returns to the old template.</summary>
     public bool IsAbandonedTask(ServiceTask task) =>
         _status is { State: UpdateState.Paused, HasFailed: true, From: not null } && _update.HasNewRevision(task)
-        && task.Meta.CreatedAt >= _status.StartedAt && task.Status.State < TaskState.Running
+        && task.Meta.CreatedAt >= _status.StartedAt && task.Status.State < TaskState.Running && !IsMigration
         && !_plan.Active.Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey);
 
     // Canaries and their baselines (the old tasks that keep running beside them)

@@ -128,7 +128,9 @@ public static class DeploymentLifecycle
             && history.All.FirstOrDefault(item => item.Number > revision.Number && !item.IsExternal) is { } newer)
             return Updated(Superseded(revision, newer.Number));
         if (deployment.State == DeploymentState.Pruning)
-            return new(Pruning.Next(context, revision), null);
+            return Pruning.Next(context, revision) is { IsEmpty: false } removals
+                ? new(removals, context.Now) // not every removal triggers a watch
+                : new([], null);
         var status = DeploymentProgress.Of(context, revision);
         var wasChangedExternally = status.Stage == RolloutStage.Replaced;
         // The external revision supersedes this one, but only once it has recorded all external changes.

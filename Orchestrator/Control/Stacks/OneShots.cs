@@ -34,6 +34,10 @@ public static class OneShots
         .Any(dependency => dependency.Condition == StartCondition.Completed
             && dependency.Service.Equals(job.Name, StringComparison.OrdinalIgnoreCase));
 
+    /// <summary>Whether the task is a retry that has not started yet.</summary>
+    public static bool IsPendingRetry(ServiceTask task) =>
+        task is { Desired: TaskState.Ready, MayStart: false, Restart.Failures: > 0 } && !task.Status.State.IsTerminal();
+
     /// <summary>Whether the task is a migration that a stop would leave half applied.</summary>
     public static bool IsMigrating(StateSnapshot state, ServiceTask task) =>
         state.Service(task.ServiceId) is { } service && RunsToCompletion(service.Spec)

@@ -1,4 +1,5 @@
 using Orchestrator.Contracts;
+using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
@@ -39,11 +40,11 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     public ServiceSpec? WithoutRetries(ServiceSpec recorded)
     {
         if (!IsSkippedMigration(recorded) || state.ServiceNamed(recorded.Name) is not { Spec: var spec } current
-            || spec is not { Mode.IsJob: false, Template.Restart: { Condition: RestartCondition.OnFailure } policy }
-            || TemplateIdentity.AreSameVersion(spec, recorded)
-            || !state.TasksOf(current.Id).Values.Any(task => OneShots.IsMigrating(state, task)))
+            || !OneShots.RunsToCompletion(spec) || spec.Template.Restart?.Condition == RestartCondition.None
+            || TemplateIdentity.AreSameVersion(spec, recorded) || !state.TasksOf(current.Id).Values
+                .Any(task => OneShots.IsMigrating(state, task) || OneShots.IsPendingRetry(task)))
             return null;
-        var once = policy with { Condition = RestartCondition.None };
+        var once = (spec.Template.Restart ?? new()) with { Condition = RestartCondition.None };
         return spec with { Template = spec.Template with { Restart = once } };
     }
 
@@ -82,6 +83,9 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         var secrets = spec.Template.AllSecrets();
         spec = ServiceFiles.MapReferences(spec, file => file with { Id = ResolveFile(file, secrets.Contains(file)) });
         var labels = WithoutUnmetDependencies(spec);
+        if (current is not null && HasRenewedCertificates(spec, current.Spec))
+            labels = labels.SetItem(
+                GatewayOptions.Certificates.Label, GatewayOptions.Certificates.TextIn(current.Spec)!);
         // Do not restore the install label of an upgraded chart: its next deployment could repeat the install hooks.
         if (current?.Spec.Labels.ContainsKey(WorkloadLabels.Install) != true)
             labels = labels.Remove(WorkloadLabels.Install);
@@ -99,19 +103,26 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         return AutoscaledReplicas.ToStore(state, current, spec, isRollback: current is not null);
     }
 
+    /// <summary>Whether the current spec's certificates expire later for each of the recorded hosts.</summary>
+    private bool HasRenewedCertificates(ServiceSpec recorded, ServiceSpec current) =>
+        GatewayOptions.Certificates.IsSet(recorded) && CertificateSources.HostsOf(recorded).All(host =>
+            UserCertificates.Find(state, current, host).Certificate?.NotAfter
+            > (UserCertificates.Find(state, recorded, host).Certificate?.NotAfter ?? DateTimeOffset.MinValue));
+
     /// <summary>A job whose completion other services wait for, and that is neither a hook nor a cron job.</summary>
     private bool IsMigration(ServiceSpec spec) => !MayBeHook(spec) && !ServiceOptions.Schedule.IsSet(spec)
         && (AwaitedJobs.Contains(spec.Name)
             || (state.ServiceNamed(spec.Name) is { } current && OneShots.IsMigration(state, current)));
 
-    /// <summary>Another version of the service waits for its first run, or for a retry.</summary>
+    /// <summary>Another version of the service waits for its first run.</summary>
     private bool HasPendingVersion(ServiceSpec recorded)
     {
         if (state.ServiceNamed(recorded.Name) is not { } current
             || TemplateIdentity.AreSameVersion(current.Spec, recorded))
             return false;
         var tasks = state.TasksOf(current.Id).Values.Where(task => task.Revision == current.TemplateRevision).ToList();
-        return tasks.Exists(task => task.Desired == TaskState.Ready && !task.Status.State.IsTerminal())
+        return tasks.Exists(task => task.Desired == TaskState.Ready && !task.Status.State.IsTerminal()
+                && !OneShots.IsPendingRetry(task))
             || (tasks.Count == 0 && !current.AwaitedTasks.IsEmpty); // its update waits for other tasks to end
     }
 
@@ -158,13 +169,26 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     private SecretOrConfig? Named(string name, bool isSecret) =>
         isSecret ? state.SecretNamed(name) : state.ConfigNamed(name);
 
-    /// <summary>Keeps the current credentials of the same repository, since earlier ones may be revoked.</summary>
+    /// <summary>Keeps the repository's current credentials, which may have been rotated, and its snapshots.</summary>
     public RecordedBackupPolicy Resolve(RecordedBackupPolicy policy)
     {
         var current = state.All(StoredKinds.BackupPolicies)
-            .GetValueOrDefault(BackupPolicy.KeyOf(revision.Namespace, policy.Volume))?.Settings.Repository;
-        return current?.Location == policy.Settings.Repository.Location
-            ? policy with { Settings = policy.Settings with { Repository = current } }
-            : policy;
+            .GetValueOrDefault(BackupPolicy.KeyOf(revision.Namespace, policy.Volume))?.Settings;
+        if (current is null || current.Repository.Location != policy.Settings.Repository.Location)
+            return policy;
+        var retention = Longer(policy.Settings.Retention, current.Retention);
+        return policy with
+        {
+            Settings = policy.Settings with { Repository = current.Repository, Retention = retention },
+        };
     }
+
+    private static BackupRetention Longer(BackupRetention one, BackupRetention other) => one.KeepsAll || other.KeepsAll
+        ? new()
+        : new()
+        {
+            Last = Math.Max(one.Last, other.Last), Hourly = Math.Max(one.Hourly, other.Hourly),
+            Daily = Math.Max(one.Daily, other.Daily), Weekly = Math.Max(one.Weekly, other.Weekly),
+            Monthly = Math.Max(one.Monthly, other.Monthly),
+        };
 }
