@@ -33,10 +33,19 @@ internal sealed class DeclaredPolicyTests
     public async Task StopAsync() => await _cluster.DisposeAsync();
 
     [Test]
+    public async Task A_rollback_does_not_shorten_the_retention()
+    {
+        await _cluster.OkAsync(Deploy, Compose($"{Basic}, keep-last: 1"));
+        await _cluster.OkAsync(Deploy, Compose($"{Basic}, keep-last: 30, schedule: '@daily'"));
+        await _cluster.OkAsync(Rollback);
+        Assert.That((Policies.Single().Settings.Retention.Last, Policies.Single().Schedule), Is.EqualTo((30, "")));
+    }
+
+    [Test]
     public async Task A_policy_is_shown_changed_and_rolled_back_without_an_update_of_its_service()
     {
         var first = Compose($"{Basic}, command: dump 'a b', restore-command: [load], members: one, keep-last: 3");
-        var second = Compose($"{Basic}, keep-last: 5, schedule: '@daily'");
+        var second = Compose($"{Basic}, keep-last: 2, schedule: '@daily'");
         Assert.That((await _cluster.RunAsync(Diff, first)).Out, Does.Contain($"+ backup policy {Template}"));
         await _cluster.OkAsync(Deploy, first);
         Assert.That(Policies.Single().Settings.Command, Is.EqualTo(["dump", "a b"]));
@@ -44,7 +53,7 @@ internal sealed class DeclaredPolicyTests
 
         var diff = await _cluster.RunAsync(Diff, second);
         Assert.That(diff.ExitCode, Is.EqualTo(ExitCode.Changes));
-        Assert.That(diff.Out, Does.Contain("keep-last: 3 -> 5").And.Contain("members: one -> all"));
+        Assert.That(diff.Out, Does.Contain("keep-last: 3 -> 2").And.Contain("members: one -> all"));
         await _cluster.OkAsync(Deploy, second);
         await _cluster.OkAsync(Diff, second);
         Assert.That(await _cluster.OkAsync("stack history shop"), Does.Contain($"~ backup policy {Template}"));

@@ -60,11 +60,11 @@ internal sealed class VolumeOwnershipTests
     }
 
     [Test]
-    public void Only_an_empty_volume_with_the_initial_mode_is_new()
+    public void Only_an_empty_volume_is_new_whatever_its_mode()
     {
         Assert.That(VolumeOwnership.IsNew(Volume));
         MakeDirectory("", "700");
-        Assert.That(VolumeOwnership.IsNew(Volume), Is.False);
+        Assert.That(VolumeOwnership.IsNew(Volume));
         MakeDirectory("", "755");
         MakeDirectory("a", "755");
         Assert.That(VolumeOwnership.IsNew(Volume), Is.False);

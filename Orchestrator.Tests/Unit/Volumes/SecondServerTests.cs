@@ -12,6 +12,10 @@ internal sealed class SecondServerTests : RouteFixture
     public Task CreateDatabaseAsync() => SucceedAsync($"service create -d --no-resolve-image --name db {Data} postgres:17");
 
     [TestCase($"service create -d --no-resolve-image --name two {Data} postgres:16 -c fsync=on")]
+    [TestCase("service create -d --no-resolve-image --name two --mount source=data,target=/var/lib/postgresql/data/ postgres:17")]
+    [TestCase($"service create -d --no-resolve-image --name two {Data} -e PGDATA=/var/lib/postgresql/data postgres:17")]
+    [TestCase($"service create -d --no-resolve-image --name two {Data} --entrypoint docker-entrypoint.sh postgres:17 postgres")]
+    [TestCase("service update -d --autoscale min=1,max=2,cpu=50% --reserve-cpu 0.1 db")]
     [TestCase("service scale -d db=2")]
     public async Task A_second_server_is_refused(string command) =>
         Assert.That(await RefusalAsync(command, ExitCode.Conflict), Does.Contain("two database servers on volume data"));

@@ -213,7 +213,7 @@ public sealed class DeployWebhookTests
         Assert.That((await CallAsync(path, new string('x', 300 * 1024))).Status, Is.EqualTo(413));
         var statuses = new List<int>();
         for (var i = 0; i < 11; i++)
-            statuses.Add((await CallAsync(path, """{"push_data":{"tag":"7"}}""")).Status);
+            statuses.Add((await CallAsync(path, """{"push_data":{}}""")).Status);
         Assert.That(statuses, Is.EqualTo(Enumerable.Repeat(200, 10).Append(429)));
         var (_, other) = await CreateAsync();
         Assert.That((await CallAsync(other)).Status, Is.EqualTo(200), "each hook for itself");

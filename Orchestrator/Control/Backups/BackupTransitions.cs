@@ -66,10 +66,10 @@ internal sealed class BackupTransitions(StateSnapshot state, BackupRun run, RunC
         BackupRun member, SnapshotHistory history, BackupCatalog catalog, List<string> warnings)
     {
         var (repository, listed) = (member.Settings.Repository, history.ListingOf(member.Volume)!.Result);
-        if (listed.IsNewRepository && catalog.BackupsOf(run.Namespace, member.Volume).Any(earlier =>
-                earlier.Phase == BackupPhase.Succeeded && earlier.Settings.Repository.Location == repository.Location))
+        var lostAt = RepositoryLostAt(member, listed, catalog);
+        if (lostAt is not null)
             warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
-                + "new one was created");
+                + "new one was created. Mount its disk, or accept the new one with swarmnet volume backup --accept");
         var lineageId = CheckLineageId(member, history, warnings);
         // A parent must be from this cluster, or from one that it was restored from. Other clusters have rank 0.
         var related = history.SnapshotsOf(member.Volume).Where(item => history.Owners.RankOf(item) > 0).ToList();
@@ -80,8 +80,24 @@ internal sealed class BackupTransitions(StateSnapshot state, BackupRun run, RunC
         return member with
         {
             Parent = parent?.Id ?? "", LineageId = lineageId,
+            RepositoryLostAt = state.Format < Formats.Version05 ? null : lostAt,
             IsOnNetworkStorage = listed.IsOnNetworkStorage && state.Format >= Formats.DataSafety,
         };
+    }
+
+    private static DateTimeOffset? RepositoryLostAt(BackupRun member, ResticResult listed, BackupCatalog catalog)
+    {
+        var last = catalog.BackupsOf(member.Namespace, member.Volume)
+            .Where(earlier => earlier.Phase == BackupPhase.Succeeded
+                && earlier.Settings.Repository.Location == member.Settings.Repository.Location)
+            .MaxBy(earlier => earlier.Meta.CreatedAt);
+        if (last is null || member.AcceptsData)
+            return null;
+        if (listed.IsNewRepository)
+            return member.Meta.CreatedAt;
+        var isSameRepository = listed.Snapshots // restic may report an abbreviated ID
+            .Any(snapshot => snapshot.Id.StartsWith(last.Snapshot, StringComparison.Ordinal));
+        return isSameRepository ? last.RepositoryLostAt : null;
     }
 
     /// <summary>Adds warnings if the volume was replaced, or if the backup will miss some of its data.</summary>

@@ -83,7 +83,9 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         let restore = state.All(StoredKinds.BackupRuns).Values
             .Where(run => run is { IsRestore: true, Phase: BackupPhase.Succeeded } && run.Namespace == ns
                 && run.Volume == copy.DisplayName).MaxBy(run => run.Meta.CreatedAt)
-        where restore?.Meta.CreatedAt > backup?.Meta.CreatedAt && restore.Snapshot != backup.Snapshot
+        where restore?.Meta.CreatedAt > backup?.Meta.CreatedAt
+        where !backup.Snapshot.StartsWith(restore.Snapshot, StringComparison.Ordinal) // either ID may be abbreviated
+            && !restore.Snapshot.StartsWith(backup.Snapshot, StringComparison.Ordinal)
         select $"after its newest backup, volume {copy.DisplayName} was restored from another snapshot. To return to "
             + $"that one: swarmnet volume restore --snapshot {restore.Snapshot} {EngineNames.Arguments(copy.Name)}";
 

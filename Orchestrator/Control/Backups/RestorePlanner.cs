@@ -40,7 +40,17 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
             throw StorageException.Conflict($"{MaxRestores} restores are in progress: wait for one of them");
         if (_targetCopies.Length > 1)
             throw StorageException.Conflict(RunTransitions.MultipleCopiesError(target));
+        if (_targetCopies.Length == 0 && IsOnOtherStorage())
+            throw StorageException.Conflict($"volume {target} has a driver or driver options, and only local volumes "
+                + "can be restored: restore into a new volume, and copy the files from there");
     }
+
+    /// <summary>A restore creates a local copy, which would take the place of such a volume for its tasks.</summary>
+    private bool IsOnOtherStorage() =>
+        state.In(ns).Services.Values.SelectMany(service => service.Spec.Template.AllMounts())
+            .Any(mount => mount.Source == target && VolumeMounts.IsNamed(mount) && !VolumeMounts.IsLocal(mount))
+        || state.Nodes.Values
+            .Any(node => node.Description.Volumes?.Find(EngineNames.Of(ns, target)) is { IsLocal: false });
 
     /// <summary>The volume whose backup policy applies: the source, or the target if only that has one.</summary>
     public string PolicyVolume(string source) =>
@@ -106,6 +116,10 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         if (NeedsDumpForAllReplicas(backupName))
             return new ReplicaRestorePlanner(state, ns, target, backupName, options).Place(run);
         var restoresFiles = run.Settings.Command.IsEmpty;
+        if (restoresFiles && _targetCopies is [var copy] && !IsLost(copy) && state.Standalones.Values.FirstOrDefault(
+                item => item.NodeId == copy.NodeId && item.Volumes.Contains(copy.EngineName)) is { } container)
+            throw StorageException.Conflict($"container {container.Name} uses volume {target}, and would keep the "
+                + "earlier data: remove that container first");
         return restoresFiles ? run with { NodeId = ChooseNode().Id } : PlaceDump(run);
     }
 

@@ -205,7 +205,8 @@ public static class JobRuns
         // Without a schedule, the last run is removed only together with its job.
         bool StaysWithJob(JobRun run) => ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1];
 
-        bool HasExpired(JobRun run) =>
-            ServiceOptions.TimeToLive.Of(spec) is { } ttl && plan.IsDue(run.EndedAt!.Value + ttl);
+        // The newest failure stays until another run has ended, because its problem would count as resolved.
+        bool HasExpired(JobRun run) => !(run.Outcome == JobOutcome.Failed && run == runs.Last(other => !other.IsActive))
+            && ServiceOptions.TimeToLive.Of(spec) is { } ttl && plan.IsDue(run.EndedAt!.Value + ttl);
     }
 }

@@ -27,7 +27,7 @@ public static class EngineUses
         };
     }
 
-    /// <summary>Images of cron jobs and scaled-to-zero services, unless a running service also uses them.</summary>
+    /// <summary>Images of cron jobs and of services without tasks, unless a running service also uses them.</summary>
     private static IEnumerable<string> IdleImages(StateSnapshot state) => ImageCatalog.CurrentUses(state)
         .GroupBy(use => use.Image.Split('@')[^1], StringComparer.Ordinal) // by digest
         .Where(uses => uses.All(use => use.Service.Spec.Mode.IsJob || IsIdle(state, use.Service)))
@@ -38,6 +38,15 @@ public static class EngineUses
         if (service.Spec.Mode.IsJob)
             return ServiceOptions.Schedule.Of(service.Spec).Length > 0;
         var mayAutoscaleToZero = state.PolicyOf(service)?.Clamp(0) == 0;
-        return mayAutoscaleToZero || InUse.IsScaledToZero(state, service);
+        return mayAutoscaleToZero || InUse.IsScaledToZero(state, service) || WaitsForNode(state, service);
+    }
+
+    /// <summary>No container keeps the image of a service that waits for a drained node, or will soon.</summary>
+    private static bool WaitsForNode(StateSnapshot state, Service service)
+    {
+        var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
+        return tasks.Count > 0 && tasks.TrueForAll(task => task.NodeId is { } node
+            ? state.Node(node) is { Spec.Availability: Availability.Drain }
+            : task.Status.Error.Length > 0);
     }
 }

@@ -1,5 +1,7 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Volumes;
 
@@ -17,8 +19,8 @@ public static class SecondServers
             var old = state.Service(next.Id)?.Spec;
             var isNew = old is null || DataOf(old) != data;
             if (MayDoubleUp(next.Spec) && (isNew ? HasData(state, next, data) : !MayDoubleUp(old!)))
-                return $"{next.Spec.Mode.Replicas} replicas of {next.Spec.Name} would run two database servers on "
-                    + $"{data.Text}, which corrupts it: keep one replica";
+                return $"{AutoscaleOptions.MaxConcurrency(next.Spec)} replicas of {next.Spec.Name} would run two "
+                    + $"database servers on {data.Text}, which corrupts it: keep one replica";
             if (isNew && OtherServer(state, changes, next, data) is { } other)
                 return $"{next.Spec.Name} and service {other.Spec.Name} would run two database servers on "
                     + $"{data.Text}, which corrupts it: use another one, or first remove {other.Spec.Name}";
@@ -26,21 +28,22 @@ public static class SecondServers
         return null;
     }
 
-    private static bool MayDoubleUp(ServiceSpec spec) => spec.Mode is { Kind: ModeKind.Replicated, Replicas: > 1 }
-        && spec.Template.Placement?.MaxReplicasPerNode != 1;
+    private static bool MayDoubleUp(ServiceSpec spec) => spec.Mode.Kind == ModeKind.Replicated
+        && AutoscaleOptions.MaxConcurrency(spec) > 1 && spec.Template.Placement?.MaxReplicasPerNode != 1;
 
     private static bool HasData(StateSnapshot state, Service service, DataDirectory data) =>
         state.Service(service.Id) is not null
-        || CurrentCopies.Of(state, EngineNames.Of(service.Namespace, data.Volume)).Length == 1;
+        || CurrentCopies.Of(state, data.Source).Length == 1;
 
     private static Service? OtherServer(
         StateSnapshot state, ImmutableArray<Change> changes, Service next, DataDirectory data)
     {
         var written = changes.Where(change => change is { Table: Table.Services, Kind: not ChangeKind.Precondition })
             .ToList();
-        return state.In(next.Namespace).Services.Values.ExceptBy(written.Select(change => change.Key), old => old.Key)
+        return state.AllNamespaces.Services.Values // all namespaces share the hosts' paths
+            .ExceptBy(written.Select(change => change.Key), old => old.Key)
             .Concat(written.Select(change => change.Value).OfType<Service>())
-            .FirstOrDefault(other => other.Id != next.Id && other.Namespace == next.Namespace
+            .FirstOrDefault(other => other.Id != next.Id
                 && DataOf(other.Spec) == data && MayShareNode(state, other.Spec, next.Spec));
     }
 
@@ -56,19 +59,21 @@ public static class SecondServers
     private static DataDirectory? DataOf(ServiceSpec spec)
     {
         var container = spec.Template.Container;
-        if (spec.Mode is { IsJob: true } or { Kind: ModeKind.Replicated, Replicas: 0 } || container.Mounts.IsEmpty
-            || !DatabaseImages.RunsServer(container))
+        if (spec.Mode is { IsJob: true } or { Kind: ModeKind.Replicated, Replicas: 0 }
+            || DatabaseImages.DataMountOf(container) is not { } mount
+            || mount.Source.Contains("{{", StringComparison.Ordinal))
             return null;
-        var mount = WritableMounts.Of(container).FirstOrDefault(candidate =>
-            DatabaseImages.IsDataDirectory(candidate.Target)
-            && !candidate.Source.Contains("{{", StringComparison.Ordinal));
-        var setting = container.Env.FirstOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal));
-        return mount is null ? null : new(mount.Source, mount.Volume?.Subpath ?? "", mount.Target, setting);
+        var target = MountSources.Normalize(mount.Target);
+        var directory = container.Env.LastOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal))
+            ?.Split('=', 2)[1] ?? target;
+        var source = MountPaths.HostPathOf(mount) ?? EngineNames.Of(spec.Namespace, mount.Source);
+        return new(source, mount.Volume?.Subpath ?? "", MountSources.Normalize(directory));
     }
 
-    /// <param name="Setting">the environment variable that selects a directory within the mount</param>
-    private sealed record DataDirectory(string Volume, string Subpath, string Target, string? Setting)
+    /// <param name="Source">a host path, or the engine's name of a volume</param>
+    /// <param name="Directory">in the container</param>
+    private sealed record DataDirectory(string Source, string Subpath, string Directory)
     {
-        public string Text => $"{(Volume.StartsWith('/') ? "path" : "volume")} {Volume}";
+        public string Text => Source.StartsWith('/') ? $"path {Source}" : $"volume {EngineNames.DisplayName(Source)}";
     }
 }

@@ -146,10 +146,15 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     {
         var copies = AllCopies.Where(copy => copy.NodeId == node.Id && copy is { IsIncomplete: false, RemovalId: "" }
             && Exists(node, copy.EngineName)).OrderByDescending(copy => copy.Generation).ToList();
-        if (copies.Count > 1 && !copies.Exists(copy => copy.IsActive))
+        var recorded = AllCopies.Where(copy => copy.NodeId == node.Id).Select(copy => copy.EngineName);
+        // A node that has joined again has copies without records.
+        var unrecorded = (node.Description.Volumes?.Volumes ?? []).Where(found => found.CopyOf == name
+            || found.Name == name).Select(found => found.Name).Except(recorded).ToList();
+        var names = unrecorded.Union(copies.Select(copy => copy.EngineName)).ToList();
+        if (names.Count > 1 && !copies.Exists(copy => copy.IsActive))
             throw StorageException.Conflict($"node {node.Description.Hostname} has several copies of volume "
-                + $"{_displayName}: choose one with --copy. Newest first: "
-                + string.Join(", ", copies.Select(copy => copy.EngineName)));
+                + $"{_displayName}: choose one with --copy{(unrecorded.Count == 0 ? ". Newest first" : "")}: "
+                + string.Join(", ", names));
     }
 
     private bool IsRecordedAsIncomplete(Volume copy) => AllCopies.Any(old => old.Key == copy.Key && old.IsIncomplete);

@@ -52,7 +52,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         }
     }
 
-    private bool MayHaveProblem(ServiceTask task) => TaskExits.HasFailed(task)
+    private bool MayHaveProblem(ServiceTask task) => TaskExits.HasFailed(task) || UnmetConstraintOf(task) is not null
         || (task.Desired <= TaskState.Complete && (CrashLoopOf(task) is not null || (!IsReady(task) && IsStuck(task))));
 
     private static Problem? OfUnscheduledGlobal(Service service, IEnumerable<ServiceTask> tasks)
@@ -79,7 +79,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         var slots = service.Spec.Mode.IsJob ? [] : desired.GroupBy(task => task.SlotKey).ToList();
         var ready = slots.Count(slot => slot.Any(IsReady));
         var finding = crashLoop is null
-            ? OfMissingReplicas(service, slots, ready)
+            ? OfMissingReplicas(service, slots, ready) ?? OfUnmetConstraint(service, desired)
             : new Finding(Severity.Warn, Check, $"service {NameOf(service)} is in a crash loop",
                 SanitizedText.Of(crashLoop), DebugHint(service));
         if (finding is null)
@@ -100,6 +100,18 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             SanitizedText.Of(stuck is null ? "no tasks were created for the others" : CauseOf(stuck)),
             stuck is null ? Explain(service) : RemedyOf(service, stuck));
     }
+
+    private Finding? OfUnmetConstraint(Service service, IEnumerable<ServiceTask> tasks) =>
+        tasks.Select(UnmetConstraintOf).FirstOrDefault(reason => reason is not null) is { } unmet
+            ? new(Severity.Warn, Check, $"service {NameOf(service)} could not start again",
+                SanitizedText.Of(unmet), $"change the constraint with swarmnet service update {ArgumentsOf(service)}")
+            : null;
+
+    /// <summary>For a task with data that keeps running only because no other node could take it.</summary>
+    private string? UnmetConstraintOf(ServiceTask task) =>
+        task is { Desired: TaskState.Running, Status.State: TaskState.Running }
+        && state.SpecOf(task).Template is { Placement.Constraints.IsEmpty: false } template && template.HasMounts()
+        && TasksToEvict.UnmetConstraint(state, task) is { } unmet && TasksToEvict.IsKept(state, task) ? unmet : null;
 
     private bool IsReady(ServiceTask task) => task.Status.IsServing && !NodeEviction.IsNodeLost(state, task);
 
@@ -125,7 +137,8 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (task.Status.State == TaskState.Running && !isResuming)
             return true; // it has started, but does not serve
         var age = now - (isResuming ? task.Meta.UpdatedAt : task.Meta.CreatedAt);
-        return age >= (FailureCauses.IsDegraded(task) ? ReadinessLimit : StartLimit); // degraded: unready
+        var lacksData = task.Status is { State: < TaskState.Starting, Error.Length: > 0 } && LocalData.Has(state, task);
+        return age >= (FailureCauses.IsDegraded(task) || lacksData ? ReadinessLimit : StartLimit); // degraded: unready
     }
 
     /// <summary>A backup, restore or move has locked the task's volume, and reports its own timeouts.</summary>

@@ -29,8 +29,8 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
     {
         var before = _current;
         var ownDisks = directories().Select(directory => new MountedDisk(directory, directory)).ToList();
-        var full = IsReadOnly(options.DataDirectory)
-            ? $"{options.DataDirectory} is read-only, as after a disk error"
+        var full = directories().Prepend(options.DataDirectory).Distinct().FirstOrDefault(IsReadOnly) is { } failed
+            ? $"{failed} is read-only, as after a disk error"
             : FindShortage(ownDisks, options.MinFreeDisk, 1, before.Full.Length > 0);
         var pressure = FindShortage(ownDisks, options.ImageGcFreeDisk, PressureInodeFactor, before.Pressure.Length > 0);
         var volumePressure = pressure.Length > 0

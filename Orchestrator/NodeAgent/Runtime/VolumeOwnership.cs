@@ -15,7 +15,6 @@ internal static class VolumeOwnership
     private const UnixFileMode FileAccess = UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
     private const UnixFileMode DirectoryAccess = FileAccess | UnixFileMode.GroupExecute | UnixFileMode.SetGroup;
     private const UnixFileMode Others = UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
-    private const UnixFileMode NewVolumeMode = (UnixFileMode)0b111_101_101;
     private const UnixFileMode Everyone = (UnixFileMode)0b111_111_111;
 
     /// <summary>Applies the fsGroup once. The root is changed last, so an interrupted run is repeated.</summary>
@@ -47,7 +46,7 @@ internal static class VolumeOwnership
     public static bool IsNew(string directory)
     {
         using var root = VolumeEntry.OpenRoot(directory);
-        return root is { Mode: NewVolumeMode, IsEmpty: true };
+        return root.IsEmpty; // whatever its mode: the engine resets that of an empty volume for each container
     }
 
     /// <exception cref="IOException">the directory cannot be read</exception>

@@ -9,6 +9,7 @@ using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Pods;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
@@ -30,6 +31,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private readonly SemaphoreSlim _stops = new(agent.Options.Parallelism * StopConcurrencyFactor);
     private readonly PodInspector _pods = new(agent);
     private readonly GracefulStop _graceful = new(agent);
+    private readonly BindSourceDisks _disks =
+        new(Path.Combine(agent.Options.DataDirectory, "bind-disks"), BindSourceDisks.HostMountPoints);
 
     public TaskVolumePopulator Populator { get; } = new(agent); // copies uploaded project files into volumes
 
@@ -190,6 +193,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         var others = task.Template.PodContainers()
             .Select(item => (item.Name, Spec: WithNamedErrors(item.Name, () => ToRuntimeTask(task.ViewOf(item), item))))
             .ToArray();
+        foreach (var container in others.Select(other => other.Spec).Prepend(main))
+            await _disks.RequireMountedAsync(container.Container, ct);
         main = await AttachNetworksAsync(main with { Notify = notify }, task, ct);
         await Scratch.CreateAsync( // no container starts yet, so subpaths are not mounted until BeforeStartAsync
             [.. main.Scratch, .. others.SelectMany(one => one.Spec.Scratch)], starts: false, ct);

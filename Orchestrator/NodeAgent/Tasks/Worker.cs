@@ -223,7 +223,11 @@ internal sealed partial class Worker(
             {
                 // Read before reconciling: only with a complete assignment set does every container get a runner.
                 var isSynced = Volatile.Read(ref _hasAllAssignments);
-                Reconcile(await lister.ListAsync(ct));
+                var ended = runners.All().Select(runner => runner.TaskId).ToHashSet();
+                var listed = await lister.ListAsync(ct);
+                // A runner that has ended during the listing has removed its container already.
+                ended.RemoveWhere(task => runners.Find(task) is not null);
+                Reconcile([.. listed.Where(container => !ended.Contains(container.TaskId))]);
                 if (isSynced)
                     await runners.Scratch.DeleteUnknownAsync(task => runners.Find(task) is not null, ct);
             }

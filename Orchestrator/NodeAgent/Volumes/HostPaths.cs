@@ -22,7 +22,7 @@ internal static class HostPaths
     }
 
     /// <summary>An empty directory counts as missing, because Docker creates one for a missing mount source.</summary>
-    private static bool HasContent(string path)
+    public static bool HasContent(string path)
     {
         try
         {

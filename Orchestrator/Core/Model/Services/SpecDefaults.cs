@@ -16,7 +16,8 @@ public static class SpecDefaults
     {
         Container = template.Container with
         {
-            StopGracePeriod = template.Container.StopGracePeriod ?? Defaults.StopGracePeriod,
+            StopGracePeriod = template.Container.StopGracePeriod
+                ?? DatabaseImages.DefaultStopGraceOf(template.Container) ?? Defaults.StopGracePeriod,
             Dns = template.Container.Dns ?? new DnsConfig(),
         },
         Resources = template.Resources ?? new ResourceRequirements(),

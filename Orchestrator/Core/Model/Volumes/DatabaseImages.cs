@@ -1,3 +1,5 @@
+using Orchestrator.Core.Names;
+
 namespace Orchestrator.Core.Model;
 
 /// <summary>Guesses from an image's name whether its files allow only one writer. A match adds safeguards.</summary>
@@ -22,11 +24,21 @@ public static class DatabaseImages
             : null;
 
     /// <summary>False if the image runs one of its tools instead, such as a loop of dumps.</summary>
-    public static bool RunsServer(ContainerSpec container) => IsDatabase(container) && container.Command.IsEmpty
-        && container.Args.FirstOrDefault() is null or ['-', ..] or "postgres" or "mysqld" or "mariadbd" or "mongod";
+    public static bool RunsServer(ContainerSpec container) =>
+        IsDatabase(container) && StartsServer([.. container.Command, .. container.Args]);
+
+    /// <param name="command">empty for the image's own</param>
+    public static bool StartsServer(IEnumerable<string> command) =>
+        command.SkipWhile(word => word.EndsWith("docker-entrypoint.sh", StringComparison.Ordinal)).FirstOrDefault()
+            is null or ['-', ..] or "postgres" or "mysqld" or "mariadbd" or "mongod";
+
+    /// <returns>null unless the container runs a server that writes to a mount at its data directory</returns>
+    public static Mount? DataMountOf(ContainerSpec container) => container.Mounts.IsEmpty || !RunsServer(container)
+        ? null
+        : WritableMounts.Of(container).FirstOrDefault(mount => IsDataDirectory(mount.Target));
 
     /// <summary>Where the official images keep files that two servers would corrupt.</summary>
-    public static bool IsDataDirectory(string path) =>
+    private static bool IsDataDirectory(string path) =>
         path.TrimEnd('/') is "/var/lib/postgresql" or "/var/lib/postgresql/data" or "/var/lib/mysql" or "/data/db";
 
     /// <summary>Whether a mount's names suggest a write-ahead log or a tablespace.</summary>
@@ -35,5 +47,6 @@ public static class DatabaseImages
             or "tablespaces" or "tblspc")
         && !mount.Target.Contains("archive", StringComparison.Ordinal);
 
-    private static string NameOf(ContainerSpec container) => container.Image.Split('/')[^1].Split(':', '@')[0];
+    private static string NameOf(ContainerSpec container) => // a namespace's own build has a prefix, and __ for /
+        EngineNames.DisplayName(container.Image.Split('/')[^1].Split(':', '@')[0]).Split("__")[^1];
 }

@@ -61,6 +61,9 @@ internal static class VolumeWarnings
             if (oldMount is null && OtherStackWriting(state, spec, name, mount) is { } stack)
                 yield return $"stack {stack} also writes to volume {EngineNames.DisplayName(name)}: give each stack "
                     + "its own volume name, or declare the volume external if they are meant to share it";
+            if (oldMount is null && VolumeInventory.IsAnonymous(name))
+                yield return $"volume {name} is named like an anonymous one, so it is not bound to its node, and "
+                    + "docker volume prune may delete it: copy its data to a volume with another name";
             var isShared = VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsGlobal
                 && VolumeMounts.IsSharedByReplicas(spec, mount);
             var wasShared = oldMount is not null && VolumeMounts.IsSharedByReplicas(old!.Spec, oldMount);

@@ -81,6 +81,7 @@ public sealed class DockerRuntime(
     public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
     {
         Invariant.Require(task.ClusterId == cluster, "a runtime makes containers of its own cluster only");
+        await new ForeignServers(client, cluster).RequireNoneAsync(task, ct);
         try
         {
             var id = await (task.Pod is { } roleInPod

@@ -146,9 +146,11 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         if (volume.Driver != "local" || volume.Options?.ContainsKey("device") == true)
             throw new RuntimeException(RuntimeFailure.Rejected,
                 $"Docker volume {volume.Name} has a driver or a device of its own, and is not a plain directory");
-        return Directory.Exists(volume.Mountpoint) ? volume.Mountpoint : throw new RuntimeException(
-            RuntimeFailure.Rejected,
-            $"the daemon cannot access {volume.Mountpoint}: it must run as root on the Docker Engine's host");
+        if (!Directory.Exists(volume.Mountpoint))
+            throw new RuntimeException(RuntimeFailure.Rejected,
+                $"the daemon cannot access {volume.Mountpoint}: it must run as root on the Docker Engine's host");
+        // An administrator may have moved the data to another disk. restic would save only the link.
+        return Directory.ResolveLinkTarget(volume.Mountpoint, returnFinalTarget: true)?.FullName ?? volume.Mountpoint;
     }
 
     private async Task<EngineVolume?> FindAsync(string name, CancellationToken ct) =>

@@ -22,7 +22,7 @@ public sealed class DeploymentSimulationTests
         if (NumberIn("SEED") is { } first)
             Run(first, NumberIn("SEEDS") ?? 1);
         else
-            Assert.That(Effects, Is.SubsetOf(Run(1, TestScale.Choose(sample: 8, all: 20, longRun: 400))), "effects of the seeds");
+            Assert.That(Effects, Is.SubsetOf(Run(1, TestScale.Choose(sample: 12, all: 20, longRun: 400))), "effects of the seeds");
     }
 
     private static int? NumberIn(string variable) => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text

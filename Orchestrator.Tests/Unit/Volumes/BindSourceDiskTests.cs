@@ -1,0 +1,29 @@
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Volumes;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+internal sealed class BindSourceDiskTests
+{
+    [TestCase(""), TestCase("/db")]
+    public async Task A_source_without_its_disk_waits_until_it_has_a_file(string folder)
+    {
+        var root = Directory.CreateTempSubdirectory().FullName;
+        var (disk, isMounted) = (Directory.CreateDirectory($"{root}/disk").FullName, true);
+        var disks = new BindSourceDisks($"{root}/records", () => isMounted ? ["/", disk] : ["/"]);
+        var container = new ContainerSpec { Image = "db", Mounts = [new() { Source = disk + folder, Target = "/data" }] };
+        try
+        {
+            await disks.RequireMountedAsync(container, default);
+            isMounted = false;
+            await Assert.ThatAsync(
+                () => disks.RequireMountedAsync(container, default), Throws.TypeOf<RuntimeException>().With.Message.Contains("not mounted"));
+            await File.WriteAllTextAsync($"{Directory.CreateDirectory(disk + folder).FullName}/start", "");
+            await disks.RequireMountedAsync(container, default);
+        }
+        finally
+        {
+            Directory.Delete(root, recursive: true);
+        }
+    }
+}
