@@ -2,7 +2,6 @@ using Orchestrator.Control;
 using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
-using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 

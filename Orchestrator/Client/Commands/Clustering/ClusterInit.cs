@@ -1,5 +1,3 @@
-using Orchestrator.Client.Commands.Nodes;
-
 namespace Orchestrator.Client.Commands.Clustering;
 
 internal static class ClusterInit

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Guesses from an image's name whether its files allow only one writer. A match adds safeguards.</summary>

@@ -20,7 +20,7 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
             // A stopped container only delays the first task, so that it never takes a working service down.
             var mayRun = other.State is "running" or "paused" or "restarting"
                 || (isFirstTask && await StartsWithEngineAsync(other, ct));
-            var name = other.Names.FirstOrDefault()?.TrimStart('/') ?? other.ID;
+            var name = other.Names?.FirstOrDefault()?.TrimStart('/') ?? other.ID;
             if (mayRun && DatabaseImages.StartsServer(other.Command.Split(' ')))
                 throw new RuntimeException(RuntimeFailure.Pending, $"container {name} is a database server on the same "
                     + $"files, which two servers would corrupt: stop and remove it on this node (docker rm {name})");
