@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Backups;
@@ -128,6 +129,24 @@ internal sealed class BackupLineageTests
         var history = new SnapshotHistory(_rig.State, "", [new("data", new() { Location = "/", PasswordSecret = "" }, new() { Snapshots = snapshots })]);
         var retention = new SnapshotRetention(history, _ => new() { Hourly = hourly, Daily = daily, Weekly = weekly, Monthly = monthly }, DateTimeOffset.MaxValue);
         Assert.That(string.Concat(snapshots.Except(retention.Expired("data")).Select(one => one.Id)), Is.EqualTo(kept));
+    }
+
+    [Test]
+    public void A_cluster_that_is_older_than_its_repository_displaces_no_snapshot([Values] bool backsUpAgain)
+    {
+        _rig.SetPolicy("data", keepLast: 2);
+        _rig.Write("old");
+        _rig.BackUp("data");
+        _rig.Write("new");
+        var forgotten = _rig.BackUp("data");
+        _rig.Cluster.Plane.Apply(Change.Delete(forgotten));
+        _rig.Write("reverted");
+
+        for (var count = 0; backsUpAgain && count < 3; count++)
+            Assert.That(_rig.BackUp("data").Warning, Does.Contain("--accept data"));
+
+        Assert.That(_rig.Saved("data"), Does.Contain("new"));
+        Assert.That(_rig.Restore("data").Error, Does.Contain($"--snapshot {forgotten.Snapshot}"));
     }
 
     private void SaveOrders(BackupConsistency consistency = BackupConsistency.Stop)

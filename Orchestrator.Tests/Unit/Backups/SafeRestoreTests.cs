@@ -124,6 +124,14 @@ internal sealed class SafeRestoreTests
     }
 
     [Test]
+    public void A_restore_in_place_ends_if_the_repository_refuses_the_present_data()
+    {
+        _rig.Fails = request => request.Operation == ResticOperation.BackUpStream;
+        Assert.That(_rig.Restore("data").Error, Does.Contain("could not be saved first"));
+        Assert.That(_rig.Data, Is.EqualTo("today's rows"));
+    }
+
+    [Test]
     public void A_spare_volume_is_loaded_by_a_temporary_service_without_a_network()
     {
         _rig.Cluster.Plane.ChangeNode("a", node => node with { Number = 1, Description = node.Description with { Networking = new() } });

@@ -66,8 +66,8 @@ internal sealed class BackupTransitions(StateSnapshot state, BackupRun run, RunC
         BackupRun member, SnapshotHistory history, BackupCatalog catalog, List<string> warnings)
     {
         var (repository, listed) = (member.Settings.Repository, history.ListingOf(member.Volume)!.Result);
-        var lostAt = RepositoryLostAt(member, listed, catalog);
-        if (lostAt is not null)
+        var isRepositoryLost = IsRepositoryLost(member, listed, catalog);
+        if (isRepositoryLost)
             warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
                 + "new one was created. Mount its disk, or accept the new one with swarmnet volume backup --accept");
         var lineageId = CheckLineageId(member, history, warnings);
@@ -80,24 +80,22 @@ internal sealed class BackupTransitions(StateSnapshot state, BackupRun run, RunC
         return member with
         {
             Parent = parent?.Id ?? "", LineageId = lineageId,
-            RepositoryLostAt = state.Format < Formats.Version05 ? null : lostAt,
+            IsRepositoryLost = isRepositoryLost && state.Format >= Formats.Version05,
             IsOnNetworkStorage = listed.IsOnNetworkStorage && state.Format >= Formats.DataSafety,
         };
     }
 
-    private static DateTimeOffset? RepositoryLostAt(BackupRun member, ResticResult listed, BackupCatalog catalog)
+    private static bool IsRepositoryLost(BackupRun member, ResticResult listed, BackupCatalog catalog)
     {
         var last = catalog.BackupsOf(member.Namespace, member.Volume)
             .Where(earlier => earlier.Phase == BackupPhase.Succeeded
                 && earlier.Settings.Repository.Location == member.Settings.Repository.Location)
             .MaxBy(earlier => earlier.Meta.CreatedAt);
         if (last is null || member.AcceptsData)
-            return null;
-        if (listed.IsNewRepository)
-            return member.Meta.CreatedAt;
+            return false;
         var isSameRepository = listed.Snapshots // restic may report an abbreviated ID
             .Any(snapshot => snapshot.Id.StartsWith(last.Snapshot, StringComparison.Ordinal));
-        return isSameRepository ? last.RepositoryLostAt : null;
+        return listed.IsNewRepository || (isSameRepository && last.IsRepositoryLost);
     }
 
     /// <summary>Adds warnings if the volume was replaced, or if the backup will miss some of its data.</summary>
@@ -111,6 +109,14 @@ internal sealed class BackupTransitions(StateSnapshot state, BackupRun run, RunC
         var lineageId = member.AcceptsData
             ? copy.LineageId
             : history.AcceptanceOf(member.Volume).AcceptedLineageId(copy, member.Settings.Repository);
+        var canMark = !IsReplicatedDatabase && !member.AcceptsData && state.Format >= Formats.DataSafety;
+        if (canMark && lineageId == copy.LineageId && history.UnrecordedOf(member.Volume) is { } unrecorded)
+        {
+            warnings.Add($"snapshot {unrecorded.Id[..8]} is newer than this cluster's last backup, as after a return "
+                + "to a disk image, or beside a clone");
+            copy = copy with { StoredDataId = member.Id }; // a new lineage, whose snapshots supersede no others
+            changes.Volumes.Put(copy);
+        }
         if (lineageId != copy.LineageId)
             warnings.Add(ReplacedWarning(member));
         var isDump = SnapshotNames.KindOf(run) == SnapshotNames.Dump;

@@ -16,6 +16,10 @@ internal sealed class RestoreAmbiguity(StateSnapshot state, BackupRun run, Snaps
             throw StorageException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
                 + $"{WhyInvalid(suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, "
                 + $"or {chosenOption}");
+        if (history.UnrecordedOf(run.Source)?.Id == chosen.Id && history.LastRecordedOf(run.Source) is { } recorded)
+            throw StorageException.Conflict("this cluster did not record the newest snapshot, as after a return to a "
+                + $"disk image, or beside a clone. Add {chosenOption}, or --snapshot {recorded.Id[..8]} for its own "
+                + $"last backup of {TimeOf(recorded)}");
         if (SnapshotOfDivergedAncestor(chosen) is { } diverged)
             throw StorageException.Conflict("the original of a restored cluster has continued its backups. Add "
                 + $"--snapshot {diverged.Id[..8]} for the original's data of {TimeOf(diverged)}, or {chosenOption}");

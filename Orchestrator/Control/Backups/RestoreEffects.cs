@@ -53,6 +53,12 @@ public static class RestoreEffects
                 yield return versionSkewWarning;
     }
 
+    /// <summary>Whether the load of a dump may change data of which the restore keeps no copy: it runs in place, or its
+    /// task has other data, such as a tablespace.</summary>
+    internal static bool OverwritesData(StateSnapshot state, BackupRun run) => !run.LoadsIntoNewVolume
+        || (run.CopiesFiles && BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume).Any(copy =>
+            LoadReadiness.WriterOf(state, copy) is { } writer && OtherDataOf(state, writer, copy).Any()));
+
     /// <summary>The task's other mounts that a load may change, and of which a restore makes no copy.</summary>
     internal static IEnumerable<Mount> OtherDataOf(StateSnapshot state, ServiceTask task, Volume copy) =>
         WritableMounts.Of(state.SpecOf(task).Template).Where(mount => MountSources.IsData(mount.Source))
@@ -67,7 +73,7 @@ public static class RestoreEffects
         if (run.CopiesFiles && LoadReadiness.WriterOf(state, old) is { } writer)
             foreach (var mount in OtherDataOf(state, writer, old))
                 yield return $"the restore has no copy of {mount.Source}, so a failure does not undo what the load "
-                    + "writes there";
+                    + "writes there. If the volume has a dump command, the present data is dumped first";
         if (LoadReadiness.WriterOf(state, old) is { } loadingTask && UsesHostNetwork(state.SpecOf(loadingTask), target))
             yield return $"task {state.NameOf(loadingTask)} may listen on the address of node "
                 + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";

@@ -116,9 +116,9 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         if (NeedsDumpForAllReplicas(backupName))
             return new ReplicaRestorePlanner(state, ns, target, backupName, options).Place(run);
         var restoresFiles = run.Settings.Command.IsEmpty;
-        if (restoresFiles && _targetCopies is [var copy] && !IsLost(copy) && state.Standalones.Values.FirstOrDefault(
-                item => item.NodeId == copy.NodeId && item.Volumes.Contains(copy.EngineName)) is { } container)
-            throw StorageException.Conflict($"container {container.Name} uses volume {target}, and would keep the "
+        if (restoresFiles && _targetCopies is [var copy] && !IsLost(copy)
+            && _users.StandaloneUserOf(copy) is { } container)
+            throw StorageException.Conflict($"container {container} uses volume {target}, and would keep the "
                 + "earlier data: remove that container first");
         return restoresFiles ? run with { NodeId = ChooseNode().Id } : PlaceDump(run);
     }

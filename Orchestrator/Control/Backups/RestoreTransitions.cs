@@ -110,7 +110,8 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         var commands = string.Join(" && ", members.Select(UndoCommandOf).OfType<string>());
         var note = $"to return to the earlier data, scale the service to 0, and run {commands}";
         return changes.ReleaseAndEnter(BackupPhase.Succeeded,
-            members.Select(member => commands.Length == 0 ? member : member with { Note = note }));
+            members.Select(member => // a safety dump's note names the only complete way back
+                commands.Length == 0 || member.Note.Length > 0 ? member : member with { Note = note }));
     }
 
     private string? UndoCommandOf(BackupRun member)

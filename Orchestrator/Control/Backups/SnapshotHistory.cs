@@ -14,6 +14,7 @@ public sealed class SnapshotHistory
     private readonly Dictionary<string, SnapshotAcceptance> _acceptances = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Volume, string? Group), ResticSnapshot> _byGroup = [];
     private readonly HashSet<string> _failedIds = [];
+    private readonly Dictionary<string, BackupRun[]> _finishedRuns = new(StringComparer.Ordinal);
 
     public SnapshotHistory(StateSnapshot state, string ns, IEnumerable<VolumeSnapshots> listings)
     {
@@ -24,6 +25,7 @@ public sealed class SnapshotHistory
             var (volume, snapshots) = (listing.Volume, listing.Result.Snapshots);
             _listings[volume] = listing;
             _acceptances[volume] = new SnapshotAcceptance(state, catalog, ns, volume, snapshots);
+            _finishedRuns[volume] = [.. catalog.Runs[BackupPolicy.KeyOf(ns, volume)].Where(run => run.IsFinished)];
             var failures = catalog.BackupsOf(ns, volume).Where(run => run.Phase == BackupPhase.Failed).ToArray();
             foreach (var snapshot in snapshots)
             {
@@ -87,6 +89,23 @@ public sealed class SnapshotHistory
             (name == volume ? snapshot : SiblingSnapshotOf(snapshot, name)) is { } match
             && _acceptances[name].IsEmptied(match)),
     ];
+
+    /// <summary>Finds a valid snapshot with this cluster's ID that none of its backups took. The cluster has then
+    /// returned to an older disk image, or a clone of it uses the repository.</summary>
+    /// <returns>null also if the recorded runs cannot tell: a failed backup may have saved a snapshot</returns>
+    public ResticSnapshot? UnrecordedOf(string volume)
+    {
+        var runs = _finishedRuns.GetValueOrDefault(volume, []);
+        if (runs.LastOrDefault() is not { IsRestore: false, Phase: BackupPhase.Succeeded } last)
+            return null;
+        return SnapshotsOf(volume).SkipWhile(snapshot => !SnapshotNames.BelongsTo(snapshot, last))
+            .LastOrDefault(snapshot => IsOwn(snapshot) && DefectOf(volume, snapshot) is null
+                && !runs.Any(run => SnapshotNames.BelongsTo(snapshot, run)));
+    }
+
+    /// <summary>The snapshot of the last backup that the cluster has recorded.</summary>
+    public ResticSnapshot? LastRecordedOf(string volume) => SnapshotsOf(volume).LastOrDefault(
+        snapshot => _finishedRuns[volume].Any(run => !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run)));
 
     /// <summary>The newest valid snapshot, or null. <c>RankOf</c> puts this cluster's snapshots above those of the
     /// clusters that it was restored from, and those above the snapshots of unrelated clusters.</summary>

@@ -14,6 +14,9 @@ public sealed class StepCall(BackupRepository repository, ResticStreamRequest re
     /// <summary>Set only for the safety dump before a restore, which may fail because the data is damaged.</summary>
     public BackupSettings? SafetyDumpSettings { get; init; }
 
+    /// <summary>The safety dump's command has failed, as opposed to its repository.</summary>
+    public bool HasCommandFailed { get; set; }
+
     public ResticResult Result { get; set; } = new();
 }
 
@@ -77,17 +80,27 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         _ => throw new UnreachableException(),
     };
 
-    /// <summary>Backs up or restores the data. A dump that is restored in place overwrites the current data, so a
-    /// safety dump saves that data first.</summary>
+    /// <summary>Backs up or restores the data. If a dump overwrites data of which no copy stays, a safety dump
+    /// saves that data first.</summary>
     private IEnumerable<StepCall> Transfer()
     {
         var operation = TransferOperation;
         var copy = run.IsCluster ? null : Copy;
         var call = new StepCall(run.Settings.Repository, TransferRequest(operation, copy));
-        var safetyDump =
-            operation == ResticOperation.RestoreStream && !run.LoadsIntoNewVolume ? SafetyDumpCall(copy!) : null;
+        var safetyDump = operation == ResticOperation.RestoreStream && RestoreEffects.OverwritesData(state, run)
+            ? SafetyDumpCall(copy!)
+            : null;
         if (safetyDump is not null)
             yield return safetyDump;
+        if (safetyDump is { HasCommandFailed: false, Result.Error.Length: > 0 })
+        {
+            Result = safetyDump.Result with
+            {
+                Error = "nothing was loaded, because the present data could not be saved first. Repair the "
+                    + $"repository, or remove the backup policy to restore without that: {safetyDump.Result.Error}",
+            };
+            yield break;
+        }
         yield return call;
         Result = safetyDump is null ? call.Result : WithUndoHint(call.Result, safetyDump.Result);
     }
@@ -100,6 +113,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
             Tags = run.IsRestore ? [] : SnapshotNames.TagsOf(run, state.Cluster!, copy, _groupRuns),
             Snapshot = run.IsRestore ? run.Snapshot : run.Parent, // for a backup, this is restic's --parent
             FileName = SnapshotNames.FileOf(run),
+            KeepsFreeSpace = run.LoadsIntoNewVolume,
             Volume = copy is null || run.Replica is not null ? null : VolumeReference.To(copy),
         };
         if (operation == ResticOperation.BackUpStopped) // the precopy phase read the files while tasks could write

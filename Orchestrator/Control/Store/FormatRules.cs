@@ -93,7 +93,7 @@ public static class FormatRules
     {
         { CopiesFiles: true } or { UsesTemporaryService: true } or { FailedIn: not null } => V18,
         { Removed.IsEmpty: false } or { Note.Length: > 0 } or { IsCancelled: true } => V18,
-        { RepositoryLostAt: not null } => V18,
+        { IsRepositoryLost: true } => V18,
         { Replica: not null } or { LoadsIntoNewVolume: true } => V17, // database dumps
         { Settings: { DumpsOneReplica: true } or { RestoreCommand.IsEmpty: false } } => V17,
         { Group.Length: > 0 } or { SkipsSiblingVolumes: true } => V17, // consistency groups

@@ -42,4 +42,9 @@ public sealed class VolumeUsers(StateSnapshot state)
                 Id = default, ServiceId = service.Id, Revision = service.TemplateRevision, Slot = slot,
             })
             : [];
+
+    /// <returns>the name or ID of a standalone container that mounts the copy; null if there is none</returns>
+    public string? StandaloneUserOf(Volume copy) => state.AllNamespaces.Standalones.Values
+        .Where(container => container.NodeId == copy.NodeId && container.Volumes.Contains(copy.EngineName))
+        .Select(container => container.Name.Length > 0 ? container.Name : container.ContainerId).FirstOrDefault();
 }

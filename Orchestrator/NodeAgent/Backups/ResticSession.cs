@@ -176,9 +176,14 @@ internal sealed class ResticSession(
     private async Task SendOutputAsync(Stream source, CancellationToken ct)
     {
         var buffer = new byte[ResticStreamRequest.MaxDataBytes];
+        var watched = request is { KeepsFreeSpace: true, Volume: { } volume }
+            ? await Volumes.LocateVolumeAsync(volume, ct)
+            : null;
         int count;
         while ((count = await source.ReadAsync(buffer, ct)) > 0)
         {
+            if (watched is not null && ResticProcess.IsAlmostFull(watched))
+                throw new ResticException("the disk is almost full: free some space, or choose another node");
             _progress.Steps = _progress.BytesDone += count;
             _progress.IsBlocked = true;
             await SendAsync(new ResticReport { Data = buffer.AsMemory(0, count), BytesDone = _progress.BytesDone }, ct);

@@ -16,10 +16,21 @@ internal static class BackupProgress
     {
         foreach (var warning in started.Warnings)
             cli.Error.WriteLine($"Warning: {warning}.");
-        if (!cli.IsOn("--detach"))
+        if (cli.IsOn("--detach"))
+        {
+            cli.Out.WriteLine(volume.Length > 0 ? volume : "cluster");
+            return ExitCode.Ok;
+        }
+        try
+        {
             return await WaitAsync(cli, volume, started, ct);
-        cli.Out.WriteLine(volume.Length > 0 ? volume : "cluster");
-        return ExitCode.Ok;
+        }
+        catch (OperationCanceledException) when (ct.IsCancellationRequested && started.Runs is [var run, ..])
+        {
+            cli.Error.WriteLine($"The {run.Operation} continues. To cancel it: swarmnet volume backup --cancel "
+                + (volume.Length > 0 ? ShellWords.Quote(volume) : "--cluster"));
+            throw;
+        }
     }
 
     public static async Task<int> WaitAsync(

@@ -64,7 +64,8 @@ internal static class ClusterRestoreCommand
         if (result.ForkedAt is { } restoredAt)
             error.WriteLine(FormattableString.Invariant(
                 $"Warning: this backup is from a cluster that was itself restored at {restoredAt.UtcDateTime:u}. ")
-                + "If that was a rehearsal, run swarmnet leave --force, and restore a backup of the original. "
+                + "If that was a rehearsal, run swarmnet leave --force, and restore a backup of the original: "
+                + "restic snapshots --host swarmnet-cluster lists its backups without a tag cluster=restored-ID. "
                 + "Workers that this state lacks keep their tasks for one hour.");
         error.WriteLine("Workers that know this host's address reconnect; the others must leave and join again.");
         if (result.FormerManagers > 0)

@@ -71,10 +71,9 @@ public sealed class MoveGroup
         // After a cluster restore, a node that has not reported yet may have newer data, which the move would replace.
         if (new PendingReports(_state, _now).ReasonToWait(copy.Name, failsOver: false) is { } pending)
             return pending;
-        if (_state.Standalones.Values.FirstOrDefault(
-                item => item.NodeId == copy.NodeId && item.Volumes.Contains(copy.EngineName)) is { } container)
-            return $"container {(container.Name.Length > 0 ? container.Name : container.ContainerId)} uses volume "
-                + $"{copy.DisplayName}, and cannot follow it: remove that container first";
+        if (_users.StandaloneUserOf(copy) is { } container)
+            return $"container {container} uses volume {copy.DisplayName}, and cannot follow it: remove that container "
+                + "first";
         return null;
     }
 

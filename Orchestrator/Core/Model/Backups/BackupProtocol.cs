@@ -66,6 +66,9 @@ public sealed record ResticStreamRequest : StreamRequest
 
     /// <summary>Lets the wipe check (<see cref="HadDataAt"/>) detect an emptied single-file database.</summary>
     [Key(16)] public long MinFileBytes { get; init; }
+
+    /// <summary>A dump is loaded into a new copy, so the load can fail safely before it fills the disk.</summary>
+    [Key(17)] public bool KeepsFreeSpace { get; init; }
 }
 
 public enum ResticOperation

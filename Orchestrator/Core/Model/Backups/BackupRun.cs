@@ -97,9 +97,9 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(34)] public bool IsCancelled { get; init; }
 
-    /// <summary>When a backup missed the repository of its predecessors, and created a new one. Later backups inherit
-    /// it, until the old repository is back or a user accepts the new one.</summary>
-    [Key(35)] public DateTimeOffset? RepositoryLostAt { get; init; }
+    /// <summary>A backup missed the repository of its predecessors, and created a new one. Later backups inherit
+    /// this, until the old repository is back or a user accepts the new one.</summary>
+    [Key(35)] public bool IsRepositoryLost { get; init; }
 
     /// <summary>Only the first run of a consistency group prepares and prunes the repository.</summary>
     public bool IsFirstInGroup => Group.Length == 0 || Group == Id;

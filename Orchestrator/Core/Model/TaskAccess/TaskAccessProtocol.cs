@@ -30,6 +30,10 @@ public sealed record ExecStreamRequest : StreamRequest
 
     /// <summary>Empty for the main container. Others need an agent with <see cref="AgentCapabilities.Pods"/>.</summary>
     [Key(9)] public string Container { get; init; } = "";
+
+    /// <summary>The command only reads, so an interruption may let a script continue. Its children are killed first,
+    /// because PostgreSQL as PID 1 restarts if it inherits one. Agents before version 0.5 ignore this.</summary>
+    [Key(10)] public bool KillsChildrenFirst { get; init; }
 }
 
 /// <summary>Transfers a tar archive from or to a task.</summary>

@@ -21,6 +21,20 @@ public static class DatabaseImages
             ? TimeSpan.FromMinutes(2)
             : null;
 
+    /// <summary>A database that is killed during its first import, or its crash recovery, may start again with part of
+    /// the data. Without a stated start period, its health check therefore gets a long one.</summary>
+    public static HealthCheck? WithStartPeriod(ContainerSpec container) =>
+        container is { Health: { StartPeriod.Ticks: 0 } check, Mounts.IsEmpty: false } && RunsServer(container)
+            ? check with
+            {
+                StartPeriod = TimeSpan.FromMinutes(30),
+                StartInterval = check.StartInterval > TimeSpan.Zero ? check.StartInterval : ShortOf(check.Interval),
+            }
+            : container.Health;
+
+    /// <summary>The engine's default for the start period is 5 s, which must not delay a more frequent check.</summary>
+    private static TimeSpan ShortOf(TimeSpan interval) => interval < TimeSpan.FromSeconds(5) ? interval : TimeSpan.Zero;
+
     /// <summary>False if the image runs one of its tools instead, such as a loop of dumps.</summary>
     public static bool RunsServer(ContainerSpec container) =>
         IsDatabase(container) && StartsServer([.. container.Command, .. container.Args]);
@@ -33,17 +47,22 @@ public static class DatabaseImages
     /// <returns>null unless the container runs a server that writes to a mount at its data directory</returns>
     public static Mount? DataMountOf(ContainerSpec container) => container.Mounts.IsEmpty || !RunsServer(container)
         ? null
-        : WritableMounts.Of(container).FirstOrDefault(mount => IsDataDirectory(mount.Target));
+        : WritableMounts.Of(container).FirstOrDefault(mount =>
+            IsDataDirectory(mount.Target) || container.Env.Any(entry => IsPgData(entry, mount.Target)));
 
     /// <summary>Where the official images keep files that two servers would corrupt.</summary>
     private static bool IsDataDirectory(string path) =>
-        path.TrimEnd('/') is "/var/lib/postgresql" or "/var/lib/postgresql/data" or "/var/lib/mysql" or "/data/db";
+        path.TrimEnd('/') is "/var/lib/postgresql" or "/var/lib/postgresql/data" or "/var/lib/mysql" or "/data/db"
+            or "/var/lib/postgresql/18/docker" or "/bitnami/postgresql" or "/home/postgres/pgdata"
+            or "/home/postgres/pgdata/data";
 
-    /// <summary>Whether a mount's names suggest a write-ahead log or a tablespace.</summary>
+    private static bool IsPgData(string variable, string target) =>
+        $"{variable}/".StartsWith($"PGDATA={target.TrimEnd('/')}/", StringComparison.Ordinal);
+
+    /// <summary>Whether a mount's names suggest a write-ahead log, its archive or a tablespace.</summary>
     public static bool MayBeLog(Mount mount) => $"{mount.Source}/{mount.Target}".Split('/', '_', '-', '.')
         .Any(word => word is "wal" or "waldir" or "pgwal" or "xlog" or "redo" or "journal" or "tablespace"
-            or "tablespaces" or "tblspc")
-        && !mount.Target.Contains("archive", StringComparison.Ordinal);
+            or "tablespaces" or "tblspc" or "walarchive" or "archive");
 
     private static string NameOf(ContainerSpec container) => // a namespace's own build has a prefix, and __ for /
         EngineNames.DisplayName(container.Image.Split('/')[^1].Split(':', '@')[0]).Split("__")[^1];

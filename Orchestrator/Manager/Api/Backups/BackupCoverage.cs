@@ -1,5 +1,6 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Backups;
@@ -29,6 +30,12 @@ internal static class BackupCoverage
         const string DataLoss = "the data is lost with its node or disk";
         const string S3Flags = "--repository s3:https://HOST/BUCKET --password-secret NAME --access-key-secret NAME "
             + "--secret-key-secret NAME";
+        var paths = state.Services.Values.SelectMany(service => HostPathPins.Of(state, service.Spec)?.Paths ?? [])
+            .Where(path => path.IsWritable).Select(path => path.Source).Distinct().Take(MaxNames).ToList();
+        if (paths.Count > 0)
+            yield return new(Severity.Warn, BackupProblems.Check,
+                $"backups do not cover the bind mounts {string.Join(", ", paths)}", DataLoss,
+                "keep the data in a named volume with a backup policy, or back these paths up in another way");
         if (withoutPolicy.Count > 0)
             yield return Warn(catalog, withoutPolicy, "no backup", DataLoss, $"{S3Flags} --schedule @daily ");
         if (neverBackedUp.Count > 0)

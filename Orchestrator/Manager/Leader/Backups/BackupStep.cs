@@ -47,6 +47,7 @@ internal sealed class BackupStep(
         }
         catch (StorageException e) when (call.SafetyDumpSettings is not null)
         {
+            call.HasCommandFailed = true;
             return new ResticResult { Error = e.Message }; // the restore proceeds without that dump
         }
 

@@ -73,7 +73,9 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
     }
 
     private Task<NodeStream> OpenAsync(bool hasInput, CancellationToken ct) => streams.OpenAsync(
-        task.NodeId!.Value, new ExecStreamRequest { TaskId = task.Id, Command = command, Stdin = hasInput }, ct);
+        task.NodeId!.Value,
+        new ExecStreamRequest { TaskId = task.Id, Command = command, Stdin = hasInput, KillsChildrenFirst = !hasInput },
+        ct);
 
     /// <returns>the number of bytes of standard output</returns>
     private async Task<long> ReadAsync(TaskChannel channel, ResticExchange.Sink output, CancellationToken ct)

@@ -56,7 +56,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
             if (await FindProcessAsync(CancellationToken.None) is { } process)
-                await process.StopAsync(time);
+                await (request.KillsChildrenFirst ? process.KillChildrenFirstAsync(time) : process.StopAsync(time));
             throw;
         }
     }

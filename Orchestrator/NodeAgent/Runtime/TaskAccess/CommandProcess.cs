@@ -24,7 +24,7 @@ internal sealed class CommandProcess(ProcEntry leader)
 
     /// <summary>
     /// Kills the leaves of the process tree first, so that each parent reaps its children and PID 1 inherits none.
-    /// A script may then run its next command, which is acceptable for a probe but not for a client's command.
+    /// A script may then run its next command, which is acceptable only for a probe or a dump.
     /// </summary>
     public async Task KillChildrenFirstAsync(TimeProvider time)
     {
