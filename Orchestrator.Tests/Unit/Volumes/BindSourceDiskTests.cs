@@ -5,13 +5,14 @@ namespace Orchestrator.Tests.Unit.Volumes;
 
 internal sealed class BindSourceDiskTests
 {
-    [TestCase(""), TestCase("/db")]
-    public async Task A_source_without_its_disk_waits_until_it_has_a_file(string folder)
+    [TestCase("disk", ""), TestCase("disk", "/db"), TestCase("link", ""), TestCase("link", "/db")]
+    public async Task A_source_without_its_disk_waits_until_it_has_a_file(string name, string folder)
     {
         var root = Directory.CreateTempSubdirectory().FullName;
         var (disk, isMounted) = (Directory.CreateDirectory($"{root}/disk").FullName, true);
         var disks = new BindSourceDisks($"{root}/records", () => isMounted ? ["/", disk] : ["/"]);
-        var container = new ContainerSpec { Image = "db", Mounts = [new() { Source = disk + folder, Target = "/data" }] };
+        Directory.CreateSymbolicLink($"{root}/link", "disk");
+        var container = new ContainerSpec { Image = "db", Mounts = [new() { Source = $"{root}/{name}{folder}", Target = "/data" }] };
         try
         {
             await disks.RequireMountedAsync(container, default);

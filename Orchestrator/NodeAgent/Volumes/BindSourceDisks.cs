@@ -30,7 +30,8 @@ internal sealed class BindSourceDisks(string directory, Func<IEnumerable<string>
             if (known != "/" && !mounted.Contains(known) && !HostPaths.HasContent(source))
                 throw new RuntimeException(RuntimeFailure.Pending, $"{source} is empty, because its disk is not "
                     + $"mounted at {known}: mount it. To start without that disk, create any file in {source}");
-            var present = mounted.Where(point => $"{source}/".StartsWith($"{point}/", StringComparison.Ordinal))
+            var resolved = WithoutLinks(source);
+            var present = mounted.Where(point => $"{resolved}/".StartsWith($"{point}/", StringComparison.Ordinal))
                 .MaxBy(point => point.Length) ?? "/";
             if (present == known)
                 return;
@@ -41,5 +42,15 @@ internal sealed class BindSourceDisks(string directory, Func<IEnumerable<string>
         {
             // A full or failing agent directory must not keep a task from starting.
         }
+    }
+
+    private static string WithoutLinks(string path)
+    {
+        if (Path.GetDirectoryName(path) is not { } parent)
+            return path;
+        var entry = new FileInfo(Path.Join(WithoutLinks(parent), Path.GetFileName(path)));
+        return entry.LinkTarget is null
+            ? entry.FullName
+            : WithoutLinks(entry.ResolveLinkTarget(returnFinalTarget: true)!.FullName);
     }
 }

@@ -6,8 +6,10 @@ namespace Orchestrator.NodeAgent.Volumes;
 /// <summary>Inspects the sources of bind mounts on this host, for a <see cref="PathStreamRequest"/>.</summary>
 internal static class HostPaths
 {
-    public static PathReport Examine(IEnumerable<string> paths) =>
-        new() { HasAll = paths.All(HasContent), OnLocalDisk = paths.All(IsOnLocalDisk) };
+    public static PathReport Examine(IEnumerable<string> paths) => new()
+    {
+        HasAll = paths.All(HasContent), OnLocalDisk = paths.All(IsOnLocalDisk), HasMissing = !paths.All(Path.Exists),
+    };
 
     private static bool IsOnLocalDisk(string path)
     {

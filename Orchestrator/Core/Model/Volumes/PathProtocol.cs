@@ -19,4 +19,7 @@ public sealed record PathReport
 
     /// <summary>No path is a socket or a device, or lies on a shared file system such as NFS.</summary>
     [Key(1)] public bool OnLocalDisk { get; init; }
+
+    /// <summary>A path does not exist. Always false before version 0.5.</summary>
+    [Key(2)] public bool HasMissing { get; init; }
 }

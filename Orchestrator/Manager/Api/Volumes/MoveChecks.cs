@@ -1,8 +1,7 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Control.Volumes.Moves;
-using Orchestrator.Manager.Api.Volumes.Paths;
+using Orchestrator.Manager.Leader.Volumes;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
@@ -13,22 +12,10 @@ internal static class MoveChecks
     /// <exception cref="ApiException">the target lacks files that the tasks read</exception>
     public static async Task<List<string>> CheckAsync(ManagerContext manager, VolumeMove move, CancellationToken ct)
     {
-        var state = manager.State;
-        var copies = state.VolumesOn(move.Source).Where(copy => copy.IsActive && move.Volumes.Contains(copy.Name));
-        var binds = new MoveGroup(state, copies, manager.Time.GetUtcNow()).Services
-            .SelectMany(service => service.Spec.Template.AllMounts()).Where(mount => mount.Type == MountType.Bind)
-            .ToLookup(mount => mount.Source);
-        var warnings = WarningsOf(state, move).ToList();
-        var (paths, target) = (binds.Select(mounts => mounts.Key), move.Target!.Value);
-        foreach (var path in await PathSearch.OnlyOnFirstAsync(manager, paths, move.Source, target, ct))
-        {
-            var problem = $"its tasks also mount {path}, which is missing or empty on node {move.TargetName}";
-            // A folder that the tasks write to, as for logs, may be meant to start empty.
-            if (binds[path].All(mount => mount.ReadOnly))
-                throw ApiException.Conflict($"cannot move the volume: {problem}: copy it there first");
-            warnings.Add(problem);
-        }
-        return warnings;
+        var binds = await new MovedBindMounts(manager.Streams, manager.Time).FindProblemsAsync(manager.State, move, ct);
+        if (binds.Find(problem => problem.PreventsMove) is { } obstacle)
+            throw ApiException.Conflict($"cannot move the volume: {obstacle.Text}");
+        return [.. WarningsOf(manager.State, move), .. binds.Select(problem => problem.Text)];
     }
 
     private static IEnumerable<string> WarningsOf(StateSnapshot state, VolumeMove move)

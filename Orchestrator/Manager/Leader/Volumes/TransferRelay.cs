@@ -5,7 +5,12 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Leader.Volumes;
 
-internal sealed record TransferEnd(NodeId Node, string Hostname, VolumeTransferStreamRequest Request);
+internal sealed record TransferEnd(NodeId Node, string Hostname, VolumeTransferStreamRequest Request)
+{
+    /// <summary>Runs for the target before the transfer, and returns why the tasks must not move, or null.</summary>
+    public Func<CancellationToken, Task<string?>> FindObstacleAsync { get; init; } =
+        static _ => Task.FromResult<string?>(null);
+}
 
 /// <summary>
 /// Relays one attempt to copy volumes between two nodes through the leader. The steps are: measure the volumes, start
@@ -53,6 +58,11 @@ internal sealed class TransferRelay : IAsyncDisposable
     {
         await CatchErrorsAsync(source, async () =>
         {
+            if (await target.FindObstacleAsync(_lifetime.Token) is { } obstacle)
+            {
+                await FailAsync(target, obstacle, isFatal: true);
+                return;
+            }
             await using var sender = await streams.OpenAsync(source.Node, source.Request, _lifetime.Token);
             await CatchErrorsAsync(target, async () =>
             {

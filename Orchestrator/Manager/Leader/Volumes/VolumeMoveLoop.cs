@@ -130,8 +130,14 @@ internal sealed class VolumeMoveLoop(
             Volumes = [.. MoveRecords.CopiesOn(state, move, move.Target).Select(VolumeReference.To)],
             Images = [.. services.SelectMany(service => ImagesToPrefetch(state, service)).Distinct()],
         };
-        return new(
-            streams, new(move.Source, move.SourceName, sendRequest),
-            new(move.Target!.Value, move.TargetName, receiveRequest), clock, _transferProgressed.Set);
+        var target = new TransferEnd(move.Target!.Value, move.TargetName, receiveRequest)
+        {
+            FindObstacleAsync = FindObstacleAsync,
+        };
+        return new(streams, new(move.Source, move.SourceName, sendRequest), target, clock, _transferProgressed.Set);
+
+        async Task<string?> FindObstacleAsync(CancellationToken ct) =>
+            (await new MovedBindMounts(streams, clock).FindProblemsAsync(state, move, ct))
+            .Find(problem => problem.PreventsMove)?.Text;
     }
 }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Orchestrator.Contracts;
-using Orchestrator.Core.Serialization;
-using Orchestrator.Manager.Leader;
+using Orchestrator.Manager.Leader.Volumes;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
@@ -25,7 +24,7 @@ internal static class PathSearch
             new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = ct },
             async (node, _) =>
             {
-                if (await QueryAsync(manager.Streams, node.Id, request, lifetime.Token) is { } report)
+                if (await NodePaths.QueryAsync(manager.Streams, node.Id, request, lifetime.Token) is { } report)
                     reports.Enqueue((node.Description.Hostname, report));
             });
         var nodesByHasAll = reports.OrderBy(reply => reply.Node, StringComparer.Ordinal)
@@ -36,38 +35,5 @@ internal static class PathSearch
             IsComplete = reports.Count == manager.State.Nodes.Count,
             OnLocalDisk = !reports.IsEmpty && reports.All(reply => reply.Report.OnLocalDisk),
         };
-    }
-
-    /// <returns>the paths that have content on the first node, but not on the second. Omits unknown ones</returns>
-    public static async Task<List<string>> OnlyOnFirstAsync(
-        ManagerContext manager, IEnumerable<string> paths, NodeId first, NodeId second, CancellationToken ct)
-    {
-        using var timeout = new CancellationTokenSource(TotalTimeout, manager.Time);
-        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        List<string> found = [];
-        foreach (var path in paths)
-        {
-            var request = new PathStreamRequest { Paths = [path] };
-            if (await QueryAsync(manager.Streams, second, request, lifetime.Token) is { HasAll: false }
-                && await QueryAsync(manager.Streams, first, request, lifetime.Token) is { HasAll: true })
-                found.Add(path);
-        }
-        return found;
-    }
-
-    private static async Task<PathReport?> QueryAsync(
-        INodeStreams streams, NodeId node, PathStreamRequest request, CancellationToken ct)
-    {
-        try
-        {
-            await using var stream = await streams.OpenAsync(node, request, ct);
-            await stream.CompleteWritesAsync(ct);
-            return await FrameStream.ReadFrameAsync<PathReport>(stream, PathReport.MaxBytes, ct);
-        }
-        catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
-            or OperationCanceledException)
-        {
-            return null;
-        }
     }
 }
