@@ -17,6 +17,7 @@ internal sealed class SecondServerTests : RouteFixture
     [TestCase($"service create -d --no-resolve-image --name two {Data} --entrypoint docker-entrypoint.sh postgres:17 postgres")]
     [TestCase("service update -d --autoscale min=1,max=2,cpu=50% --reserve-cpu 0.1 db")]
     [TestCase("service scale -d db=2")]
+    [TestCase("service create -d --no-resolve-image --name two --replicas 9 --mount source=data2,target=/pg -e PGDATA=/pg/x postgres:17")]
     public async Task A_second_server_is_refused(string command) =>
         Assert.That(await RefusalAsync(command, ExitCode.Conflict), Does.Contain("two database servers on volume data"));
 

@@ -18,7 +18,7 @@ public static class SecondServers
                 continue;
             var old = state.Service(next.Id)?.Spec;
             var isNew = old is null || DataOf(old) != data;
-            if (MayDoubleUp(next.Spec) && (isNew ? HasData(state, next, data) : !MayDoubleUp(old!)))
+            if (MayDoubleUp(next.Spec) && (isNew ? MustShareFiles(state, next, data) : !MayDoubleUp(old!)))
                 return $"{AutoscaleOptions.MaxConcurrency(next.Spec)} replicas of {next.Spec.Name} would run two "
                     + $"database servers on {data.Text}, which corrupts it: keep one replica";
             if (isNew && OtherServer(state, changes, next, data) is { } other)
@@ -31,9 +31,13 @@ public static class SecondServers
     private static bool MayDoubleUp(ServiceSpec spec) => spec.Mode.Kind == ModeKind.Replicated
         && AutoscaleOptions.MaxConcurrency(spec) > 1 && spec.Template.Placement?.MaxReplicasPerNode != 1;
 
-    private static bool HasData(StateSnapshot state, Service service, DataDirectory data) =>
-        state.Service(service.Id) is not null
-        || CurrentCopies.Of(state, data.Source).Length == 1;
+    /// <summary>A new service's replicas may each start with their own node's volume, if there are enough.</summary>
+    private static bool MustShareFiles(StateSnapshot state, Service service, DataDirectory data)
+    {
+        var nodes = state.Nodes.Values.Count(node => node.IsSchedulable && NodeEligibility.Allows(node, service.Spec));
+        return state.Service(service.Id) is not null || CurrentCopies.Of(state, data.Source).Length == 1
+            || (nodes > 0 && (ulong)nodes < AutoscaleOptions.MaxConcurrency(service.Spec));
+    }
 
     private static Service? OtherServer(
         StateSnapshot state, ImmutableArray<Change> changes, Service next, DataDirectory data)

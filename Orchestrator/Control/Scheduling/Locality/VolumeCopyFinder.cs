@@ -10,11 +10,9 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
 {
     private VolumeSharing Sharing => field ??= new(state);
 
-    private ILookup<string, Node> NodesByDockerVolume => field ??= (
-        from node in state.Nodes.Values
-        from volume in node.Description.Volumes?.Volumes ?? []
-        where volume.IsLocal
-        select (volume.Name, Node: node)).ToLookup(pair => pair.Name, pair => pair.Node, StringComparer.Ordinal);
+    private ILookup<string, Node> NodesByDockerVolume => field ??= NodesByVolume(isLocal: true);
+
+    private ILookup<string, Node> NodesByDriverVolume => field ??= NodesByVolume(isLocal: false);
 
     /// <summary>The nodes that have the task's data for one mount. If there are none, it may run anywhere.</summary>
     public VolumeLocation Locate(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
@@ -22,6 +20,10 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
         if (changeSet.OfSlot(mount.Name, state.NameOf(task)) is { } previouslyUsed)
             return LocationOfCopies(mount, [previouslyUsed]);
         var copies = changeSet.CopiesOf(mount.Name);
+        // A volume with driver options that the mount does not repeat would be created empty on any other node.
+        if (copies.Count == 0 && VolumeMounts.IsLocal(mount.Mount) && NodesByDriverVolume.Contains(mount.Name))
+            return new(
+                mount.Name, [.. NodesByDriverVolume[mount.Name].Select(node => (node.Id, node.Description.Hostname))]);
         var ignoresBoundCopy = policy != FailoverPolicy.Never && IsSharedByReplicas(task, mount);
         if (!ignoresBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
             return LocationOfCopies(mount, [bound]);
@@ -59,6 +61,12 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
     /// Uses the current replica count, which may differ from that of the task's revision.</summary>
     private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
         VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
+
+    private ILookup<string, Node> NodesByVolume(bool isLocal) => (
+        from node in state.Nodes.Values
+        from volume in node.Description.Volumes?.Volumes ?? []
+        where volume.IsLocal == isLocal
+        select (volume.Name, Node: node)).ToLookup(pair => pair.Name, pair => pair.Node, StringComparer.Ordinal);
 
     private VolumeLocation NoDataYet(VolumeMount mount) => LocationOfCopies(mount, []);
 

@@ -61,6 +61,8 @@ internal static class VolumeWarnings
             if (oldMount is null && OtherStackWriting(state, spec, name, mount) is { } stack)
                 yield return $"stack {stack} also writes to volume {EngineNames.DisplayName(name)}: give each stack "
                     + "its own volume name, or declare the volume external if they are meant to share it";
+            if (oldMount is null && MissingVolumeWarning(state, spec, name, mount) is { } missing)
+                yield return missing;
             if (oldMount is null && VolumeInventory.IsAnonymous(name))
                 yield return $"volume {name} is named like an anonymous one, so it is not bound to its node, and "
                     + "docker volume prune may delete it: copy its data to a volume with another name";
@@ -70,6 +72,22 @@ internal static class VolumeWarnings
             if (isShared && !wasShared && !ServiceOptions.VolumeFailover.Of(spec))
                 yield return SharingWarning(state, name, EngineNames.DisplayName(name));
         }
+    }
+
+    /// <summary>Docker creates a missing volume, even if the user has expected an existing one.</summary>
+    private static string? MissingVolumeWarning(StateSnapshot state, ServiceSpec spec, string name, Mount mount)
+    {
+        if (mount.Volume?.Driver is not null || CurrentCopies.Of(state, name).Length > 0
+            || state.Nodes.Values.Any(node => node.Description.Volumes?.Find(name) is not null))
+            return null;
+        var volume = EngineNames.DisplayName(name);
+        if (state.UnplacedVolumes.GetValueOrDefault(name) is { } defined)
+            return defined.Options.IsEmpty && VolumeDrivers.IsLocal(new() { Name = defined.Driver }) ? null
+                : $"tasks get an empty local volume {volume}, without the driver and options of docker volume create: "
+                    + "state those in the mount";
+        var isExternal = spec.Labels.ContainsKey(StackLabels.Namespace) && mount.Volume is { Labels.IsEmpty: true }
+            && !spec.Labels.ContainsKey(WorkloadLabels.Origin);
+        return isExternal ? $"no node has the external volume {volume}, so it is created empty" : null;
     }
 
     /// <summary>A volume with a fixed <c>name:</c> carries its stack's label, unlike an external one.</summary>

@@ -29,7 +29,7 @@ internal static class AbsolutePaths
             {
                 if (!isPinned || bind.Change.Current is not null) // existing services are never pinned
                     WarnOfUnpinned(cli, bind, locations);
-                else if (locations is { Nodes.Count: 0, IsComplete: true }) // no node has it: create it, like Compose
+                else if (bind.Mount.Type == "bind" && locations is { Nodes.Count: 0, IsComplete: true }) // as Compose
                     bind.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };
             }
         }
@@ -41,10 +41,16 @@ internal static class AbsolutePaths
         from change in changes.Services
         where change.Desired.Mode is not ({ Global: not null } or { GlobalJob: not null })
         from mount in change.Desired.Mounts()
-        where mount.Type == "bind" && !changes.ProjectPaths.ContainsKey(mount.Source!)
-        let path = MountSources.Normalize(mount.Source!)
+        let source = mount.Type == "bind" ? mount.Source : BoundDirectoryOf(mount)
+        where source is not null && !changes.ProjectPaths.ContainsKey(source)
+        let path = MountSources.Normalize(source)
         where MountSources.IsData(path) && !path.Contains("{{", StringComparison.Ordinal)
         select new BindMount(path, change, mount)).ToList();
+
+    /// <returns>the host directory of a volume with <c>o=bind</c>; otherwise null</returns>
+    private static string? BoundDirectoryOf(MountDto mount) => mount.VolumeOptions?.DriverConfig?.Options is { } options
+        ? Core.Model.VolumeDrivers.BindPathOf(new() { Options = Core.Model.StringMap.Empty.SetItems(options) })
+        : null;
 
     /// <summary>Keeps CreateMountpoint from an earlier deployment: removing it would replace the tasks.</summary>
     private static void KeepCreateOption(BindMount bind)
