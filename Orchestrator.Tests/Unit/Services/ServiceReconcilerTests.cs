@@ -416,4 +416,24 @@ public sealed class ServiceReconcilerTests
         plane.Converge();
         return plane.Now - failedAt;
     }
+
+    [Test]
+    public void The_smallest_history_limit_keeps_a_recent_kill_for_lack_of_memory()
+    {
+        var cluster = new ControlPlane();
+        cluster.AddCluster();
+        cluster.AddNode("a");
+        cluster.ChangeCluster(stored => stored with { Spec = stored.Spec with { TaskHistoryLimit = 1 } });
+        var id = cluster.AddService("web", 1);
+        cluster.Converge();
+        var killed = cluster.Running(id).Single();
+
+        cluster.Report(killed, TaskState.Failed, "task: non-zero exit (137): out of memory");
+        cluster.Converge();
+        Assert.That(cluster.State.Task(killed.Id), Is.Not.Null);
+
+        cluster.Advance(Defaults.FailureWindow);
+        cluster.Converge();
+        Assert.That(cluster.State.Task(killed.Id), Is.Null);
+    }
 }

@@ -34,8 +34,11 @@ internal static class Reaper
         var (active, past) = (newestFirst[true], newestFirst[false]);
         // Keep the newest past task, then failed ones: they are more informative than tasks that were only replaced.
         var mostUsefulFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
+        // The only evidence for the out-of-memory problem, which a small limit must not hide.
+        var lastOutOfMemory = past.FirstOrDefault(task =>
+            task.Status.Details.IsOutOfMemory && !plan.IsDue(task.Meta.UpdatedAt + Defaults.FailureWindow));
         foreach (var old in mostUsefulFirst.Skip(limit - active.Count()))
-            if (IsHistory(old) && !IsStillNeeded(plan, old, active)
+            if (IsHistory(old) && !IsStillNeeded(plan, old, active) && old != lastOutOfMemory
                 && !PeerOutages.IsLastHealthyTask(plan.State, old, slot))
                 plan.Delete(old);
     }

@@ -60,4 +60,7 @@ public static class Defaults
     public const int SubnetSize = 24;
 
     public static readonly ImmutableArray<string> AddressPools = ["10.0.0.0/8"];
+
+    /// <summary>How long a task's crash or kill counts towards a problem.</summary>
+    public static readonly TimeSpan FailureWindow = TimeSpan.FromHours(1);
 }

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Problems;
@@ -15,10 +16,18 @@ internal static class JobProblems
     {
         if (service.Job is not { } job)
             return null;
-        var finding = OfFailed(service, job) ?? OfWaiting(state, service, job, now) ?? OfReplaced(service, job)
-            ?? OfBlocking(service, job, now);
+        var finding = OfSchedule(service) ?? OfFailed(service, job) ?? OfWaiting(state, service, job, now)
+            ?? OfReplaced(service, job) ?? OfBlocking(service, job, now);
         return finding is null ? null : Problem.Of(ProblemKind.Job, service, finding) with { MayBeTransient = false };
     }
+
+    /// <summary>A schedule that was valid can fail later: an upgrade of the host may remove its time zone.</summary>
+    private static Finding? OfSchedule(Service service) =>
+        JobSchedule.TryParse(service.Spec, out _, out var problem) || problem.Length == 0
+            ? null
+            : new Finding(
+                Severity.Warn, "jobs", $"job {ServiceProblems.NameOf(service)} cannot be scheduled",
+                SanitizedText.Of(problem), "install that time zone on all managers, or give the job another one");
 
     private static Finding? OfFailed(Service service, JobStatus job)
     {

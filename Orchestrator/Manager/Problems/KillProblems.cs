@@ -20,7 +20,7 @@ internal static class KillProblems
     {
         var resources = service.Spec.Template.Resources;
         var killed = state.TasksOf(service.Id).Values.FirstOrDefault(task =>
-            OutOfMemoryAt(task) > now - ServiceProblems.FailureWindow
+            OutOfMemoryAt(task) > now - Defaults.FailureWindow
             && MemoryOf(state.SpecOf(task).Template.Resources) == MemoryOf(resources));
         if (killed is null)
             return null;
@@ -44,7 +44,7 @@ internal static class KillProblems
         var container = service.Spec.Template.Container;
         var grace = container.StopGracePeriod ?? Defaults.StopGracePeriod;
         var last = state.TasksOf(service.Id).Values.Select(LastStopOf).MaxBy(stop => stop?.At);
-        if (last is not { WasKilled: true } || now - last.At >= ServiceProblems.FailureWindow)
+        if (last is not { WasKilled: true } || now - last.At >= Defaults.FailureWindow)
             return null;
         var isKillIntended =
             grace <= TimeSpan.Zero || container.StopSignal.ToUpperInvariant() is "SIGKILL" or "KILL" or "9";

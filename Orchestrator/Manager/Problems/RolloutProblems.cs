@@ -54,7 +54,7 @@ internal static class RolloutProblems
             return null;
         var (name, arguments) = (ServiceProblems.NameOf(service), ServiceProblems.ArgumentsOf(service));
         var isAutomaticRollback = update.Reason != UpdateReason.Requested && service.PreviousRevision is null;
-        var isRecent = now - update.CompletedAt < ServiceProblems.FailureWindow;
+        var isRecent = now - update.CompletedAt < Defaults.FailureWindow;
         (string What, string Fix)? text = update.State switch
         {
             UpdateState.Paused when update.HasFailed => (

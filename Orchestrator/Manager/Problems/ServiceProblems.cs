@@ -16,9 +16,6 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     /// <summary>A new task may fail its readiness probe for this long.</summary>
     public static readonly TimeSpan ReadinessLimit = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a task's crash or kill counts towards a problem.</summary>
-    public static readonly TimeSpan FailureWindow = TimeSpan.FromHours(1);
-
     public const string Check = "services";
 
     /// <summary>Limits the scheduling diagnoses per evaluation, because each one examines every node.</summary>
@@ -169,7 +166,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     {
         var crashed = state.TasksOf(service.Id).Values.Where(task =>
             TaskExits.HasFailed(task) && Restarts.RanStably(task)
-            && task.Revision >= service.TemplateRevision && now - task.Meta.UpdatedAt < FailureWindow
+            && task.Revision >= service.TemplateRevision && now - task.Meta.UpdatedAt < Defaults.FailureWindow
             && (task.Run == 0 || service.Job!.Runs.Any(run => run.Number == task.Run && run.IsActive))); // 0: not a job
         var worst = crashed.GroupBy(task => task.SlotKey).MaxBy(slot => slot.Count())?.ToList() ?? [];
         if (worst.Count < Defaults.CrashLoopFailures)
