@@ -1,6 +1,7 @@
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 
@@ -45,9 +46,11 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
         var limits = new Dictionary<string, int>(StringComparer.Ordinal);
         bool? fitsOtherNode = null;
         foreach (var task in state.TasksOf(group.Request.Service).Values.Where(state.IsUnscheduled))
-            if (task.Run > 0 && OnlyNodeOfJob(task) is { } only
+            if (task is { Run: > 0 } or { Restart: null, PinnedNode: null } && OnlyNodeOf(task) is { } only
                 && table.Find(only.Value) is { IsUnderMemoryPressure: false })
                 limits[only.Value] = limits.GetValueOrDefault(only.Value) + 1;
+            else if (task.Restart is null && StartsRepeatedly(group) && !(fitsOtherNode ??= FitsOtherNode(group)))
+                AdmitToFullDisks(limits);
             else if (PlacedPredecessorOf(task) is { NodeId: { } node } old && MayReturn(task, old, node)
                 && (IsPinned(task, node, group) || !(fitsOtherNode ??= FitsOtherNode(group))))
                 limits[node.Value] = limits.GetValueOrDefault(node.Value) + 1;
@@ -57,8 +60,19 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
         return limits;
     }
 
-    /// <summary>A job's task has no predecessor. It may be the cleanup that a full disk needs.</summary>
-    private NodeId? OnlyNodeOfJob(ServiceTask task) => task.PinnedNode ?? VolumeMounts.Of(state, task)
+    /// <summary>The tasks of a cron job, or of a service that scales to zero, have no predecessor.</summary>
+    private static bool StartsRepeatedly(TaskGroupContext group) =>
+        ServiceOptions.Schedule.IsSet(group.Request.Spec) || ActivationOptions.ScalesToZero(group.Request.Spec);
+
+    private void AdmitToFullDisks(Dictionary<string, int> limits)
+    {
+        foreach (var candidate in table.All)
+            if (candidate is { IsDiskFull: true, IsUnderMemoryPressure: false })
+                limits[candidate.Node.Key] = limits.GetValueOrDefault(candidate.Node.Key) + 1;
+    }
+
+    /// <summary>For a task without a predecessor, such as a cleanup job, or a database that was scaled to 0.</summary>
+    private NodeId? OnlyNodeOf(ServiceTask task) => task.PinnedNode ?? VolumeMounts.Of(state, task)
         .SelectMany(mount => CurrentCopies.Of(state, mount.Name)).FirstOrDefault(copy => copy.IsBound)?.NodeId;
 
     /// <summary>An evicted task must leave its node, unless only a drain has separated it from its data.</summary>

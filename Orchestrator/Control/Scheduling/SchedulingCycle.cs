@@ -13,6 +13,8 @@ namespace Orchestrator.Control.Scheduling;
 internal sealed class SchedulingCycle(
     StateSnapshot state, CycleNetworks networks, RankingCache rankings, DateTimeOffset now, ulong seed)
 {
+    private const int MaxTasksForExactSpread = 64;
+
     /// <param name="Range">the batch's indexes among all pending tasks, and its tasks' common requirements</param>
     /// <param name="State">the per-node data that the filters and the ranking read</param>
     /// <param name="Dependencies">the services that the batch needs on its nodes; null if none</param>
@@ -97,6 +99,8 @@ internal sealed class SchedulingCycle(
         for (var index = range.From - range.SliceOffset; index < range.To; index++)
             if (NodeOfReplaced(tasks[index]) is { } node)
                 batchState.AddTerminating(node.Value);
+        foreach (var node in NodesOfSuperseded(tasks[range.From]))
+            batchState.AddTerminating(node.Value);
         return Volumes.AppliesTo(range.Request.Service, range.Request.Spec)
             ? PlaceWithVolumes(batch)
             : PlaceWithoutVolumes(batch);
@@ -331,6 +335,17 @@ internal sealed class SchedulingCycle(
         if (old is null || !old.Status.State.HoldsResources())
             return null;
         return old.Eviction is { IsGraceful: true } || old.Revision != task.Revision ? old.NodeId : null;
+    }
+
+    /// <summary>The nodes of old tasks whose replacements an earlier cycle has placed. With few replicas, counting them
+    /// could send the remaining replacements to the node of the first.</summary>
+    private IEnumerable<NodeId> NodesOfSuperseded(ServiceTask pending)
+    {
+        var tasks = state.TasksOf(pending.ServiceId);
+        if (pending.Restart is null || tasks.Count > MaxTasksForExactSpread)
+            return [];
+        return tasks.Values.Where(task => task.NodeId is not null && task.Desired <= TaskState.Complete)
+            .Select(NodeOfReplaced).OfType<NodeId>();
     }
 
     private Func<Candidate?> NodePickerFor(Batch batch) => batch.State.Request.Strategy == SchedulingStrategy.Random
