@@ -156,7 +156,8 @@ public static class JobRuns
             return job;
         if (overlap != JobOverlap.Allow)
             job = WithRunsStopped(job, plan.Now);
-        return WithNewRun(job, service.TemplateRevision, plan.Now, due);
+        var revision = DeployedVersions.FallbackOfJob(plan.State, service) ?? service.TemplateRevision;
+        return WithNewRun(job, revision, plan.Now, due);
     }
 
     private static JobRun EndIfFinished(TaskPlan plan, Service service, JobRun run)

@@ -42,7 +42,8 @@ public static class FileVersions
     private static IEnumerable<Change> UpdateService(
         StateSnapshot state, Service service, SecretOrConfig[] older, FileId next, DateTimeOffset now)
     {
-        if (!SpecReferences.FilesOf(service.Spec).Any(IsRotated) || OneShots.IsAbandoned(state, service))
+        if (!SpecReferences.FilesOf(service.Spec).Any(IsRotated) || OneShots.HasCompleted(state, service)
+            || OneShots.IsAbandoned(state, service))
             return [];
         // Rotation does not affect addresses or ports, so it needs no allocation and cannot be rejected.
         var changes = Revisions.AddNext(state, service, service with
@@ -62,6 +63,10 @@ public static class FileVersions
     /// <summary>Strips the versions, so that specs that differ only in versions compare equal.</summary>
     public static ServiceSpec WithoutVersions(ServiceSpec spec) =>
         ServiceFiles.MapReferences(spec, use => use with { Id = new FileId(use.Name) });
+
+    /// <summary>Whether the specs start the same tasks, apart from rotated secrets and configs.</summary>
+    public static bool AreSameRelease(ServiceSpec one, ServiceSpec other) =>
+        TemplateIdentity.AreSameVersion(WithoutVersions(one), WithoutVersions(other));
 
     /// <summary>Deletes the old versions that only these revisions referenced.</summary>
     public static IEnumerable<Change> Expired(StateSnapshot state, ImmutableArray<ServiceRevision> deleted) => Expired(

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
@@ -25,6 +26,8 @@ public static class StartGate
             return null;
         if (IsRestart(state, service))
             return ReasonToDelayRestart(state, service);
+        if (RunsFallback(state, service))
+            dependencies = dependencies.RemoveAll(dependency => dependency.Condition == StartCondition.Completed);
         foreach (var dependency in dependencies)
         {
             if (state.In(service.Namespace).ResolveService(dependency.Service) is not { } other)
@@ -95,8 +98,21 @@ public static class StartGate
     }
 
     private static bool IsRestart(StateSnapshot state, Service service) =>
-        !service.Spec.Mode.IsJob && state.TasksOf(service.Id).Values.Any(HasRun)
+        !service.Spec.Mode.IsJob
+        && (state.TasksOf(service.Id).Values.Any(HasRun) || StartsDeployedVersion(state, service))
         && !IsComposeJobRerun(state, service) && !OneShots.IsMigration(state, service);
+
+    /// <summary>While an update waits for a job, new tasks get the previous version. Scaling to 0 may have deleted the
+    /// tasks that show that this version has run.</summary>
+    private static bool StartsDeployedVersion(StateSnapshot state, Service service) =>
+        UpdateGate.AwaitedJobs(state, service).Any() && DeployedVersions.Of(state, service) is { } deployed
+        && state.Revision(service.Id, service.UpdateStatus!.From!.Value) is { } previous
+        && FileVersions.AreSameRelease(deployed.Spec, previous.Spec);
+
+    /// <summary>Whether all runs of a scheduled job have the version from before a failed migration.</summary>
+    private static bool RunsFallback(StateSnapshot state, Service service) =>
+        service.Job is { } job && job.Runs.All(run => !run.IsActive || run.Revision < service.TemplateRevision)
+        && DeployedVersions.FallbackOfJob(state, service) is not null;
 
     /// <summary>A running task counts even without a start time, which version 0.1 did not store.</summary>
     private static bool HasRun(ServiceTask task) =>

@@ -34,6 +34,7 @@ internal sealed class UpdateCompletion(
     private bool IsCompletionBlocked() =>
         (CanaryAnalysis.Applies(service) && update.UpdatedSlots().Count > 0) // the analysis promotes or rolls back
         || update.IsRetrying || update.NoNodeReason is not null
+        || UpdateGate.AwaitedJobs(plan.State, service).Any() // even without tasks: new ones need the old version
         || (update.Status!.Canary == 0 && plan.Active.Any(IsExcludedByUpdate));
 
     /// <summary>Whether a global service's task must leave its node only because of the new spec.</summary>

@@ -75,7 +75,10 @@ internal sealed class UpdateFailures(TaskPlan plan, Service service, UpdateConte
         if (update.Status!.State == UpdateState.RollbackStarted)
             return [update.SetStatus(
                 update.Status.WithMessage($"rollback paused {reason}") with { State = UpdateState.RollbackPaused })];
-        if (update.Policy.FailureAction == FailureAction.Rollback && !OneShots.IsMigration(plan.State, service)
+        var rollsBack = update.Policy.FailureAction == FailureAction.Rollback;
+        if (rollsBack && OneShots.IsMigration(plan.State, service))
+            reason += ". A migration is not rolled back, because its earlier version may not suit the data";
+        else if (rollsBack
             && Revisions.RollBack(plan.State, service, $"update rolled back {reason}", plan.Now) is [_, ..] changes)
             return changes;
         var paused = update.Status.WithMessage($"update paused {reason}");

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
@@ -35,6 +36,20 @@ public static class UpdateGate
         IsUpdatingTemplate(service) && ServiceOptions.DependsOn.IsSet(service.Spec)
             ? RequiredJobs(state, service).Where(job => OutcomeOf(state, job, service) != JobOutcome.Complete)
             : [];
+
+    public static bool HasFailed(StateSnapshot state, Service job) =>
+        (job.Job is { } status ? status.Newest?.Outcome : OutcomeOfTasks(state, job)) == JobOutcome.Failed;
+
+    /// <summary>Pauses the updates that wait for a job that is being removed, which would otherwise continue.</summary>
+    public static IEnumerable<Change> PauseDependentsOf(StateSnapshot state, Service job, DateTimeOffset now) =>
+        from service in state.In(job.Namespace).Services.Values
+        where service.Id != job.Id && AwaitedJobs(state, service).Any(awaited => awaited.Id == job.Id)
+        let paused = service.UpdateStatus!.WithMessage($"update paused, because {job.Spec.Name} was removed unfinished")
+        select Change.Update(service with
+        {
+            Meta = service.Meta.Touched(now),
+            UpdateStatus = paused with { State = UpdateState.Paused, HasFailed = true, Canary = 0 },
+        });
 
     /// <summary>Includes the jobs of a job, and those that hold a dependency's update, as Compose does.</summary>
     private static List<Service> RequiredJobs(StateSnapshot state, Service service)
@@ -81,16 +96,28 @@ public static class UpdateGate
     private static JobOutcome OutcomeOf(StateSnapshot state, Service service, Service dependent)
     {
         if (service.Job is not { } job)
-            return WasRolledBackFor(dependent, service) ? JobOutcome.Failed : OutcomeOfTasks(state, service);
+            return WasRolledBackFor(state, dependent, service) ? JobOutcome.Failed : OutcomeOfTasks(state, service);
         var decisiveRun = job.Runs.LastOrDefault(run => run.DueAt is null || run.Outcome == JobOutcome.Complete);
         return decisiveRun?.Outcome ?? JobOutcome.Complete;
     }
 
     /// <summary>The restored template completes, but the dependent's update needs the new one. An automatic rollback
     /// clears PreviousRevision, and also holds later updates.</summary>
-    private static bool WasRolledBackFor(Service dependent, Service job) =>
+    private static bool WasRolledBackFor(StateSnapshot state, Service dependent, Service job) =>
         job.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackCompleted } rollback
-        && (job.PreviousRevision is null || rollback.StartedAt > dependent.UpdateStatus!.StartedAt);
+        && (job.PreviousRevision is null || rollback.StartedAt > ReleaseTimeOf(state, dependent));
+
+    /// <summary>When the pending version was deployed. A later secret rotation only restarts its update.</summary>
+    private static DateTimeOffset? ReleaseTimeOf(StateSnapshot state, Service service)
+    {
+        var status = service.UpdateStatus!;
+        if (state.Revision(service.Id, status.From ?? 0) is { } running
+            && FileVersions.AreSameRelease(running.Spec, service.Spec))
+            return status.StartedAt;
+        return state.RevisionsOf(service.Id).Reverse()
+            .TakeWhile(revision => FileVersions.AreSameRelease(revision.Spec, service.Spec))
+            .LastOrDefault()?.Meta.CreatedAt ?? status.StartedAt;
+    }
 
     /// <summary>Compose files often describe a job as an ordinary service that is not restarted.</summary>
     private static JobOutcome OutcomeOfTasks(StateSnapshot state, Service service)

@@ -46,8 +46,7 @@ public static class DeploymentProgress
         if (TemplateIdentity.AreSameVersion(service.Spec, deployed))
             return true;
         return service.UpdateStatus?.State is UpdateState.Updating or UpdateState.Paused or UpdateState.Completed
-            && TemplateIdentity.AreSameVersion(
-                FileVersions.WithoutVersions(service.Spec), FileVersions.WithoutVersions(deployed));
+            && FileVersions.AreSameRelease(service.Spec, deployed);
     }
 
     /// <summary>The service no longer has the deployed spec. If it was rolled back, the deployment fails.</summary>

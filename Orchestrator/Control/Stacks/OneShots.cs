@@ -1,4 +1,5 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -42,6 +43,10 @@ public static class OneShots
     public static bool IsMigrating(StateSnapshot state, ServiceTask task) =>
         state.Service(task.ServiceId) is { } service && RunsToCompletion(service.Spec)
         && IsInProgress(state, task) && IsMigration(state, service);
+
+    /// <summary>Whether a service that is no job has done its work, so that an update would repeat it.</summary>
+    internal static bool HasCompleted(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
+        && RunsToCompletion(service.Spec) && StartGate.HasReached(state, service, StartCondition.Completed);
 
     /// <summary>Whether a rollback has left the migration behind: no service awaits it any more, or they have since
     /// returned to an earlier image. A job is left out, because a new version of a secret does not start it.</summary>

@@ -155,15 +155,17 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     private List<StackRevision> BeforeLastRotations()
     {
         var history = All.ToList();
-        while (history is [.., var before, var last] && OnlyRotatesExternalFiles(before, last))
+        while (history is [.., var before, var last] && OnlyRotatesKeptFiles(before, last))
             history.RemoveAt(history.Count - 1);
         return history;
     }
 
-    /// <summary>A rollback keeps external secrets and configs, so it has nothing to undo in such a revision.</summary>
-    private static bool OnlyRotatesExternalFiles(StackRevision before, StackRevision revision)
+    /// <summary>A rollback keeps external files and those of the gateway, so it has nothing to undo here.</summary>
+    private static bool OnlyRotatesKeptFiles(StackRevision before, StackRevision revision)
     {
-        return revision.IsExternal && HaveSameObjects(WithoutVersions(before), WithoutVersions(revision));
+        // Without a change of a service, no task mounts the rotated file: it is a certificate or a password file.
+        return revision.IsExternal && (HaveSameObjects(WithoutVersions(before), WithoutVersions(revision))
+            || HaveSameObjects(before, revision with { Files = [] }));
 
         static StackRevision WithoutVersions(StackRevision source) => source with
         {

@@ -35,9 +35,9 @@ internal static class OneShotRetries
         }
     }
 
-    /// <summary>The managers start no job for a new version of a config, but that may be the migration's SQL.</summary>
+    /// <summary>A new version of a config repeats no one-shot by itself, but may be the migration's SQL.</summary>
     private static bool HasNewConfig(ServiceChange job, StackChanges changes) =>
-        job.Current!.JobStatus is { NextExecution: null }
+        job.Current!.JobStatus?.NextExecution is null
         && (job.Desired.TaskTemplate!.ContainerSpec!.Configs ?? []).Any(used =>
             changes.Configs.Any(config => config.Kind != FileChangeKind.None && config.Name == used.ConfigName));
 

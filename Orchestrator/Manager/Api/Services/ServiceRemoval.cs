@@ -28,7 +28,8 @@ internal static class ServiceRemoval
             throw ApiException.Conflict(
                 $"service {service.Spec.Name} authenticates the requests of {string.Join(", ", names)}, which would "
                 + "then fail: first remove those services, or change their --domain-forward-auth", ErrorCodes.InUse);
-        return RemovalOrder.RemovalChanges(state, service, now);
+        return
+            [.. UpdateGate.PauseDependentsOf(state, service, now), .. RemovalOrder.RemovalChanges(state, service, now)];
     }
 
     public static IEnumerable<BrokenReference> BrokenDependents(StateSnapshot state, string name)
