@@ -37,8 +37,18 @@ internal sealed class DeclaredPolicyTests
     {
         await _cluster.OkAsync(Deploy, Compose($"{Basic}, keep-last: 1"));
         await _cluster.OkAsync(Deploy, Compose($"{Basic}, keep-last: 30, schedule: '@daily'"));
-        await _cluster.OkAsync(Rollback);
+        Assert.That((await _cluster.RunAsync(Rollback)).Error, Does.Contain("keeps its longer retention"));
         Assert.That((Policies.Single().Settings.Retention.Last, Policies.Single().Schedule), Is.EqualTo((30, "")));
+    }
+
+    [Test]
+    public async Task A_rollback_of_the_application_does_not_end_its_backups()
+    {
+        await _cluster.OkAsync(Deploy, Compose(null));
+        await _cluster.OkAsync(Deploy, Compose(Basic).Replace("image: ", "image: next/", StringComparison.Ordinal));
+        Assert.That((await _cluster.RunAsync(Rollback)).Error, Does.Contain("is kept"));
+        await _cluster.Host.CompleteDeploymentsAsync();
+        Assert.That(Policies, Has.Length.EqualTo(1));
     }
 
     [Test]

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Orchestrator.Control.Certificates;
+using Orchestrator.Core.Options;
 using Orchestrator.Tests.Support.Certificates;
 using static Orchestrator.Tests.Support.Certificates.CertificatePlane;
 using static Orchestrator.Tests.Unit.Certificates.TestAuthority;
@@ -238,4 +239,18 @@ public sealed class UserCertificateTests
 
     private string? Rotation(string name, string text) => UserCertificates.RotationProblem(
         _plane.State, new Secret { Id = new FileId("next"), Name = name, Data = Encoding.UTF8.GetBytes(text) }, _plane.Now);
+
+    [Test]
+    public void A_renewal_must_keep_the_intermediate([Values] bool hasSeparateKey, [Values] bool keepsChain)
+    {
+        var spec = hasSeparateKey ? Put(Certificate + Intermediate, Key) : Put(Certificate + Intermediate + Key);
+        _plane.AddService(spec.Name, 1, stored => stored with { Labels = spec.Labels });
+        var name = GatewayOptions.Certificates.Of(spec)[0];
+        var renewed = Leaf(Key, Host) + (keepsChain ? Intermediate : "") + (hasSeparateKey ? "" : Key);
+        var next = _plane.State.In("").SecretNamed(name)! with { Data = Encoding.UTF8.GetBytes(renewed) };
+
+        var problem = UserCertificates.RotationProblem(_plane.State, next, _plane.Now);
+
+        Assert.That(problem, keepsChain ? Is.Null : Does.Contain("intermediate certificate is missing"));
+    }
 }

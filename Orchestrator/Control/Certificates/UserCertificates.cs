@@ -28,9 +28,10 @@ public static class UserCertificates
             return "--domain-certificate requires --domain-tls auto: remove one of the two options";
         if (mode != TlsMode.Off && HostsOfOtherServices(state, spec).Union(hosts).Count() > MaxHosts)
             return $"a namespace can have at most {MaxHosts} hosts with certificates: remove some, or use a wildcard";
-        var files = FilesOf(state, spec);
+        var (files, stored) = (FilesOf(state, spec), state.In(spec.Namespace).ServiceNamed(spec.Name)?.Spec);
         return FilesProblem(files, files, hosts, now ?? state.Events.NewestAt, allowsNoKey: false)
             ?? UnusedFileProblem(files, hosts)
+            ?? ChainProblem(stored is null ? [] : FilesOf(state, stored), files, hosts)
             ?? FirstProblem(hosts.Select(HostProblem));
 
         string? HostProblem(string host) => CertificateSources.Of(state, spec, host) switch
@@ -70,6 +71,21 @@ public static class UserCertificates
     /// <summary>The certificate for the host that expires last, with its key and chain.</summary>
     public static UserCertificate Find(StateSnapshot state, ServiceSpec spec, string host) =>
         Find(FilesOf(state, spec), host);
+
+    /// <summary>Whether the current spec's certificates expire later for each host of the earlier spec.</summary>
+    public static bool AreRenewed(StateSnapshot state, ServiceSpec earlier, ServiceSpec current) =>
+        GatewayOptions.Certificates.IsSet(earlier) && GatewayOptions.Certificates.IsSet(current)
+        && CertificateSources.HostsOf(earlier).All(host => Find(state, current, host).Certificate?.NotAfter
+            > (Find(state, earlier, host).Certificate?.NotAfter ?? DateTimeOffset.MinValue));
+
+    /// <summary>For a rollback, which must not return to an older certificate.</summary>
+    public static ServiceSpec KeepRenewed(StateSnapshot state, ServiceSpec earlier, ServiceSpec current)
+    {
+        var option = GatewayOptions.Certificates;
+        return AreRenewed(state, earlier, current)
+            ? earlier with { Labels = earlier.Labels.SetItem(option.Label, option.TextIn(current)!) }
+            : earlier;
+    }
 
     private static bool IsUnchanged(StateSnapshot state, ServiceSpec spec, string[] hosts) =>
         state.In(spec.Namespace).ServiceNamed(spec.Name)?.Spec is { } old
@@ -146,13 +162,16 @@ public static class UserCertificates
     {
         if (hosts.FirstOrDefault(name => Covers(before, name) && !Covers(after, name)) is { } host)
             return $"the new certificate is not valid for {host}";
-        if (after.Length == 1 && hosts.Any(name => LosesChain(before[0], after[0], name)))
-            return "the intermediate certificate is missing, so clients would reject it: use the full chain";
-        return after.All(file => file.Bundle is { Keys.IsEmpty: true }) ? "the private key is missing" : null;
+        var hasKey = !after.All(file => file.Bundle is { Keys.IsEmpty: true });
+        return ChainProblem(before, after, hosts) ?? (hasKey ? null : "the private key is missing");
     }
 
-    private static bool LosesChain(PemFile before, PemFile after, string host) => LeavesOf(after, host)
-        .Any(leaf => IntermediatesOf([after], leaf).Count == 0 && IntermediatesOf([before], leaf).Count > 0);
+    /// <summary>Checks only new certificates: a separate chain may change before its certificate does.</summary>
+    private static string? ChainProblem(PemFile[] before, PemFile[] after, string[] hosts) => after.Except(before)
+        .SelectMany(file => hosts.SelectMany(host => LeavesOf(file, host)))
+        .Any(leaf => IntermediatesOf(after, leaf).Count == 0 && IntermediatesOf(before, leaf).Count > 0)
+        ? "the intermediate certificate is missing, so clients would reject it: use the full chain"
+        : null;
 
     private static string? FirstProblem(IEnumerable<string?> problems) => problems.OfType<string>().FirstOrDefault();
 

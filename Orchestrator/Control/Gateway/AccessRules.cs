@@ -15,9 +15,13 @@ public static class AccessRules
 
     private static readonly ServiceOption[] Logins = [GatewayOptions.BasicAuth, RouteOptions.ForwardAuth];
 
-    /// <summary>For an update: adds back the rules that were removed. A changed rule keeps its new value.</summary>
-    public static ServiceSpec KeepRemoved(ServiceSpec spec, ServiceSpec earlier) =>
-        Merge(spec, earlier, revertsChange: _ => false, isSeparate: _ => false);
+    /// <summary>For an update: adds back the rules that were removed, also if their path now inherits another one. A
+    /// changed rule keeps its new value.</summary>
+    public static ServiceSpec KeepRemoved(ServiceSpec spec, ServiceSpec earlier) => Merge(
+        spec, earlier, scope => IsOverridden(earlier, scope) && !IsOverridden(spec, scope), isSeparate: _ => false);
+
+    private static bool IsOverridden(ServiceSpec spec, RouteOverride scope) => RouteOptions.Overrides.Of(spec)
+        .Any(rule => (rule.Host, rule.Path) == (scope.Host, scope.Path) && rule.Option == scope.Option);
 
     /// <summary>Returns to the earlier address of each auth server that has changed.</summary>
     public static ServiceSpec KeepAuthServers(ServiceSpec spec, ServiceSpec earlier) => Merge(

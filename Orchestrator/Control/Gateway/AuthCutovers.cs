@@ -20,8 +20,7 @@ public static class AuthCutovers
         var awaitsNewServer = !current.Except(earlier).All(IsReady);
         return awaitsNewServer && earlier.Count > 0 && earlier.TrueForAll(IsReady) ? deployed : null;
 
-        bool IsReady(AuthAddress address) => AuthServers.Resolve(state, service, address).Server is { } server
-            && state.AllNamespaces.TasksOf(server.Service).Values
-                .Any(task => task.Status.IsServing && task.Status.Detected?.Listening.Contains(server.Port) != false);
+        bool IsReady(AuthAddress address) =>
+            AuthServers.Resolve(state, service, address).Server is { } server && AuthServers.IsReady(state, server);
     }
 }

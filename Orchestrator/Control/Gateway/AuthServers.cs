@@ -44,11 +44,15 @@ public static class AuthServers
             var (server, problem) = Resolve(state, backend, address);
             if (server is null)
                 return problem;
-            if (!state.AllNamespaces.TasksOf(server.Service).Values.Any(task => task.Status.IsServing))
+            if (!IsReady(state, server))
                 return $"service {address.Name} has no ready task";
         }
         return null;
     }
+
+    /// <summary>A task that has not reported its ports is assumed to listen.</summary>
+    public static bool IsReady(StateSnapshot state, AuthServer server) => state.AllNamespaces.TasksOf(server.Service)
+        .Values.Any(task => task.Status.IsServing && task.Status.Detected?.Listening.Contains(server.Port) != false);
 
     /// <summary>Validates the newly added addresses that point to another namespace. An auth server in the same
     /// namespace need not exist yet, because the stack may create it later.</summary>
@@ -60,6 +64,14 @@ public static class AuthServers
         let service = Find(state.AllNamespaces.In(ns), address).Service
         where service is null || !ShareNetwork(state.AllNamespaces, desired, service)
         select $"--domain-forward-auth: {Resolve(state, desired, address).Problem}").FirstOrDefault();
+
+    /// <returns>why a rollback must not return to an earlier auth server, or null</returns>
+    public static string? RollbackProblem(StateSnapshot state, Service restored, Service current) => (
+        from address in GatewayOptions.AuthAddressesOf(restored.Spec.Labels)
+            .Except(GatewayOptions.AuthAddressesOf(current.Spec.Labels))
+        let problem = Resolve(state, restored, address).Problem
+        where problem is not null
+        select $"the earlier --domain-forward-auth would fail all requests: {problem}").FirstOrDefault();
 
     public static bool IsServer(StateSnapshot state, ServiceId id) => ReferencesOf(state).Contains(id);
 

@@ -43,7 +43,7 @@ internal static class DomainRollback
         List<ServiceSpec> history = [.. state.RevisionsOf(revision.ServiceId).Select(item => item.Spec)
             .SkipWhile(item => !ReferenceEquals(item, routingSource))];
         if (history is [_, var release, ..] && state.Service(revision.ServiceId) is { } stored)
-            spec = new ReleasedRouting(state, stored, routingSource, release).Undo(spec);
+            spec = new ReleasedRouting(state, stored, routingSource, release).Undo(spec, dropsRoutes: true);
         spec = WithPorts(spec, routingSource);
         if (GatewayOptions.Domains.IsSet(spec) && state.Service(revision.ServiceId) is { } service)
         {
@@ -61,7 +61,7 @@ internal static class DomainRollback
         GatewayOptions.Domains.Of(spec).Select(route => route.Host);
 
     /// <summary>Adds the earlier certificates that still exist, which the restored hosts may need.</summary>
-    private static ServiceSpec WithCertificatesOf(StateSnapshot state, ServiceSpec spec, ServiceSpec earlier)
+    public static ServiceSpec WithCertificatesOf(StateSnapshot state, ServiceSpec spec, ServiceSpec earlier)
     {
         var option = GatewayOptions.Certificates;
         var names = option.Of(spec)

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
@@ -17,18 +18,25 @@ public static class EffectiveSpecs
             foreach (var revision in EarlierRevisions(state, service))
             {
                 var earlier = NewestSpecOf(state, service.Id, revision);
-                // A renamed host keeps its old name until a new task is ready, if it can keep its certificate.
-                var keepsHosts = revision == service.UpdateStatus?.From && !HasServingCurrentTask(state, service)
-                    && GatewayOptions.Certificates.TextIn(earlier) == GatewayOptions.Certificates.TextIn(spec);
-                var withEarlierRoutes = EarlierPaths.WithRoutes(state, service, spec, earlier, keepsHosts);
-                spec = AccessRules.KeepRemoved(withEarlierRoutes, earlier);
-                // Until a new task is ready, path prefixes are stripped as before the update.
-                if (revision == service.UpdateStatus?.From && !HasServingCurrentTask(state, service))
-                    spec = EarlierPaths.WithStripPrefixOf(spec, earlier);
+                spec = revision == service.UpdateStatus?.From && !HasServingCurrentTask(state, service)
+                    ? BeforeFirstNewTask(state, service, spec, earlier)
+                    : AccessRules.KeepRemoved(EarlierPaths.WithRoutes(state, service, spec, earlier), earlier);
             }
         if (GatewayOptions.Domains.IsSet(spec) && AuthCutovers.SpecToKeep(state, service) is { } deployed)
             spec = AccessRules.KeepAuthServers(spec, deployed);
         return ReferenceEquals(spec, service.Spec) ? service : service with { Spec = spec };
+    }
+
+    /// <summary>Only old tasks serve, so they also keep their hosts, redirects, headers and path prefixes.</summary>
+    private static ServiceSpec BeforeFirstNewTask(
+        StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier)
+    {
+        var release = state.Revision(service.Id, service.TemplateRevision)!.Spec;
+        spec = new ReleasedRouting(state, service, earlier, release).Undo(spec, dropsRoutes: false);
+        var withHosts = EarlierPaths.WithRoutes(state, service, spec, earlier, includesHosts: true);
+        if (CertificateSources.HostsOf(withHosts).Except(CertificateSources.HostsOf(spec)).Any())
+            withHosts = DomainRollback.WithCertificatesOf(state, withHosts, earlier);
+        return EarlierPaths.WithStripPrefixOf(AccessRules.KeepRemoved(withHosts, earlier), earlier);
     }
 
     /// <summary>The spec that applies to this revision's tasks: the newest one with the same task template, because an

@@ -11,17 +11,21 @@ internal sealed class ReleasedRouting(StateSnapshot state, Service service, Serv
 {
     private static readonly ServiceOption[] Headers = [RouteOptions.RequestHeaders, GatewayOptions.Headers];
 
-    public ServiceSpec Undo(ServiceSpec spec)
+    /// <param name="dropsRoutes">also returns the added routes to the services that served their requests</param>
+    public ServiceSpec Undo(ServiceSpec spec, bool dropsRoutes)
     {
         if (!GatewayOptions.Domains.IsSet(earlier) || !GatewayOptions.Domains.IsSet(spec))
             return spec;
         var labels = spec.Labels;
-        foreach (var option in Headers)
-            if (option.TextIn(earlier) is { } text && option.TextIn(spec) == option.TextIn(release))
-                labels = labels.SetItem(option.Label, text);
-        spec = spec with { Labels = labels };
+        foreach (var option in Headers.Where(option => option.TextIn(spec) == option.TextIn(release)))
+            labels = option.TextIn(earlier) is { } text
+                ? labels.SetItem(option.Label, text)
+                : labels.Remove(option.Label);
+        if (labels != spec.Labels)
+            spec = spec with { Labels = labels };
         var routes = GatewayOptions.RoutesOf(spec);
-        var kept = routes.Where(route => !TakesRequestsOfOtherService(route)).Select(WithEarlierRedirect).ToList();
+        var kept = routes.Where(route => !dropsRoutes || !TakesRequestsOfOtherService(route))
+            .Select(WithEarlierRedirect).ToList();
         var hasDomain = kept.Exists(route => route.RedirectTo.Length == 0);
         return hasDomain && !kept.SequenceEqual(routes) ? RouteCutovers.WithRoutes(spec, kept) : spec;
     }

@@ -88,8 +88,7 @@ public static class RouteCutovers
             IsCurrentVersion(old.Spec)
             && !GatewayOptions.RoutesOf(old.Spec).Select(GatewayOptions.NameOf).Contains(service.PendingRoutes[0]));
 
-        bool IsCurrentVersion(ServiceSpec spec) => TemplateIdentity.AreSameVersion(
-            FileVersions.WithoutVersions(spec), FileVersions.WithoutVersions(service.Spec));
+        bool IsCurrentVersion(ServiceSpec spec) => FileVersions.AreSameRelease(spec, service.Spec);
     }
 
     /// <summary>The rollout status of a service whose tasks are ready, but whose cutover is still pending.</summary>

@@ -75,6 +75,22 @@ public static class TargetPorts
             .Select(port => (int)port.Target))
         ?? 0;
 
+    /// <returns>why an update must be refused: its only published port would take the domains from another port,
+    /// although the tasks serve both. Otherwise null</returns>
+    public static string? TakeoverProblem(StateSnapshot state, Service next)
+    {
+        if (!IsNeeded(next.Spec) || next.UpdateStatus?.State == UpdateState.RollbackStarted
+            || state.Service(next.Id) is not { } old || !NeedsDetection(old.Spec)
+            || GatewayOptions.Port.IsSet(next.Spec) || HttpOptions.Ports.IsSet(next.Spec))
+            return null;
+        var published = Declared(next.Spec);
+        var present = state.TasksOf(old.Id).Values
+            .Where(task => task.Status.IsServing && task.Status.Detected?.Listening.Contains(published) == true)
+            .Select(task => Of(state, old, task)).FirstOrDefault(port => port > 0 && port != published);
+        return present == 0 ? null : $"the domains of {next.Spec.Name} would move from port {present} to the published "
+            + $"port {published}: state their port with {GatewayOptions.Port.Flag} (label {GatewayOptions.Port.Label})";
+    }
+
     /// <returns>0 if the port is not needed, unknown or ambiguous</returns>
     public static int Of(StateSnapshot state, ServiceTask task) =>
         state.Service(task.ServiceId) is { } service ? Of(state, service, task) : 0;

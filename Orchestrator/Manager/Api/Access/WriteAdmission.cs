@@ -1,3 +1,4 @@
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
@@ -29,6 +30,9 @@ internal static class WriteAdmission
         NetworkPolicyChecks.Admit(state, changes);
         if (SecondServers.Problem(state, changes) is { } problem)
             throw ApiException.Conflict(problem);
+        foreach (var service in changes.Select(change => change.Value).OfType<Service>())
+            if (TargetPorts.TakeoverProblem(state, service) is { } takeover)
+                throw ApiException.Conflict(takeover);
         changes = StackRetention.WithCleanup(state, changes);
         return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));
     }

@@ -208,14 +208,30 @@ internal static class ServiceWrites
                 ? MaintenancePages.ForRollback(old, StoredRevision(state, old, given).Spec)
                 : Revisions.PreviousSpec(state, old)
                     ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
+            before = UserCertificates.KeepRenewed(state, before, old.Spec);
+            if (AuthServers.RollbackProblem(state, old with { Spec = before }, old) is { } problem)
+                throw ApiException.Conflict(problem);
             settingWarnings =
             [
                 .. ExposureWarnings.OfRollback(before, state), .. MultiWriterWarnings.Of(before),
                 .. ReplacedSecretWarnings(state, old.Spec, before),
+                .. number is null ? KeptOptionWarnings(state, old, before) : [],
             ];
             return old with { Spec = before, RegistryAuth = Revisions.RegistryAuthFor(before, old) };
         }, UpdateState.RollbackStarted, Revisions.RollbackRequested, isDeployment: false, ct);
         return [.. settingWarnings, .. warnings];
+    }
+
+    /// <summary>The user may have meant to undo the last change, which replaced no task.</summary>
+    private static IEnumerable<string> KeptOptionWarnings(StateSnapshot state, Service old, ServiceSpec next)
+    {
+        var previous = state.Revision(old.Id, old.Revision - 1);
+        if (previous is not null && old.PreviousRevision < previous.Number
+            && TemplateIdentity.AreSameVersion(previous.Spec, old.Spec)
+            && !previous.Spec.Labels.SequenceEqual(old.Spec.Labels))
+            yield return $"{next.Name} returns to the tasks of revision {old.PreviousRevision}, and keeps the options "
+                + "that changed later. To undo only the last change: swarmnet service rollback --to "
+                + $"{previous.Number} {next.Name}{Namespaces.Flag(next.Namespace)}";
     }
 
     private static IEnumerable<string> ReplacedSecretWarnings(StateSnapshot state, ServiceSpec now, ServiceSpec next) =>

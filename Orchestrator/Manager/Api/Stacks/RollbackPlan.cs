@@ -1,4 +1,5 @@
 using Orchestrator.Contracts;
+using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
@@ -106,6 +107,9 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             if (state.ServiceNamed(job.Name) is not { } kept || !StackObjects.AreSame(kept.Spec, _target.Resolve(job)))
                 _warnings.Add($"one-shot service {job.Name} does not run again, because it may be a migration: to run "
                     + "its earlier version, deploy the earlier files");
+        foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.MayRepeatWork))
+            _warnings.Add($"service {job.Name} is not started again, because it may be a one-shot that changes data: "
+                + "to run it, deploy the earlier files");
         foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.ReplacesPendingMigration))
             _warnings.Add($"one-shot service {job.Name} runs in its earlier version instead of the one that was "
                 + "waiting, on data that a newer version may have changed");
@@ -151,6 +155,8 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
     private void AddService(RecordedService recorded)
     {
         var (spec, current) = (recorded.Spec, state.ServiceNamed(recorded.Spec.Name));
+        if (current is not null && UserCertificates.AreRenewed(state, spec, current.Spec))
+            _warnings.Add($"service {spec.Name} keeps its present certificates, which expire later");
         var hasFailed = current?.UpdateStatus is { HasFailed: true } or { State: UpdateState.RollbackPaused };
         if (current is not null && !hasFailed && StackObjects.AreSame(current.Spec, _target.Resolve(spec))
             && !SpecReferences.FilesOf(spec).Any(file => _restoredFiles.Contains(file.Id)))
@@ -187,6 +193,9 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             var volume = recorded.Volume;
             var current =
                 state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(revision.Namespace, volume));
+            if (current?.Stack == revision.Stack
+                && _target.Resolve(recorded).Settings.Retention != recorded.Settings.Retention)
+                _warnings.Add($"volume {volume} keeps its longer retention, so that the rollback deletes no snapshots");
             if (current is null)
                 AddCreateOrUpdate(StackChangeDto.BackupPolicy, volume, current);
             else if (current.Stack != revision.Stack)
@@ -201,15 +210,27 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         }
     }
 
-    /// <summary>Removes the policies added after the revision, unless they existed before the stack had them.</summary>
+    /// <summary>Removes the policies added after the revision, unless they protect data that outlives it.</summary>
     private void RemoveLaterBackupPolicies()
     {
-        var added = _currentObjects.BackupPolicies
-            .ExceptBy(revision.BackupPolicies.Select(policy => policy.Volume), policy => policy.Volume).ToList();
-        _warnings.AddRange(added.Select(policy => policy.IsAdopted
-            ? $"the backup policy of volume {policy.Volume} is kept: it existed before the stack declared it"
-            : AdviceFor(policy).Removed()));
-        var removed = added.Where(policy => !policy.IsAdopted).Select(policy => policy.Volume);
+        var revertsServices = _changes.Exists(change => change.Kind == StackChangeDto.Service);
+        var mounted = revision.Services.SelectMany(service => service.Spec.Template.AllMounts())
+            .Select(mount => mount.Source).ToHashSet(StringComparer.Ordinal);
+        List<string> removed = [];
+        foreach (var policy in _currentObjects.BackupPolicies
+            .ExceptBy(revision.BackupPolicies.Select(policy => policy.Volume), policy => policy.Volume))
+        {
+            var kept = $"the backup policy of volume {policy.Volume} is kept";
+            if (policy.IsAdopted)
+                _warnings.Add($"{kept}: it existed before the stack declared it");
+            else if (revertsServices && mounted.Contains(policy.Volume))
+                _warnings.Add($"{kept}: to end its backups, deploy the stack without it and with --prune");
+            else
+            {
+                _warnings.Add(AdviceFor(policy).Removed());
+                removed.Add(policy.Volume);
+            }
+        }
         Remove(StackChangeDto.BackupPolicy, removed, recorded: []);
     }
 

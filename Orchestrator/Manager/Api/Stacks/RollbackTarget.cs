@@ -50,7 +50,22 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
 
     public bool ReplacesPendingMigration(ServiceSpec recorded) => IsMigration(recorded) && HasPendingVersion(recorded);
 
-    public bool IsSkipped(ServiceSpec recorded) => MayBeHook(recorded) || IsSkippedMigration(recorded);
+    public bool IsSkipped(ServiceSpec recorded) =>
+        MayBeHook(recorded) || IsSkippedMigration(recorded) || MayRepeatWork(recorded);
+
+    /// <summary>A one-shot that no service awaits, such as an import: it was removed since, or its recorded version
+    /// is known to have completed.</summary>
+    public bool MayRepeatWork(ServiceSpec recorded)
+    {
+        if (ServiceOptions.Schedule.IsSet(recorded) || MayBeHook(recorded) || IsMigration(recorded))
+            return false;
+        if (state.ServiceNamed(recorded.Name) is not { } current)
+            return recorded.Mode.IsJob || recorded.Template.Restart?.Condition == RestartCondition.None;
+        return !recorded.Mode.IsJob && OneShots.RunsToCompletion(recorded)
+            && !TemplateIdentity.AreSameVersion(current.Spec, recorded)
+            && state.TasksOf(current.Id).Values.Any(task => task.Status.State == TaskState.Complete
+                && TemplateIdentity.AreSameVersion(state.SpecOf(task), recorded));
+    }
 
     /// <summary>Version 0.3 stored a Helm hook as a plain Kubernetes Job, so any removed Job may be one.</summary>
     public bool MayBeHook(ServiceSpec recorded)
@@ -82,10 +97,8 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         var current = state.ServiceNamed(spec.Name);
         var secrets = spec.Template.AllSecrets();
         spec = ServiceFiles.MapReferences(spec, file => file with { Id = ResolveFile(file, secrets.Contains(file)) });
+        spec = UserCertificates.KeepRenewed(state, spec, current?.Spec ?? spec);
         var labels = WithoutUnmetDependencies(spec);
-        if (current is not null && HasRenewedCertificates(spec, current.Spec))
-            labels = labels.SetItem(
-                GatewayOptions.Certificates.Label, GatewayOptions.Certificates.TextIn(current.Spec)!);
         // Do not restore the install label of an upgraded chart: its next deployment could repeat the install hooks.
         if (current?.Spec.Labels.ContainsKey(WorkloadLabels.Install) != true)
             labels = labels.Remove(WorkloadLabels.Install);
@@ -102,12 +115,6 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         spec = MaintenancePages.KeepManual(current, spec); // maintenance mode that a user has turned on stays on
         return AutoscaledReplicas.ToStore(state, current, spec, isRollback: current is not null);
     }
-
-    /// <summary>Whether the current spec's certificates expire later for each of the recorded hosts.</summary>
-    private bool HasRenewedCertificates(ServiceSpec recorded, ServiceSpec current) =>
-        GatewayOptions.Certificates.IsSet(recorded) && CertificateSources.HostsOf(recorded).All(host =>
-            UserCertificates.Find(state, current, host).Certificate?.NotAfter
-            > (UserCertificates.Find(state, recorded, host).Certificate?.NotAfter ?? DateTimeOffset.MinValue));
 
     /// <summary>A job whose completion other services wait for, and that is neither a hook nor a cron job.</summary>
     private bool IsMigration(ServiceSpec spec) => !MayBeHook(spec) && !ServiceOptions.Schedule.IsSet(spec)

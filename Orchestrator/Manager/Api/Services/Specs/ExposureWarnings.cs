@@ -1,3 +1,4 @@
+using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
@@ -28,6 +29,14 @@ internal static class ExposureWarnings
             yield return warning;
         if (state.ServiceNamed(spec.Name) is not { Spec: var stored } service)
             yield break;
+        foreach (var host in GatewayOptions.Certificates.IsSet(spec) ? CertificateSources.HostsOf(spec) : [])
+            if (UserCertificates.Covers(state, stored, host) && !UserCertificates.Covers(state, spec, host))
+                yield return $"the new certificates of {spec.Name} are not valid for {host}, unlike the present ones";
+        if (ChangedOptions(stored, spec, AccessRules.AccessOptions).Any()
+            && state.Nodes.Values.FirstOrDefault(node => !node.IsReady && node.Description.Networking is not null)
+                is { } unreachable)
+            yield return $"node {unreachable.Description.Hostname} is not connected: if its gateway still runs, that "
+                + "keeps the earlier access rules until the node is back";
         if (service.PendingRoutes is [var pending, ..]
             && ChangedOptions(stored, spec, [.. AccessRules.AccessOptions, RouteOptions.MaintenancePage]).Any())
             yield return $"{spec.Name} has not taken over {pending}, whose present service keeps its own rules until "
