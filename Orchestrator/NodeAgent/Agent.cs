@@ -206,11 +206,8 @@ public sealed partial class Agent : IDisposable
         var start = _context.Clock.GetTimestamp();
         while (!HasSession && _context.Clock.GetElapsedTime(start) < SessionTimeout)
             await Task.Delay(SessionPoll, _context.Clock, ct);
-        if (!HasSession)
-            return;
-        if (_worker.LeaveLoadBalancing(HostShutdown.Reason))
-            await Task.Delay(TaskStepper.PropagationDelay, _context.Clock, ct);
-        await _worker.StopForShutdownAsync(ct);
+        if (HasSession)
+            await _worker.StopForShutdownAsync(ct);
     }
 
     /// <summary>Cancels a leave: the node reconnects, and the managers send its assignments again.</summary>

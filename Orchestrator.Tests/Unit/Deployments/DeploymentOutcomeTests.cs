@@ -5,6 +5,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Deployments;
@@ -165,7 +166,7 @@ public sealed class DeploymentOutcomeTests
     }
 
     [Test]
-    public async Task A_rotation_repeats_a_migration_until_a_rollback_to_the_previous_release()
+    public async Task A_rotation_repeats_no_migration_before_or_after_a_rollback_to_the_previous_release()
     {
         Plane.AddVersion("key");
         foreach (var number in (int[])[1, 2])
@@ -176,8 +177,8 @@ public sealed class DeploymentOutcomeTests
             CompleteMigration();
         }
         Plane.AddVersion("key");
-        Run(10);
-        CompleteMigration();
+        Run(30);
+        Assert.That(RunningImages("migrate"), Is.Empty);
         Plane.Apply([.. DeploymentLifecycle.RecordChanges(new ReconcileContext(State, Plane.Now, Plane.Ids), "shop")]);
         await _commands.SucceedAsync("stack rollback -d shop");
         Run(30);
@@ -553,6 +554,162 @@ public sealed class DeploymentOutcomeTests
         Run(60);
         Assert.That(GatewayOptions.Domains.Of(Served("web")).Select(route => route.Path), Has.Member("/app"));
         Assert.That(GatewayOptions.StripPrefix.Of(Served("web")), Is.False);
+    }
+
+    [Test]
+    public async Task The_removal_of_an_unfinished_migration_releases_no_update()
+    {
+        await StartSecondMigrationAsync();
+        await _commands.SucceedAsync("service rm shop_migrate");
+        Run(30);
+        Assert.That(RunningImages("web"), Is.EqualTo(["web:1"]));
+    }
+
+    [Test]
+    public async Task After_a_failed_migration_the_old_version_returns_from_zero_replicas()
+    {
+        await FailSecondMigrationAsync(Version);
+        foreach (var replicas in new[] { 0, 1 })
+        {
+            await _commands.SucceedAsync($"service scale -d shop_web={replicas}");
+            Run(20);
+        }
+        Assert.That(RunningImages("web"), Is.EqualTo(["web:1"]));
+    }
+
+    [Test]
+    public async Task After_a_failed_migration_a_cron_job_runs_its_old_version()
+    {
+        await FailSecondMigrationAsync(number => $"{Version(number)}, cron: {{image: 'cron:{number}', {AfterMigration}, "
+            + "deploy: {mode: replicated-job, labels: {swarmnet.schedule: '* * * * *', swarmnet.schedule.concurrency: replace}}}");
+        Run(130);
+        var started = State.TasksOf(_commands.IdOf("cron")).Values.Where(task => task is { Desired: TaskState.Complete, MayStart: true });
+        Assert.That(started.Select(ImageOf), Is.Not.Empty.And.All.EqualTo("cron:1"));
+    }
+
+    [Test]
+    public async Task A_secret_rotation_repeats_no_one_shot_and_releases_no_update([Values] bool isRolledBack)
+    {
+        await _commands.SucceedAsync("secret create key /srv/shop/compose.yaml", "one");
+        _completing.Add("migrate:1");
+        _crashing.Add("migrate:2");
+        foreach (var number in isRolledBack ? [1, 2] : new[] { 1 })
+        {
+            await _commands.SucceedAsync("stack deploy -d --resolve-image never shop",
+                $"{{secrets: {{key: {{external: true}}}}, services: {{{Version(number).Replace("{image", "{secrets: [key], image", StringComparison.Ordinal)}}}}}");
+            Run(30);
+        }
+        if (isRolledBack)
+            await _commands.SucceedAsync("service rollback -d shop_migrate");
+        Run(30);
+        var runs = State.TasksOf(_commands.IdOf("migrate")).Keys.ToList();
+
+        await _commands.SucceedAsync("secret update key /srv/shop/compose.yaml", "two");
+        Run(30);
+
+        Assert.That(State.TasksOf(_commands.IdOf("migrate")).Keys, Is.EqualTo(runs));
+        Assert.That(RunningImages("web"), Is.EqualTo(["web:1"]));
+    }
+
+    [TestCase(""), TestCase(", seed: {image: 'seed:2', restart: 'no'}")]
+    public async Task A_rollback_repeats_no_one_shot(string nextSeed)
+    {
+        _completing = ["seed:1", "seed:2"];
+        await DeployAsync("web: {image: 'web:1'}, seed: {image: 'seed:1', restart: 'no'}");
+        Run(30);
+        await DeployAsync($"web: {{image: 'web:2'}}{nextSeed}");
+        Run(30);
+
+        Assert.That(await _commands.SucceedAsync("stack rollback -d shop"), Does.Contain("shop_seed is not started again"));
+        Run(30);
+
+        Assert.That(State.Services.Values.Select(service => service.Spec.Template.Container.Image), Has.Member("web:1").And.No.Member("seed:1"));
+    }
+
+    [Test]
+    public async Task A_failed_release_leaves_the_old_tasks_their_redirects_and_headers([Values("pause", "rollback")] string action)
+    {
+        await DeployAsync(Site("web", "web:1", "www.a.test=80", "swarmnet.domain.redirect: a.test", action));
+        Run(10);
+        _crashing.Add("web:2");
+        await DeployAsync(Site("web", "web:2", "a.test=80", $"swarmnet.domain.redirect: www.a.test, {RouteOptions.RequestHeaders.Label}: 'Host: inner'", action));
+        Run(60);
+        Assert.That(GatewayOptions.Domains.Of(Served("web")).Select(route => route.Host), Is.EqualTo(["www.a.test"]));
+        Assert.That(RouteOptions.RequestHeaders.IsSet(Served("web")), Is.False);
+    }
+
+    [Test]
+    public async Task A_failed_release_keeps_a_stricter_rule_of_a_path()
+    {
+        await DeployAsync(Site("web", "web:1", "a.test=80", Rules("/admin")));
+        Run(10);
+        _crashing.Add("web:2");
+        await DeployAsync(Site("web", "web:2", "a.test=80", Rules("/manage")));
+        Run(60);
+        Assert.That(RouteOverrides.LabelsAt(Served("web"), "a.test", "/admin")[GatewayOptions.AllowedClients.Label], Does.StartWith("192.0.2.1"));
+
+        static string Rules(string path) => $"swarmnet.domain.allow-ip: 192.0.2.0/24, swarmnet.domain.option: '{path} allow-ip=192.0.2.1'";
+    }
+
+    [Test]
+    public async Task A_published_port_does_not_take_the_domain_from_the_port_that_serves_it()
+    {
+        await DeployAsync(Site("git", "git", "a.test"));
+        Run(10);
+        Plane.ChangeTask(Plane.Running(_commands.IdOf("git")).Single().Key,
+            task => task with { Status = task.Status with { Detected = new() { Exposed = 80, Listening = [22, 80] } } });
+
+        var outcome = await _commands.RunAsync("service update -d --publish-add 2222:22 shop_git");
+
+        Assert.That(outcome.Error, Does.Contain("would move from port 80"));
+    }
+
+    [Test]
+    public async Task A_drain_stops_a_database_after_its_dependents()
+    {
+        await _commands.SucceedAsync("stack deploy -d --resolve-image never shop", """
+            volumes: {data: {}}
+            services:
+              db: {image: db, volumes: ['data:/data']}
+              worker: {image: worker, volumes: ['data:/data:ro'], depends_on: [db]}
+            """);
+        _commands.Cluster.Run();
+        Run(10);
+        var (database, worker) = (Plane.Running(_commands.IdOf("db")).Single(), Plane.Running(_commands.IdOf("worker")).Single());
+        _slowToStop = worker.Id;
+        Plane.ChangeNode(database.NodeId!.Value.Value, node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
+
+        Run(10);
+        Assert.That((State.Task(worker.Id)!.Desired, State.Task(database.Id)!.Desired), Is.EqualTo((TaskState.Shutdown, TaskState.Running)));
+        _slowToStop = null;
+        Run(5);
+        Assert.That(Plane.Running(_commands.IdOf("db")), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_volume_with_driver_options_keeps_its_tasks_on_the_nodes_that_have_it()
+    {
+        const string Stack = "{services: {web: {image: web, volumes: ['share:/data']}}, volumes: {share: {external: true}}}";
+        Assert.That(await _commands.SucceedAsync("stack deploy -d --resolve-image never other", Stack.Replace("share", "typo", StringComparison.Ordinal)),
+            Does.Contain("no node has the external volume typo"));
+        _commands.Cluster.AddToEngine("c", "share", isLocal: false);
+        await _commands.SucceedAsync("stack deploy -d --resolve-image never shop", Stack);
+        Run(10);
+        Assert.That(_commands.Cluster.NodesOf(_commands.IdOf("web")), Is.EqualTo("c"));
+
+        Plane.ChangeNode("c", node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
+        Run(90);
+        Assert.That(_commands.Cluster.NodesOf(_commands.IdOf("web")), Is.Empty);
+    }
+
+    private async Task FailSecondMigrationAsync(Func<int, string> version)
+    {
+        _completing.Add("migrate:1");
+        _crashing.Add("migrate:2");
+        await DeployAsync(version(1));
+        Run(20);
+        await DeployAsync(version(2));
+        Run(20);
     }
 
     private static string Site(string name, string image, string domains, string labels = "", string action = "pause") =>

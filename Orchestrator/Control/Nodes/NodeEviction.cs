@@ -1,6 +1,7 @@
 using Orchestrator.Control.Pods;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
@@ -19,9 +20,10 @@ public static class NodeEviction
             return false;
         if (task.PinnedNode is null && IsNodeLost(plan.State, task) && IsDueForRescheduling(plan, task))
             return true;
-        // A drain evicts the task unless one of three rules delays that. They follow below, in this order.
+        // A drain evicts the task unless one of four rules delays that. They follow below, in this order.
         return IsDrained(plan.State, task)
-            && !LeavesLast(plan.State, task) && !IsInGracePeriod(plan, task) && !WaitsForBudget(plan, task);
+            && !LeavesLast(plan.State, task) && !IsInGracePeriod(plan, task) && !WaitsForBudget(plan, task)
+            && !AwaitsDependents(plan, task);
     }
 
     /// <summary>The node is removed or down, so the task's status is not being reported.</summary>
@@ -109,6 +111,26 @@ public static class NodeEviction
             // By rule 1, a global task waits for the non-global tasks. So those must not wait for it in turn.
             .Where(dependency => IsOfGlobalService(task) || !IsOfGlobalService(dependency))
             .Any(dependency => !ReservationTable.IsStopping(dependency) && IsProtectedFromDrain(state, dependency));
+
+    /// <summary>Rule 4: a task that cannot move stays until the drain deadline while the tasks that depend on it are
+    /// stopping on its node, because they may still have to save their work.</summary>
+    internal static bool AwaitsDependents(TaskPlan plan, ServiceTask task)
+    {
+        var state = plan.State;
+        if (task is not { Run: 0, Status.State: TaskState.Running } || DrainEvictionOf(task) is not { } eviction
+            || state.Service(task.ServiceId) is not { } service || state.Node(task.NodeId!.Value) is not { } node
+            || IsNodeLost(state, task) || !VolumeFailover.IsPinnedByData(state, task))
+            return false;
+        // A task that shares this one's network or volumes stops only after it.
+        var dependents = Dependents.Of(state, service)
+            .Where(other => !other.Spec.Mode.IsGlobal && !other.Spec.Mode.IsJob && Dependencies.Of(other.Spec).IsEmpty);
+        var isAwaiting = dependents.SelectMany(other => state.TasksOf(other.Id).Values).Any(other =>
+            other.NodeId == node.Id && other.Status.State == TaskState.Running && IsDrained(state, other));
+        if (!isAwaiting || plan.IsDue(eviction.At + Draining.DeadlineOf(node)))
+            return false;
+        plan.RequeueAt(plan.Now + OneShots.PollInterval); // the end of another service's task wakes no reconciler
+        return true;
+    }
 
     /// <summary>The eviction that starts the drain timer. Rebalancing evictions may be old, and are ignored.</summary>
     public static Eviction? DrainEvictionOf(ServiceTask task) =>

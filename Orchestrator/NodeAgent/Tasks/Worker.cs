@@ -106,11 +106,13 @@ internal sealed partial class Worker(
     }
 
     /// <summary>Reports that tasks here take no new connections, until <see cref="RejoinLoadBalancing"/>.</summary>
-    /// <returns>false if no task here receives connections</returns>
-    public bool LeaveLoadBalancing(string reason)
+    /// <param name="tasks">null for all. The others are included from their next status on</param>
+    /// <returns>false if none of them receives connections</returns>
+    public bool LeaveLoadBalancing(string reason, HashSet<TaskId>? tasks = null)
     {
         outbox.ErrorOverride = reason;
-        var serving = runners.Records().Where(LocalPorts.MayServe).ToArray();
+        var serving = runners.Records()
+            .Where(task => LocalPorts.MayServe(task) && tasks?.Contains(task.TaskId) != false).ToArray();
         foreach (var task in serving)
             outbox.Put(task.TaskId, task.Status);
         return serving.Length > 0;
@@ -143,16 +145,22 @@ internal sealed partial class Worker(
         }
     }
 
-    /// <summary>Stops every task within its grace period, and waits for the managers to acknowledge that.</summary>
+    /// <summary>Takes each task out of load balancing and stops it within its grace period, in the
+    /// <see cref="ShutdownOrder"/>. Then waits for the managers to acknowledge that.</summary>
     public async Task StopForShutdownAsync(CancellationToken ct)
     {
+        var beganAt = agent.Clock.GetTimestamp();
         while (true)
         {
             // Repeated, because an assignment may still arrive.
             var running = runners.All().Where(runner => !runner.View.Task.Status.State.IsTerminal()).ToArray();
             if (running.Length == 0)
                 break;
-            foreach (var runner in running.Where(runner => runner.View.Task.Assignment.Desired < TaskState.Shutdown))
+            var due = ShutdownOrder.Due(
+                [.. running.Select(runner => runner.View.Task.Assignment)], agent.Clock.GetElapsedTime(beganAt));
+            if (LeaveLoadBalancing(HostShutdown.Reason, due))
+                await Task.Delay(TaskStepper.PropagationDelay, agent.Clock, ct);
+            foreach (var runner in running.Where(runner => due.Contains(runner.TaskId)))
                 runner.EndWithHost();
             await Task.Delay(ShutdownPoll, agent.Clock, ct);
         }
