@@ -103,6 +103,15 @@ public sealed class PortDetectorTests
         Assert.That(Summary(story), Is.EqualTo("Running 80"));
     }
 
+    [TestCase(new uint[0], "Running "), TestCase(new uint[] { 80 }, "Running 80")]
+    public void Without_a_domain_only_a_task_that_exposes_a_port_is_scanned(uint[] exposed, string expected)
+    {
+        var story = Start(PortDetection.Observed, exposed, hasDomain: false);
+        story.OpenPorts = [80];
+        Pass(story, 5);
+        Assert.That(Summary(story), Is.EqualTo(expected));
+    }
+
     [Test]
     public void A_declared_port_is_awaited()
     {
@@ -151,9 +160,10 @@ public sealed class PortDetectorTests
         Assert.That((story.Status.IsServing, story.Status.AwaitsMinReady), Is.EqualTo((true, false)));
     }
 
-    private static TaskStory Start(PortDetection mode, uint[] exposed, bool listens = true)
+    private static TaskStory Start(PortDetection mode, uint[] exposed, bool listens = true, bool hasDomain = true)
     {
-        var story = new TaskStory(Assignments.Networked() with { PortDetection = mode })
+        var labels = hasDomain ? StringMap.Empty.Add("swarmnet.domain", "a.test") : StringMap.Empty;
+        var story = new TaskStory(Assignments.Networked() with { PortDetection = mode, ServiceLabels = labels })
         {
             Listens = listens, OnStart = container => container with { Exposed = [.. exposed] },
         };
@@ -181,4 +191,16 @@ public sealed class PortDetectorTests
 
     private static string Summary(TaskStory story) =>
         $"{story.Status.State} {string.Join(' ', story.Status.Detected?.Listening ?? [])}";
+
+    [TestCase(5672, 100, TaskState.Starting), TestCase(5672, 140, TaskState.Running), TestCase(9229, 5, TaskState.Running)]
+    public void A_task_waits_for_the_exposed_ports_of_its_peers(int peerPort, int seconds, TaskState expected)
+    {
+        var story = new TaskStory(Assignments.Networked() with { PeerPorts = [peerPort] })
+        {
+            Listens = false, OnStart = container => container with { Exposed = [5671, 5672] },
+        };
+        story.Run();
+        Pass(story, seconds);
+        Assert.That(story.Status.State, Is.EqualTo(expected));
+    }
 }

@@ -281,6 +281,29 @@ public sealed class SiteUpdateTests
         _plane.ChangeNode(name, node => node with { Description = node.Description with { Capabilities = abilities } });
     }
 
+    [TestCase(1, 3, new[] { 80 }), TestCase(0, 3, new int[0]), TestCase(1, 1, new int[0])]
+    public void Without_a_domain_a_new_task_gets_the_common_ports_of_the_replicas_that_keep_serving(
+        int parallelism, int replicas, int[] expected)
+    {
+        var network = _plane.AddNetwork("back");
+        _id = _plane.AddService("mq", replicas, spec => spec with
+        {
+            Update = new() { Parallelism = (ulong)parallelism },
+            Template = spec.Template with { Networks = [new NetworkAttachment { Network = network.Id.Value }] },
+        });
+        _plane.Converge();
+        Assert.That(Assignments().Put.Select(task => task.PortDetection), Has.All.EqualTo(PortDetection.Observed));
+        foreach (var running in _plane.Running(_id))
+            ChangeStatus(running.Id, status => status with { Detected = new() { Listening = [80, 40000 + running.Slot] } });
+
+        Update();
+        foreach (var prepared in _plane.Wanted(_id).Where(task => task.Desired == TaskState.Ready))
+            _plane.Report(prepared, TaskState.Ready);
+        _plane.Settle();
+
+        Assert.That(Assignments().Put.SelectMany(task => task.PeerPorts), Is.EqualTo(expected));
+    }
+
     private void Start(int replicas, Func<ServiceSpec, ServiceSpec>? change = null)
     {
         _id = _plane.AddService("web", replicas, spec =>

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Images;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
@@ -231,7 +232,8 @@ internal static class AssignmentDiff
                 Container = spec.Template.Container with
                 {
                     StopGracePeriod = state.StopGraceOf(task.ServiceId),
-                    Health = spec.Template.Container.Health ?? DefaultHealthCheck(state, service),
+                    Health = DatabaseImages.WithStartPeriod(spec.Template.Container)
+                        ?? DefaultHealthCheck(state, service),
                 },
             },
             HostPorts =
@@ -252,7 +254,8 @@ internal static class AssignmentDiff
             NodeNetwork = spec.Template.Networks.FirstOrDefault(joined => NodeNetworks.Has(joined.Network))?.Network
                 ?? "",
             IngressPorts = [.. ports.Where(port => port.Mode == PublishMode.Ingress)],
-            PortDetection = DetectionOf(state, task),
+            PortDetection = PeerPorts.AppliesTo(state, task) ? PortDetection.Observed : DetectionOf(state, task),
+            PeerPorts = PeerPorts.Of(state, task),
             MinReady = MinReadyPeriods.Of(state, task),
             HasFallback = service is not null && MinReadyPeriods.UsesFallbacks(state, service), // old tasks stay up
             MustListen = task.IsIsolated, // isolated while a dump is restored, which needs the database to listen

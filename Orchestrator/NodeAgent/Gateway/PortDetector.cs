@@ -36,6 +36,7 @@ internal static class PortDetector
     /// <summary>How long a task that is not a replacement waits for its port before it counts as running.</summary>
     private static readonly TimeSpan MaxPortWait = TimeSpan.FromSeconds(10);
 
+    private static readonly TimeSpan MaxStartTime = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(5);
 
@@ -87,6 +88,8 @@ internal static class PortDetector
     {
         if (!IsScanning(task) || observed.Container.Pid == 0)
             return null;
+        if (task.Scan is null && IsBackgroundWorker(task, observed.Container, now))
+            return null;
         var interval = task.Scan switch
         {
             null => TimeSpan.FromTicks( // no port is open yet, so back off to a tenth of the container's age
@@ -129,6 +132,13 @@ internal static class PortDetector
         PortDetection.Required => listening.Length != 1, // the task is a replacement in an update
         _ => listening.IsEmpty && age >= TimeSpan.Zero && age < MaxPortWait, // Reported, the mode of any other task
     };
+
+    /// <summary>Whether further scans for a first port are pointless. A task with a domain must listen.</summary>
+    private static bool IsBackgroundWorker(TaskRecord task, ContainerObservation running, DateTimeOffset now) =>
+        task.Assignment is { PortDetection: PortDetection.Observed, HttpPorts.IsEmpty: true }
+        && !task.Assignment.ServiceLabels.ContainsKey(GatewayOptions.Domains.Label)
+        && (AgeOf(task, running, now) > MaxStartTime
+            || (running.Exposed.IsEmpty && running.Health != ContainerHealth.Starting));
 
     private static TimeSpan AgeOf(TaskRecord task, ContainerObservation running, DateTimeOffset now) =>
         now - (running.StartedAt ?? task.Status.Timestamp);

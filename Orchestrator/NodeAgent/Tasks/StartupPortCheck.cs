@@ -15,6 +15,9 @@ internal static class StartupPortCheck
     /// <summary>The listen timeout without published ports: an image may expose ports that are never used.</summary>
     private static readonly TimeSpan ExposedTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>The listen timeout for the other replicas' ports, which a new version may not open.</summary>
+    private static readonly TimeSpan PeerPortTimeout = TimeSpan.FromMinutes(2);
+
     private static readonly TimeSpan SocketPollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan ScaleFromZeroPollInterval = TimeSpan.FromMilliseconds(10);
 
@@ -32,6 +35,9 @@ internal static class StartupPortCheck
             return new Step.Probe(running, running.Exposed, now) { AnyPortSuffices = true };
         if (!LocalPorts.HasOverlayAddress(task.Assignment))
             return null;
+        if (!task.Assignment.PeerPorts.IsEmpty && !HasUserCheck(task, running) && age < PeerPortTimeout
+            && running.Exposed.RemoveAll(port => !task.Assignment.PeerPorts.Contains((int)port)) is [_, ..] awaited)
+            return new Step.Probe(running, awaited, now);
         return HasUserCheck(task, running) || age >= ListenTimeout
             ? MinReadyPortCheck(task, running, now)
             : DefaultPortCheck(task, running, age, now);

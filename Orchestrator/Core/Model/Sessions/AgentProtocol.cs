@@ -196,6 +196,10 @@ public sealed record Assignment
     /// version 0.5 ignore this, and keep the task in Starting.</summary>
     [Key(30)] public bool HasFallback { get; init; }
 
+    /// <summary>The ports on which the service's other replicas listen. A task without a health check waits for those
+    /// that its image exposes. Agents before version 0.5 wait only briefly for any exposed port.</summary>
+    [Key(31)] public ImmutableArray<int> PeerPorts { get; init; } = [];
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

@@ -148,8 +148,10 @@ internal sealed record ServiceRoutes
     private static RoutedService WithoutReadyTask(StateSnapshot state, Service service, RoutedService routed)
     {
         var starting = SingleReplicas.StartingTaskOf(state, service);
-        // A database cluster's member is exempt: its peers may have to reach it before it can become healthy.
-        var queuesConnections = PlannedOutages.QueuesConnections(state, service)
+        // Other tasks may have to reach the starting one before it can become healthy: the members of its database
+        // cluster, or a proxy through which its health check goes. So connections wait only until it listens.
+        var isListening = starting is { } id && state.Task(id)!.Status.Detected is { Listening.IsEmpty: false };
+        var queuesConnections = !isListening && PlannedOutages.QueuesConnections(state, service)
             && (starting is null || DatabasePeers.OthersOf(state, service).IsEmpty);
         return queuesConnections ? routed with { HoldsConnections = true } : routed with { Starting = starting };
     }

@@ -14,10 +14,11 @@ internal static class SingleReplicas
 
     /// <summary>The task that DNS returns while no task is ready: members of a clustered application may become healthy
     /// only after their peers have reached them. Null if the service has a readiness probe, which must withhold
-    /// traffic.</summary>
+    /// traffic, unless it publishes tasks that are not ready.</summary>
     public static TaskId? StartingTaskOf(StateSnapshot state, Service service)
     {
-        if (!IsSingle(state, service) || ProbeOptions.DelaysReadiness(service.Spec.Labels))
+        if (!IsSingle(state, service)
+            || (ProbeOptions.DelaysReadiness(service.Spec.Labels) && !ServiceOptions.PublishNotReady.Of(service.Spec)))
             return null;
         return state.TasksOf(service.Id).Values.Where(IsStarting).MaxBy(task => task.Meta.CreatedAt)?.Id;
     }

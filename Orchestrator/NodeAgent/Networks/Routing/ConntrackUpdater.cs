@@ -73,6 +73,10 @@ internal sealed partial class ConntrackUpdater(
         }
         var draining = AddressesOf(
             view.Tasks.Values.Where(task => !task.IsReady && !task.AwaitsMinReady).SelectMany(task => task.Addresses));
+        // A local task that has ended keeps its address here for a while, but is no longer in the view.
+        draining.UnionWith(AddressesOf((_lastView ?? view).Tasks.Values
+            .Where(old => !view.Tasks.ContainsKey(old.Id.Value)).SelectMany(old => old.Addresses))
+            .Intersect(AddressesOf(desired.PreparedTasks.Values.SelectMany(task => task.Addresses))));
         var assigned = AddressesOfCurrentTasks(desired);
         var isToRemovedTask = RemovedTaskFilter(desired, assigned, keptAddresses);
         var redirected = keptAddresses.Except(assigned).ToHashSet(); // a new task may have reused an address
