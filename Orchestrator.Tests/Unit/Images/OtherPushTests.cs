@@ -17,4 +17,14 @@ public sealed class OtherPushTests
         bool IsOther(string repository, string tag) => RegistryNotification.IsAboutOtherImages(
             Encoding.UTF8.GetBytes(format.Replace("REPO", repository, StringComparison.Ordinal).Replace("TAG", tag, StringComparison.Ordinal)), image!);
     }
+
+    [TestCase("teamb/shop", "prod", true), TestCase("acme/shop", "", true), TestCase("acme/shop", "prod", false)]
+    public void Another_team_s_image_and_a_manifest_without_a_tag_are_ignored(string repository, string tag, bool isIgnored)
+    {
+        Assert.That(ImageName.TryParse("registry.test/acme/shop:prod", out var image));
+        var body = Encoding.UTF8.GetBytes(
+            $$"""{"events": [{"action": "push", "target": {"repository": "{{repository}}", "tag": "{{tag}}", "digest": "sha256:1"} }]}""");
+
+        Assert.That(RegistryNotification.ChangesNoTag(body) || RegistryNotification.IsAboutOtherImages(body, image!), Is.EqualTo(isIgnored));
+    }
 }

@@ -37,9 +37,9 @@ public static class RegistryNotification
             return false;
         }
 
-        // Only the last segment is compared, because a proxy or a mirror may add a prefix to the path.
+        // A proxy or a mirror may add a prefix to the image's path.
         bool IsOther((string Repository, string Tag) push) =>
-            (push.Repository.Length > 0 && push.Repository.Split('/')[^1] != image.Path.Split('/')[^1])
+            (push.Repository.Length > 0 && !$"/{image.Path}".EndsWith($"/{push.Repository}", StringComparison.Ordinal))
             || (push.Tag.Length > 0 && push.Tag != (image.Tag.Length > 0 ? image.Tag : "latest"));
     }
 
@@ -60,9 +60,16 @@ public static class RegistryNotification
     private static bool IsOtherDistributionEvent(JsonElement item) => Text(item, "action") switch
     {
         "pull" or "mount" or "delete" => true,
-        "push" => Text(Member(item, "target"), "url").Split('/') is [.., "blobs", _],
+        "push" => Text(Member(item, "target"), "url").Split('/') is [.., "blobs", _] || IsPushByDigest(item),
         _ => false,
     };
+
+    /// <summary>The images of a multi-platform index are pushed without a tag, before the index.</summary>
+    private static bool IsPushByDigest(JsonElement item)
+    {
+        var target = Member(item, "target");
+        return Text(target, "digest").Length > 0 && Text(target, "tag").Length == 0;
+    }
 
     /// <summary>Harbor sends its own format or CloudEvents.</summary>
     private static bool IsOtherHarborEvent(JsonElement root)
