@@ -10,6 +10,9 @@ public sealed class SingleHostHabitsTests
 
     [TestCase("a: {image: a, network_mode: host}, b: {image: b, ports: ['127.0.0.1:80:80']}", "only on the same node", true)]
     [TestCase($"a: {{image: a, network_mode: host, {Pinned}}}, b: {{image: b, ports: ['127.0.0.1:80:80'], {Pinned}}}", "only on the same node", false)]
+    [TestCase("a: {image: app, hostname: back}, b: {image: 'nginx:1'}", "use the name a there", true)]
+    [TestCase("a: {image: app, hostname: back, networks: {default: {aliases: [back]}}}, b: {image: nginx}", "use the name a", false)]
+    [TestCase("a: {image: app, hostname: back}, b: {image: app}", "use the name a there", false)]
     [TestCase("a: {image: 'rabbitmq:4', volumes: [/srv/a:/data]}", "add hostname: a", true)]
     [TestCase("a: {image: 'rabbitmq:4', hostname: a, volumes: [/srv/a:/data]}", "add hostname: a", false)]
     [TestCase("a: {image: a, volumes: ['/var/run/docker.sock:/var/run/docker.sock']}", "attachable: true", true)]

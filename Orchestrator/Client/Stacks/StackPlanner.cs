@@ -22,7 +22,8 @@ public static class StackPlanner
 
     /// <summary>Merges the files into one equivalent file, with include and extends resolved.</summary>
     /// <exception cref="ComposeException">as <see cref="Plan(ComposeInput)"/></exception>
-    public static string Merge(ComposeInput input, bool noInterpolate)
+    public static string Merge(
+        ComposeInput input, bool noInterpolate, Action<IEnumerable<ComposeProblem>>? warn = null)
     {
         var problems = new ProblemList();
         var files = StackFiles.Of(input, problems, noInterpolate);
@@ -30,8 +31,10 @@ public static class StackPlanner
         // Users save the output in the working directory or beside the first file. Paths can stay relative only if
         // both are the same folder.
         var folder = files.Files[0].Folder == input.Folder ? input.Folder : "";
-        return problems.HasErrors ? throw new ComposeException(problems.All)
-            : YamlWriter.Write(new FullPaths(folder).Rewrite(merged), escapeDollars: !noInterpolate);
+        if (problems.HasErrors)
+            throw new ComposeException(problems.All);
+        warn?.Invoke(problems.All);
+        return YamlWriter.Write(new FullPaths(folder).Rewrite(merged), escapeDollars: !noInterpolate);
     }
 
     /// <returns>the files in <c>COMPOSE_FILE</c>, from the environment or the working directory's .env</returns>

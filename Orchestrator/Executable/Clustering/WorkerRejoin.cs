@@ -23,8 +23,11 @@ internal sealed class WorkerRejoin(HostContext context, ILogger logger)
             && former.Roots.Any(token.IsFor);
         // A clone is a host whose identity another connected host also uses.
         var isDisconnectedWorker = member is { State.Manager: false, Agent.SessionFailure.IsClone: false };
-        if (!isDisconnectedWorker || !(isSameCluster || HasExpired(former)))
+        if (!isDisconnectedWorker)
             throw NodeRoleErrors.AlreadyMember();
+        if (!isSameCluster && !HasExpired(former))
+            throw NodeRoleErrors.AlreadyMember("The token is for another certificate authority, as after the restore "
+                + "of a backup from before a rotation. Leaving stops this node's tasks, and keeps its volumes.");
 
         var host = new JoiningHost(context.Options.Hostname, command.Availability) { Former = former, IsMember = true };
         NodeIdentity renewed;

@@ -99,7 +99,8 @@ internal static class ImagePinning
         if (isExplicit && spec.TaskTemplate?.Placement is { } placement)
             placement.Platforms = null; // the tag's current image may support other platforms
         cli.Error.WriteLine($"Warning: {reference} is not pinned to a digest: {e.Message.TrimEnd('.')}. "
-            + "Each node resolves the tag itself, so tasks may run different versions of the image.");
+            + "Each node resolves the tag itself, so tasks may run different versions of the image."
+            + (isExplicit ? "" : " A newer image with this tag replaces no task: use service update --force."));
     }
 
     internal static string StripDigest(string? image) => TextFormat.Image(image, inFull: false);

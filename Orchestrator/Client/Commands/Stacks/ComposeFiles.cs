@@ -51,7 +51,8 @@ internal static class ComposeFiles
 
     /// <inheritdoc cref="StackPlanner.Merge"/>
     public static string Merge(Invocation cli, InputFiles files, bool keepsVariables) =>
-        Read(cli, () => StackPlanner.Merge(InputOf(cli, files, stack: ""), keepsVariables), areManifests: false);
+        Read(cli, () => StackPlanner.Merge(InputOf(cli, files, stack: ""), keepsVariables, all => Warn(cli, all)),
+            areManifests: false);
 
     public static void Warn(Invocation cli, IEnumerable<ComposeProblem> warnings)
     {

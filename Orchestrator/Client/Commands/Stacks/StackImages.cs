@@ -2,6 +2,7 @@ using System.CommandLine;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Credentials;
 using Orchestrator.Client.Specs;
+using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -37,6 +38,18 @@ internal static class StackImages
             isResolved &= await PinAsync(cli, PodImages.AsService(container), oldTask, resolveMode, login, ct);
         }
         return change with { RegistryAuth = login.Auth, KeepsDigest = !isResolved };
+    }
+
+    /// <summary>A tag that was pushed to the nodes, as by another stack's build, hides that of its registry.</summary>
+    public static void WarnOfHiddenTags(Invocation cli, StackPlan plan, StackChanges changes)
+    {
+        var pushed = changes.Services.Select(change => change.Desired.Container().Image ?? "")
+            .Where(PushedReference.IsPushed).Select(ImagePinning.StripDigest).Distinct();
+        var built = plan.BuildableImages.Select(image => ImageName.NamesOf(image)[^1]).ToHashSet();
+        foreach (var image in pushed.Where(image => !built.Contains(ImageName.NamesOf(image)[^1])))
+            if (image.StartsWith($"{ImagePinning.RegistryOf(image)}/", StringComparison.Ordinal))
+                cli.Error.WriteLine($"Warning: {image} is the image that was pushed to the nodes. To take it from its "
+                    + $"registry, run swarmnet image untag {image}, and deploy again");
     }
 
     /// <summary>A deployment that changes nothing else may exist only to roll out a moved tag.</summary>

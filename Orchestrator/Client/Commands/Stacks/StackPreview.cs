@@ -48,6 +48,7 @@ internal static class StackPreview
             cli.Error.WriteLine("Warning: imagePullSecrets take effect only when the managers are upgraded. Until "
                 + "then, deploy through an upgraded manager, or with --with-registry-auth.");
         changes = await MapServicesAsync(plan, changes, change => StackImages.ResolveAsync(cli, change, ct));
+        StackImages.WarnOfHiddenTags(cli, plan, changes);
         OneShotRetries.AddForNewInputs(changes);
         return changes;
     }

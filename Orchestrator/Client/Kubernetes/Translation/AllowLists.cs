@@ -26,6 +26,8 @@ internal static class AllowLists
                 policy.Root.Skip("selects no workload yet");
             else if (selected.Length == 0)
                 set.ReportUnresolved(spec["podSelector"], "selects no workload");
+            else if (!set.IsIncremental && LabelSelector.Of(spec["podSelector"]).Requirements is [])
+                spec["podSelector"].Warn("selects only the workloads of this stack, not those of other stacks");
             foreach (var workload in selected)
                 if (!policies.TryAdd(workload, [policy]))
                     policies[workload].Add(policy);

@@ -21,6 +21,10 @@ internal static class SingleHostAssumptions
         foreach (var service in services.Where(KeepsDataByHostname))
             problems.Warning(service.Location, $"services.{service.Key}", "RabbitMQ finds its data by its host name, "
                 + $"which changes with each task: add hostname: {service.Key}");
+        if (services.FirstOrDefault(ResolvesNamesOnce) is { } proxy)
+            foreach (var service in services.Where(service => service != proxy && HasUnstableHostname(service)))
+                problems.Warning(service.Location, $"services.{service.Key}.hostname", "this name gets a new address "
+                    + $"with each task, and {proxy.Key} may resolve it only once: use the name {service.Key} there");
         var unattachable = networks.Where(network => network.Request is { Attachable: false })
             .Select(network => network.Name).ToList();
         foreach (var service in services
@@ -28,6 +32,21 @@ internal static class SingleHostAssumptions
             problems.Warning(service.Location, $"services.{service.Key}", "containers that it starts through Docker's "
                 + "socket cannot join its networks: if they must, give a new network attachable: true");
     }
+
+    private static bool ResolvesNamesOnce(PlannedService service) =>
+        ImageOf(service) is "nginx" or "nginx-unprivileged" or "openresty" or "haproxy";
+
+    /// <summary>The service's name and its aliases have a stable address, unlike a host name.</summary>
+    private static bool HasUnstableHostname(PlannedService service)
+    {
+        var task = service.Spec.TaskTemplate!;
+        var stableNames = (task.Networks ?? []).SelectMany(network => network.Aliases ?? []).Append(service.Key);
+        return task.ContainerSpec!.Hostname is { Length: > 0 } name && !name.Contains('{', StringComparison.Ordinal)
+            && !stableNames.Contains(name, StringComparer.OrdinalIgnoreCase);
+    }
+
+    private static string? ImageOf(PlannedService service) =>
+        service.Spec.TaskTemplate!.ContainerSpec!.Image?.Split('/')[^1].Split(':', '@')[0];
 
     private static bool MayStartContainers(PlannedService service) =>
         (service.Spec.TaskTemplate!.ContainerSpec!.Mounts ?? [])
@@ -45,7 +64,7 @@ internal static class SingleHostAssumptions
 
     private static bool KeepsDataByHostname(PlannedService service) =>
         service.Spec.TaskTemplate!.ContainerSpec is { Hostname: null or "", Mounts: [_, ..] } container
-        && container.Image?.Split('/')[^1].Split(':', '@')[0] == "rabbitmq"
+        && ImageOf(service) == "rabbitmq"
         && !(container.Env ?? []).Any(text => text.StartsWith("RABBITMQ_NODENAME=", StringComparison.Ordinal)
             && text.Contains('@', StringComparison.Ordinal));
 }
