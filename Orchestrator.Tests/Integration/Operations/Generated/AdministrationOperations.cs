@@ -67,6 +67,14 @@ internal static class AdministrationOperations
             fails docker start $(cat $N)
             swarmnet service rm $N && swarmnet volume backup --rm $N
             """),
+        Lines("unmounted-repository", """
+            swarmnet service create -q --name $N --constraint node.hostname==host1 --mount source=$N,target=/data shop/app:1 app db
+            mkdir $N && mount -t tmpfs -o size=16m $N $N
+            swarmnet volume backup --repository $PWD/$N --password-secret restic --consistency live --schedule @yearly $N && swarmnet volume backup $N
+            eventually 'umount $N'
+            for _ in $(seq 0 $ONE); do swarmnet volume backup $N; done; swarmnet doctor | grep "not found at $PWD/$N"
+            swarmnet service rm $N && swarmnet volume backup --rm $N
+            """),
         Lines("manifests", """
             manifest $N 1 | swarmnet apply -f - && swarmnet rollout status deployment/$N
             manifest $N 2 | swarmnet apply -f - && swarmnet rollout status deployment/$N

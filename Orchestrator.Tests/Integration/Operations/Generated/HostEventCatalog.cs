@@ -140,9 +140,13 @@ internal static class HostEventCatalog
     /// <summary>A cron job on every host, which uses the engine's own socket.</summary>
     private static async Task PruneAsync(Step step, Func<Task> operations)
     {
+        var isFirst = step.OneIn(2);
+        if (!isFirst) // before their clean-up, so a drained node is still drained
+            await operations();
         step.World.Transcript.Add("all hosts: docker system prune -af");
         foreach (var host in Hosts.Members)
             await step.Hosts.Lab.DockerAsync(host, "system", "prune", "-af");
-        await operations();
+        if (isFirst)
+            await operations();
     }
 }

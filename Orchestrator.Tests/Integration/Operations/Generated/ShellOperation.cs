@@ -18,7 +18,7 @@ internal static class ShellOperation
                   [{name: app, image: '{{Project.Image}}', command: [app, web], env: [{name: VERSION, value: '$2'}]}]} } } }"
             }
             deploy() { echo "$1" | swarmnet stack deploy -q --prune --timeout "${2:-100s}" -c - $N; }
-            visit() { curl -fsk -m 10 --noproxy '*' --connect-to ::{{lab.Address(Hosts.First)}}: https://$N.test/; }
+            visit() { curl -fsk -m 10 --noproxy '*' --connect-to ::{{lab.Address(Hosts.First)}}: "https://$N.test/$1"; }
             """);
         if (lines.Contains("deploy \"", StringComparison.Ordinal)) // the stack may be broken on purpose
             step.CleanUp($"swarmnet stack ls >{unique} && if grep -qw {unique} {unique}; then swarmnet stack rm {unique}; fi");
