@@ -136,6 +136,22 @@ public sealed class PushedImageLabTests
     }
 
     [Test]
+    public async Task An_image_in_use_gets_back_the_name_that_a_system_prune_has_removed()
+    {
+        var pushed = (await _cluster.PushAsync(Legacy("used:1", _base, Layer("version", "used")), "--node", "host2")).Succeeded();
+        await CreateAsync("--constraint", "node.hostname==host2", "used:1");
+        await WaitVersionsAsync("used");
+        var pins = await Eventually.Get("a pin", () => PinsAsync(2), found => found.Length > 0);
+
+        // The steps of that prune, which would also remove the lab's own images.
+        await _cluster.Lab.DockerAsync(2, ["rm", .. Lines(pins)]);
+        await _cluster.Lab.DockerAsync(2, "rmi", PushedReference.EngineNameOf(pushed));
+
+        await RunAsync("service", "scale", "-d", "web=2");
+        await WaitVersionsAsync("used", "used");
+    }
+
+    [Test]
     public async Task An_interrupted_or_corrupt_transfer_leaves_no_image()
     {
         var before = await OnEachHostAsync("images", "-a", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}");

@@ -431,7 +431,9 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         using var repositoryLock = await _tagLocks.EnterAsync(RepositoryOf(name), ct);
         if (_records.Entries.FindLast(record => record.Name == name && IsPushed(record)) is not { } known)
             return null;
-        var isRestorable = await _pins.IsPinnedAsync(known.Id, ct) || await _archives.TryLoadAsync(known, ct);
+        // A system prune deletes the pin first. Of an image in use, it then removes all tags but one.
+        var isRestorable = await _pins.IsPinnedAsync(known.Id, ct)
+            || (await _engine.ListUsedAsync(ct)).Contains(known.Id) || await _archives.TryLoadAsync(known, ct);
         if (!isRestorable || await _engine.FindAsync(known.Id, ct) is null)
             return null;
         await _engine.TagAsync(known.Id, name, ct);
