@@ -88,6 +88,8 @@ internal static class DataOperations
         await step.TryAsync($"swarmnet volume backup {volume}");
         if (!step.Result.Errors.Contains("warning", StringComparison.OrdinalIgnoreCase))
             Record(step, required);
+        else // as the warning advises. This follows the clean-up above, which corrects the command
+            step.CleanUp($"swarmnet volume backup --accept {volume}");
     }
 
     private static async Task RestoreAnyAsync(Step step)

@@ -126,6 +126,13 @@ internal static class DeploymentOperations
         if (await step.RunAsync("swarmnet stack rm shop", Actor.Pipeline))
             await step.ExpectAsync("the site is gone", async () =>
                 (await step.World.Visitors.GetFromAllAsync(Visitors.Shop)).All(page => page.Status != 200));
+        // Without the stack, nothing shows that a moved Compose file means the same folder. The refusal names the fix.
+        if (!await step.TryAsync(CommandFor(step.World.Project), Actor.Pipeline)
+            && step.Result.Errors.Contains("mount that volume with \"external: true\"", StringComparison.Ordinal))
+        {
+            step.World.Project = step.World.Project with { ExternalVolume = step.World.Volume };
+            step.World.Project.CheckOut(step.Hosts.Folder);
+        }
         await RedeployAsync(step);
         await DataOperations.SetPolicyAsync(step.World);
         endExcuse();

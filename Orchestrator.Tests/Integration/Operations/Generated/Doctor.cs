@@ -39,12 +39,16 @@ internal static partial class Doctor
         if (!output.StartsWith('['))
             return [];
         var findings = JsonNode.Parse(output)!.AsArray()
-            .Where(finding => (string?)finding!["Severity"] != "ok" && $"{finding["What"]}".Contains(subject, StringComparison.Ordinal))
+            .Where(finding => (string?)finding!["Severity"] != "ok" && SubjectsOf(finding).Contains(subject, StringComparison.Ordinal))
             .ToArray();
         foreach (var finding in findings)
             world.Transcript.Add($"doctor: {finding!["What"]}: {finding["Why"]}: {finding["Fix"]}");
         return [.. findings.Select(finding => $"{finding!["Fix"]}")];
     }
+
+    /// <summary>A failed deployment is one finding for its stack, whose cause names the service.</summary>
+    private static string SubjectsOf(JsonNode finding) =>
+        $"{finding["What"]} {((string?)finding["Check"] == "deployments" ? finding["Why"] : "")}";
 
     [GeneratedRegex(@"swarmnet(?: (?!(?:and|or|to|if|on|then)\b)[^\s,;""()]+)+")]
     private static partial Regex CommandPattern();

@@ -32,6 +32,9 @@ internal sealed record Project(Setup Setup, int Version)
 
     public Defect Defect { get; init; }
 
+    /// <summary>The existing volume that the database mounts by name; null for the mount of the setup.</summary>
+    public string? ExternalVolume { get; init; }
+
     public string ComposeFile => $"checkout-{Version}/{(IsInSubfolder ? "deploy/" : "")}compose.yaml";
 
     /// <summary>A later commit, in which each property has changed with some probability.</summary>
@@ -72,7 +75,9 @@ internal sealed record Project(Setup Setup, int Version)
             ["secrets"] = JsonNode.Parse("""{"salt": {"external": true}}"""),
             ["configs"] = JsonNode.Parse("""{"motd": {"external": true}}"""),
         };
-        if (!Setup.KeepsDataInProject)
+        if (ExternalVolume is not null)
+            compose["volumes"] = JsonNode.Parse($$$"""{"data": {"external": true, "name": "{{{ExternalVolume}}}"}}""");
+        else if (!Setup.KeepsDataInProject)
             compose["volumes"] = JsonNode.Parse("""{"data": {}}""");
         File.WriteAllText($"{folder}/{ComposeFile}", compose.ToJsonString());
     }

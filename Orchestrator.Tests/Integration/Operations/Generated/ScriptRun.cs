@@ -19,20 +19,28 @@ internal sealed class ScriptRun(World world)
         var authority = string.Join('\n', await hosts.ReadAsync("swarmnet certificate ca"));
         await using var visitors = new Visitors(lab, violations, authority);
         var world = new World(setup, hosts, visitors, violations, transcript) { Project = project };
-        try
-        {
-            await new ScriptRun(world).PlayAsync(script);
-        }
-        catch (TimeoutException failure)
-        {
-            violations.Add(Property.Diagnosis, "the cluster does not recover", failure.Message);
-        }
+        await ReportTimeoutAsync(violations, new ScriptRun(world).PlayAsync(script));
+        // Backups matter most when the cluster stays broken.
+        transcript.Add("--- restoring the remaining backups");
+        await ReportTimeoutAsync(violations, DataOperations.VerifyBackupsAsync(world));
         if (!violations.All.IsEmpty)
             await File.WriteAllTextAsync($"{transcript.Folder}/state.txt", (await hosts.QueryAsync(
                 "swarmnet doctor; swarmnet node ls; swarmnet volume ls; swarmnet stack history shop; "
                 + "swarmnet service ps --no-trunc $(swarmnet service ls -q); swarmnet events --since 1h --until 0s")).All);
         transcript.Add($"--- {violations.All.Count} violations in {script.Count} operations");
         return violations.All;
+    }
+
+    private static async Task ReportTimeoutAsync(Violations violations, Task work)
+    {
+        try
+        {
+            await work;
+        }
+        catch (TimeoutException failure)
+        {
+            violations.Add(Property.Diagnosis, "the cluster does not recover", failure.Message);
+        }
     }
 
     private async Task PlayAsync(Script script)
@@ -48,8 +56,6 @@ internal sealed class ScriptRun(World world)
             await VerifyVersionsAsync();
             await DataOperations.VerifyAsync(world);
         }
-        world.Transcript.Add("--- restoring the remaining backups");
-        await DataOperations.VerifyBackupsAsync(world);
     }
 
     private async Task PlayAsync(ImmutableArray<Draw> round)
