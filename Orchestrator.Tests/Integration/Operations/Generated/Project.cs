@@ -128,7 +128,7 @@ internal sealed record Project(Setup Setup, int Version)
         ["image"] = Image,
         ["command"] = "app db",
         ["environment"] = new JsonObject { ["VERSION"] = $"{DatabaseVersion}" },
-        ["volumes"] = new JsonArray(Setup.KeepsDataInProject ? $"{Root}/data:/data" : "data:/data"),
+        ["volumes"] = new JsonArray(Setup.KeepsDataInProject && ExternalVolume is null ? $"{Root}/data:/data" : "data:/data"),
         ["deploy"] = new JsonObject { ["labels"] = new JsonObject { ["swarmnet.domain"] = Visitors.Database + "=80" } },
     };
 
