@@ -93,7 +93,7 @@ internal sealed class JoinClientTests
     }
 
     [Test]
-    public async Task A_manager_that_accepts_and_never_answers_is_unreachable_in_five_seconds()
+    public async Task A_manager_that_accepts_and_never_answers_is_unreachable_after_the_join_timeout()
     {
         var manager = await ManagerAsync(hangs: true);
         var clock = new FakeTimeProvider();
@@ -101,11 +101,11 @@ internal sealed class JoinClientTests
 
         var joining = new JoinClient(clock).JoinAsync(manager.Address, _token, Host, CancellationToken.None);
         await Eventually.True("the join request", () => _requests.Count > 0);
-        clock.Advance(TimeSpan.FromSeconds(5));
+        clock.Advance(TimeSpan.FromSeconds(15));
         var problem = (await Assert.ThrowsAsync<JoinException>(async () => await joining))!;
 
         Assert.That((problem.Failure, _requests.Count), Is.EqualTo((JoinFailure.Unreachable, 1)));
-        Assert.That(problem.Message, Does.Contain("did not respond within 5 s"));
+        Assert.That(problem.Message, Does.Contain("did not respond within 15 s"));
     }
 
     [Test]

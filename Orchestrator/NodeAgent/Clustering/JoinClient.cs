@@ -14,7 +14,11 @@ namespace Orchestrator.NodeAgent.Clustering;
 public sealed class JoinClient(TimeProvider clock)
 {
     /// <summary>The total timeout of a request, including redirects to the leader.</summary>
-    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>A join needs two connections and a Raft commit, and no loop retries it. An unreachable manager still
+    /// fails sooner, by the connect timeout.</summary>
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(15);
 
     private const int MaxResponseBytes = 64 * 1024;
 
@@ -40,7 +44,7 @@ public sealed class JoinClient(TimeProvider clock)
             using var client = Client(address, ClusterConnector.ForJoining(ca, clock));
             var reply = await PostAsync(client, ClusterPaths.Join, RecordSerializer.Serialize(request), timed);
             return key.Complete(Read(reply).Certificate, ca.ExportCertificatePem());
-        }, ct);
+        }, ct, JoinTimeout);
 
     /// <summary>Requests the next certificate, for a new key. The current one is valid until it expires.</summary>
     public Task<NodeIdentity> RenewAsync(string manager, LiveIdentity identity, CancellationToken ct) =>
@@ -131,9 +135,10 @@ public sealed class JoinClient(TimeProvider clock)
     }
 
     private async Task<T> CallLeaderAsync<T>(
-        string manager, Func<string, CancellationToken, Task<T>> call, CancellationToken ct)
+        string manager, Func<string, CancellationToken, Task<T>> call, CancellationToken ct, TimeSpan? timeout = null)
     {
-        using var timer = new CancellationTokenSource(RequestTimeout, clock);
+        var started = clock.GetTimestamp();
+        using var timer = new CancellationTokenSource(timeout ?? RequestTimeout, clock);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         var address = manager;
         for (var redirects = 0; ; redirects++)
@@ -142,7 +147,8 @@ public sealed class JoinClient(TimeProvider clock)
             {
                 return await call(address, linked.Token);
             }
-            catch (Exception e) when (!ct.IsCancellationRequested && JoinProblems.Of(address, e) is { } problem)
+            catch (Exception e) when (!ct.IsCancellationRequested
+                && JoinProblems.Of(address, e, clock.GetElapsedTime(started)) is { } problem)
             {
                 if (problem.Leader.Length == 0 || redirects == MaxRedirects)
                     throw problem;

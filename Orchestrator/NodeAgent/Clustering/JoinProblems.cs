@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Clustering;
 internal static class JoinProblems
 {
     /// <summary>Returns null for an unexpected exception.</summary>
-    public static JoinException? Of(string manager, Exception error) => error switch
+    public static JoinException? Of(string manager, Exception error, TimeSpan waited) => error switch
     {
         JoinException known => known,
         _ when PeerException.FindIn(error) is { } peer =>
@@ -18,7 +18,7 @@ internal static class JoinProblems
             error),
         OperationCanceledException => new JoinException(
             JoinFailure.Unreachable,
-            $"the manager at {manager} did not respond within {JoinClient.RequestTimeout.TotalSeconds:0} s: "
+            $"the manager at {manager} did not respond within {waited.TotalSeconds:0} s: "
             + "check the address, the port and the firewalls between the hosts",
             error),
         HttpRequestException or IOException or InvalidDataException => new JoinException(
