@@ -611,6 +611,28 @@ public sealed class DeploymentOutcomeTests
         Assert.That(RunningImages("web"), Is.EqualTo(["web:1"]));
     }
 
+    [Test]
+    public async Task A_secret_rotation_names_the_one_shot_that_keeps_the_old_version()
+    {
+        const string Deploy = "stack deploy -d --resolve-image never shop";
+        const string Compose = """
+            secrets: {key: {external: true}}
+            services: {web: {image: web, secrets: [key]}, render: {image: 'render:1', restart: 'no', secrets: [key]}}
+            """;
+        await _commands.SucceedAsync("secret create key /srv/shop/compose.yaml", "one");
+        _completing.Add("render:1");
+        await _commands.SucceedAsync(Deploy, Compose);
+        Run(30);
+        var runs = State.TasksOf(_commands.IdOf("render")).Keys.ToList();
+
+        var warnings = await _commands.SucceedAsync("secret update key /srv/shop/compose.yaml", "two");
+        await _commands.SucceedAsync(Deploy, Compose);
+        Run(30);
+
+        Assert.That(warnings, Does.Contain("shop_render keeps an earlier version").And.Not.Contain("shop_web"));
+        Assert.That(State.TasksOf(_commands.IdOf("render")).Keys.Except(runs).Count(), Is.EqualTo(1));
+    }
+
     [TestCase(""), TestCase(", seed: {image: 'seed:2', restart: 'no'}")]
     public async Task A_rollback_repeats_no_one_shot(string nextSeed)
     {

@@ -100,6 +100,12 @@ internal static class SecretOrConfigUpdate
         var after = await SecretOrConfigHistory.VersionsAsync(cli, kind, name, ct);
         var created = after.FirstOrDefault(version => version.Id == response.Id) ?? after[0];
         cli.Out.WriteLine($"{name}: version {created.Number}" + NamesWithPrefix(", rolling out to ", created.Services));
+        // The managers skip a one-shot service that has run, because an update would repeat it.
+        var skipped = after.SelectMany(version => version.Services).Where(service => service.Follow != false)
+            .ExceptBy(created.Services.Select(service => service.Name), service => service.Name);
+        foreach (var service in created == after[0] ? skipped : [])
+            cli.Error.WriteLine($"Warning: one-shot service {service.Name} keeps an earlier version, and does not run "
+                + $"again. To run it with version {created.Number}, deploy it again.");
         return ExitCode.Ok;
     }
 
