@@ -39,6 +39,40 @@ public sealed class AbsolutePathTests
         Assert.That(_shop.NodesOf("db"), Does.Not.Contain("a").And.Not.Contain("b"));
     }
 
+    [TestCase("apply -f /srv/shop/compose.yaml"), TestCase("stack deploy -d -c /srv/shop/compose.yaml --resolve-image never shop")]
+    public async Task A_workload_stays_with_its_hostPath_PersistentVolume(string command)
+    {
+        await _shop.SucceedAsync(command, """
+            apiVersion: v1
+            kind: PersistentVolume
+            metadata: {name: disk}
+            spec: {storageClassName: manual, hostPath: {path: /srv/db}}
+            ---
+            apiVersion: v1
+            kind: PersistentVolumeClaim
+            metadata: {name: data}
+            spec: {storageClassName: manual}
+            ---
+            apiVersion: apps/v1
+            kind: Deployment
+            metadata: {name: db}
+            spec:
+              selector: {matchLabels: {app: db}}
+              template:
+                metadata: {labels: {app: db}}
+                spec:
+                  hostNetwork: true
+                  containers: [{name: db, image: app, volumeMounts: [{name: data, mountPath: /data}]}]
+                  volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
+            """);
+        var id = _shop.Cluster.State.Services.Values.Single().Id;
+        Assert.That(_shop.Cluster.NodesOf(id), Is.EqualTo("c"));
+
+        await _shop.RunAsync("node update --availability drain c");
+
+        Assert.That(_shop.Cluster.NodesOf(id), Does.Not.Contain("a").And.Not.Contain("b"));
+    }
+
     [TestCase("db: volumes: ['/srv/db:/data:ro']")]
     [TestCase("db: volumes: [/srv/app.sock:/app.sock, /var/log:/logs]")]
     [TestCase(Database + ", deploy: {mode: global}")]

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Commands.Access;
+using Orchestrator.Client.Commands.Stacks.Paths;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Transport;
 
@@ -54,7 +55,9 @@ internal sealed class TargetNamespaces(Invocation cli, string current, IReadOnly
         };
         if (StackConflicts.StorageChanges(changes).ToList() is [_, ..] remounted)
             throw In(name).Hints.Apply(StackConflicts.StorageChangeError(remounted));
-        changes = await StackPreview.CheckAsync(In(Exists(name) ? name : Default), plan, state, changes, ct);
+        var existing = In(Exists(name) ? name : Default);
+        changes = changes with { AbsolutePaths = await AbsolutePaths.FindAsync(existing, changes, ct) };
+        changes = await StackPreview.CheckAsync(existing, plan, state, changes, ct);
         return new NamespaceDeploy(In(name), plan, changes)
         {
             Name = name, IsNew = !Exists(name), Quota = change == new QuotaDto() ? null : change,
