@@ -28,6 +28,19 @@ public static class SecondServers
         return null;
     }
 
+    /// <param name="container">a standalone container that would run on the node</param>
+    /// <returns>why the container must be refused, or null</returns>
+    public static string? Problem(StateSnapshot state, ContainerSpec container, NodeId node)
+    {
+        if (DataOf("", container) is not { } data)
+            return null;
+        var all = state.AllNamespaces;
+        var server = all.Tasks.Values.Where(task => task.NodeId == node && WriterGate.MayRun(task))
+            .Select(all.SpecOf).FirstOrDefault(spec => DataOf(spec) == data);
+        return server is null ? null : $"this container and service {server.Name} would run two database servers on "
+            + $"{data.Text}, which corrupts it: use another one, or first scale {server.Name} to 0";
+    }
+
     private static bool MayDoubleUp(ServiceSpec spec) => spec.Mode.Kind == ModeKind.Replicated
         && AutoscaleOptions.MaxConcurrency(spec) > 1 && spec.Template.Placement?.MaxReplicasPerNode != 1;
 
@@ -60,17 +73,20 @@ public static class SecondServers
     }
 
     /// <returns>null unless the service runs a database server on a volume or host path with a fixed name</returns>
-    private static DataDirectory? DataOf(ServiceSpec spec)
+    private static DataDirectory? DataOf(ServiceSpec spec) =>
+        spec.Mode is { IsJob: true } or { Kind: ModeKind.Replicated, Replicas: 0 }
+            ? null
+            : DataOf(spec.Namespace, spec.Template.Container);
+
+    private static DataDirectory? DataOf(string ns, ContainerSpec container)
     {
-        var container = spec.Template.Container;
-        if (spec.Mode is { IsJob: true } or { Kind: ModeKind.Replicated, Replicas: 0 }
-            || DatabaseImages.DataMountOf(container) is not { } mount
+        if (DatabaseImages.DataMountOf(container) is not { } mount
             || mount.Source.Contains("{{", StringComparison.Ordinal))
             return null;
         var target = MountSources.Normalize(mount.Target);
         var directory = container.Env.LastOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal))
             ?.Split('=', 2)[1] ?? target;
-        var source = MountPaths.HostPathOf(mount) ?? EngineNames.Of(spec.Namespace, mount.Source);
+        var source = MountPaths.HostPathOf(mount) ?? EngineNames.Of(ns, mount.Source);
         return new(source, mount.Volume?.Subpath ?? "", MountSources.Normalize(directory));
     }
 
