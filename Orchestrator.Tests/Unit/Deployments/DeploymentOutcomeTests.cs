@@ -380,6 +380,7 @@ public sealed class DeploymentOutcomeTests
         await DeployAsync(Protected("auth"));
         Run(20);
         Assert.That((Server(), AuthServers.IsServer(Plane.State, _commands.IdOf("sso"))), Is.EqualTo(("shop_sso", true)));
+        Assert.That(TargetPorts.Expected(Plane.State, State.ServiceNamed("shop_auth")!).Single(), Is.EqualTo(80), "it must listen to be ready");
         _starting.Clear();
         Run(1);
         Assert.That(Server(), Is.EqualTo("shop_auth"));

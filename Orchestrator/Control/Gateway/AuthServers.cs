@@ -75,6 +75,10 @@ public static class AuthServers
 
     public static bool IsServer(StateSnapshot state, ServiceId id) => ReferencesOf(state).Contains(id);
 
+    /// <summary>The ports to which the proxy sends authentication requests; none unless this is a server.</summary>
+    public static IEnumerable<int> PortsOf(StateSnapshot state, ServiceId server) => ReferencesOf(state)[server]
+        .Where(reference => !reference.IsFromEarlierSpec).Select(reference => reference.Server.Port);
+
     /// <summary>The services of all namespaces that authenticate through this server.</summary>
     public static IEnumerable<Service> ProtectedServicesOf(StateSnapshot state, ServiceId server) =>
         ReferencesOf(state)[server].Where(reference => !reference.IsFromEarlierSpec)

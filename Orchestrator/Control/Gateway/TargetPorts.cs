@@ -53,8 +53,8 @@ public static class TargetPorts
     /// <summary>The ports on which a new task should listen before it receives requests.</summary>
     public static ImmutableArray<int> Expected(StateSnapshot state, Service service)
     {
-        var port = LastKnown(state, service, service.TemplateRevision);
-        return port > 0 ? AllDeclared(service.Spec).Add(port) : AllDeclared(service.Spec);
+        var ports = AllDeclared(service.Spec).Append(LastKnown(state, service, service.TemplateRevision));
+        return [.. ports.Union(AuthServers.PortsOf(state, service.Id)).Where(port => port > 0)];
     }
 
     /// <summary>The port to save when scaling to zero, so that the next request does not wait for detection.</summary>
