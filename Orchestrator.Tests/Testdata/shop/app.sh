@@ -13,7 +13,7 @@ cgi() { printf '#!/bin/sh\n%s\n' "$2" >"/www/cgi-bin/$1"; chmod +x "/www/cgi-bin
 case ${BEHAVIOUR:-} in
   crash) echo 'cannot start' >&2; exit 1 ;;
   hang) pause 9999 ;;
-  crash-later) pause 7; report crash; echo 'cannot load jobs' >&2; exit 1 ;;
+  crash-later) report start; pause 7; echo 'cannot load jobs' >&2; exit 1 ;;
 esac
 
 case $1 in

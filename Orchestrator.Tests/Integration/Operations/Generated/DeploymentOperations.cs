@@ -68,8 +68,9 @@ internal static class DeploymentOperations
         var project = NextCommit(step, defect);
         var previous = BeginChange(world);
         var succeeded = await step.TryAsync(CommandFor(project, defect == Defect.Hang ? 25 : 60), Actor.Pipeline);
-        // A command cannot know about a crash that comes after it has returned.
-        if (succeeded && (defect != Defect.WorkerCrash || world.VersionsThatReported("crash").Contains(project.Version)))
+        // A crash may come as the command returns. Only the worker's second start proves that the managers knew of it.
+        var hasRestarted = world.VersionsThatReported("start").Count(version => version == project.Version) > 1;
+        if (succeeded && (defect != Defect.WorkerCrash || hasRestarted))
             step.Report(Property.ExitCode, "exit code 0 for a version that does not work", $"{defect}");
         var recovery = step.Random.Next(3);
         step.AfterRound(async () =>

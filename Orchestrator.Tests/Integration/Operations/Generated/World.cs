@@ -40,7 +40,7 @@ internal sealed class World(Setup setup, Hosts hosts, Visitors visitors, Violati
     public int NextNumber() => Interlocked.Increment(ref _number);
 
     /// <param name="happening">such as <c>begin</c> for a migration</param>
-    public HashSet<int> VersionsThatReported(string happening) =>
+    public List<int> VersionsThatReported(string happening) =>
     [
         .. File.ReadLines(Reports).Select(line => line.Split($"url:/{happening}-")).Where(parts => parts.Length == 2)
             .Select(parts => int.Parse(parts[1], CultureInfo.InvariantCulture)),
