@@ -68,9 +68,11 @@ internal static class DeploymentOperations
         var project = NextCommit(step, defect);
         var previous = BeginChange(world);
         var succeeded = await step.TryAsync(CommandFor(project, defect == Defect.Hang ? 25 : 60), Actor.Pipeline);
-        // A crash may come as the command returns. Only the worker's second start proves that the managers knew of it.
-        var hasRestarted = world.VersionsThatReported("start").Count(version => version == project.Version) > 1;
-        if (succeeded && (defect != Defect.WorkerCrash || hasRestarted))
+        // A crash may come just as the command returns. It was known if the worker has restarted, or if it was printed.
+        var knewOfCrash = world.VersionsThatReported("start").Count(version => version == project.Version) > 1
+            || step.Result.All.Split('\n').Any(line => line.Contains("shop_worker", StringComparison.Ordinal)
+                && line.Contains("non-zero exit (1)", StringComparison.Ordinal));
+        if (succeeded && (defect != Defect.WorkerCrash || knewOfCrash))
             step.Report(Property.ExitCode, "exit code 0 for a version that does not work", $"{defect}");
         var recovery = step.Random.Next(3);
         step.AfterRound(async () =>
