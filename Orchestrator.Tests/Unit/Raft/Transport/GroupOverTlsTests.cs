@@ -46,7 +46,7 @@ public sealed class GroupOverTlsTests
     public async Task Commands_reach_all_members_and_the_group_survives_the_loss_of_the_leader(CancellationToken ct)
     {
         foreach (var member in _members)
-            await member.ProposeAsync($"from {member.Id}", ct);
+            await UntilProposedAsync(member, $"from {member.Id}", ct);
         foreach (var member in _members)
         {
             await member.Node.ReadBarrierAsync(ct);
