@@ -67,9 +67,14 @@ internal static class DeploymentOperations
             Defect.Crash, Defect.Crash, Defect.Hang, Defect.WorkerCrash, world.Setup.Builds ? Defect.Build : Defect.Typo);
         var project = NextCommit(step, defect);
         var previous = BeginChange(world);
-        var succeeded = await step.TryAsync(CommandFor(project, defect == Defect.Hang ? 25 : 60), Actor.Pipeline);
-        // A crash may come just as the command returns. It was known if the worker has restarted, or if it was printed.
-        var knewOfCrash = world.VersionsThatReported("start").Count(version => version == project.Version) > 1
+        var watchesWorker = defect == Defect.WorkerCrash && !step.IsDisturbed;
+        var oldTasks = watchesWorker ? await step.Hosts.ReadAsync("swarmnet service ps -q shop_worker") : [];
+        var command = step.TryAsync(CommandFor(project, defect == Defect.Hang ? 25 : 60), Actor.Pipeline);
+        var crashedInTime = watchesWorker && await FailsDuringDeploymentAsync(step, oldTasks, command);
+        var succeeded = await command;
+        // A crash may also come just after the deployment has ended, so it counts only with proof that it was known.
+        var knewOfCrash = crashedInTime
+            || world.VersionsThatReported("start").Count(version => version == project.Version) > 1
             || step.Result.All.Split('\n').Any(line => line.Contains("shop_worker", StringComparison.Ordinal)
                 && line.Contains("non-zero exit (1)", StringComparison.Ordinal));
         if (succeeded && (defect != Defect.WorkerCrash || knewOfCrash))
@@ -87,6 +92,21 @@ internal static class DeploymentOperations
                 await step.ExpectVersionAsync(Visitors.Shop, previous.Single());
             await RedeployAsync(step);
         });
+    }
+
+    /// <summary>Whether a new worker task is listed as failed, and after that the deployment as unfinished.</summary>
+    private static async Task<bool> FailsDuringDeploymentAsync(Step step, string[] oldTasks, Task command)
+    {
+        var findFailure = "swarmnet service ps --no-trunc --format '{{.ID}} {{.CurrentState}}' shop_worker "
+            + $"| grep -v -e '^$' {string.Join(' ', oldTasks.Select(id => $"-e ^{id}"))} | grep -q Failed";
+        var hasFailed = false;
+        await World.WaitAsync(150, async () =>
+        {
+            hasFailed = (await step.Hosts.QueryAsync(findFailure)).ExitCode == 0;
+            return hasFailed || command.IsCompleted;
+        });
+        const string FindUnfinished = "swarmnet stack history shop | grep '^[0-9]* \\*.* unfinished '";
+        return hasFailed && (await step.Hosts.RunAsync(FindUnfinished)).ExitCode == 0;
     }
 
     private static async Task<bool> HasGoodSpecAsync(Step step, string service) => (await step.Hosts.QueryAsync(
