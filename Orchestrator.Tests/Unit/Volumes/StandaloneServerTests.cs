@@ -1,48 +1,93 @@
 using System.Text.Json.Nodes;
-using Orchestrator.Manager.Api;
-using Orchestrator.Manager.Api.Containers;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Control.Store;
+using Orchestrator.Tests.Support.Runtime.Docker;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 
-/// <summary><c>docker run</c> starts no second database server on the files of a service.</summary>
+/// <summary><c>docker start</c> beside a database service, whose volume was restored into data-12345678.</summary>
 internal sealed class StandaloneServerTests
 {
-    private const string Data = """ "HostConfig": {"Binds": ["data:/var/lib/mysql"]} """;
+    private const string Copy = "data-12345678";
+    private const string Config = """
+        {"Image": "postgres:18", "Entrypoint": ["/start"], "Cmd": ["postgres"], "Env": ["PGDATA=/var/lib/postgresql/18/docker"]}
+        """;
 
-    private CommandCluster _commands = null!;
+    private ApiHost _host = null!;
+    private FakeEngine _engine = null!;
+    private JsonNode _container = null!;
+    private ServiceTask _task = null!;
 
     [SetUp]
     public async Task StartAsync()
     {
-        _commands = await CommandCluster.StartAsync();
-        await _commands.SucceedAsync("service create -d --no-resolve-image --name db --constraint node.hostname==a "
-            + "--mount source=data,target=/var/lib/mysql mariadb");
+        _container = JsonNode.Parse($$"""
+            {"Id": "two", "Name": "/two", "Image": "sha256:aaaa", "Config": {{Config}}, "State": {"Status": "created"},
+             "Mounts": [{"Type": "volume", "Name": "{{Copy}}", "Destination": "/var/lib/postgresql", "RW": true}]}
+            """)!;
+        _engine = await FakeEngine.StartAsync(RespondAsync);
+        _host = await ApiHost.StartManagerAsync();
+        _host.Node.EngineSocket = _engine.Socket;
+        await _host.PostAsync("/services/create", """
+            {"Name": "db", "TaskTemplate": {"ContainerSpec": {"Image": "postgres:18",
+             "Mounts": [{"Type": "volume", "Source": "data", "Target": "/var/lib/postgresql"}]}}}
+            """);
+        _task = await _host.AddTaskAsync(_host.State.ServiceNamed("db")!, 1, TaskState.Running, FakeNode.Id.Value);
+        await _host.ApplyAsync(
+            Change.Create(new Volume { Id = "1234567890abcdef", Name = "data", EngineName = Copy, NodeId = FakeNode.Id, Hostname = "manager1" }));
     }
 
     [TearDown]
-    public async Task StopAsync() => await _commands.DisposeAsync();
-
-    [TestCase(Data), TestCase($""" "Cmd": ["--skip-grant-tables"], {Data} """)]
-    [TestCase(""" "HostConfig": {"Mounts": [{"Type": "volume", "Source": "data", "Target": "/var/lib/mysql/"}]} """)]
-    public async Task A_second_server_is_refused_until_the_service_has_stopped(string fields)
+    public async Task StopAsync()
     {
-        Assert.That(() => Plan(fields), Throws.TypeOf<ApiException>().With.Message.Contain("two database servers on volume data"));
-
-        await _commands.SucceedAsync("service scale -d db=0");
-
-        Assert.That(Plan(fields), Is.EqualTo("a"));
+        await _host.DisposeAsync();
+        await _engine.DisposeAsync();
     }
 
-    [TestCase($""" "Cmd": ["tar", "c", "/var/lib/mysql"], {Data} """), TestCase($""" "Entrypoint": ["sh"], {Data} """)]
-    [TestCase(""" "HostConfig": {"Binds": ["data:/var/lib/mysql:z,ro"]} """)]
-    [TestCase(""" "HostConfig": {"Binds": ["other:/var/lib/mysql"]} """)]
-    public void Other_containers_are_accepted(string fields) => Assert.That(Plan(fields), Is.EqualTo("a"));
-
-    private string Plan(string fields)
+    [TestCase("start"), TestCase("restart")]
+    public async Task A_second_server_starts_only_after_the_task_has_ended(string action)
     {
-        var request = new ContainerRequest("", JsonNode.Parse($$"""{"Image": "mariadb", {{fields}} }""")!.AsObject());
-        Dictionary<NodeId, NodeInventory> inventories = new() { [new NodeId("a")] = new([], null, [], []) };
-        return new ContainerPlanner(request, inventories, new Dictionary<NodeId, string>(), new NodeId("a"))
-            .Plan(_commands.Cluster.State, "id", DateTimeOffset.UnixEpoch).NodeId.Value;
+        var response = await _host.SendAsync("POST", $"/containers/two/{action}");
+        Assert.That(response.Body, Does.Contain("two database servers on volume data,"));
+        Assert.That(_engine.Requests, Has.None.Match($"^DELETE|/{action}$"));
+
+        await _host.ApplyAsync(Change.Delete(_task));
+        await _host.SendAsync("POST", $"/containers/two/{action}");
+
+        Assert.That(_engine.Requests, Has.One.EndsWith($"/{action}"));
+    }
+
+    [Test]
+    public async Task A_refused_container_with_rm_is_removed()
+    {
+        _container["HostConfig"] = JsonNode.Parse("""{"AutoRemove": true}""");
+
+        var response = await _host.SendAsync("POST", "/containers/two/start");
+
+        Assert.That(response.Body, Does.Contain("two database servers"));
+        Assert.That(_engine.Requests, Has.One.Match("^DELETE .*/containers/two"));
+    }
+
+    [TestCase("Config", "Cmd", """["tar", "c", "/var/lib/postgresql"]"""), TestCase("Config", "Entrypoint", """["sh"]""")]
+    [TestCase("Config", "Env", """["PGDATA=/var/lib/postgresql/17/docker"]"""), TestCase("State", "Running", "true")]
+    [TestCase("Mounts", "RW", "false"), TestCase("Mounts", "Name", "\"other\"")]
+    public async Task Other_containers_start(string part, string field, string value)
+    {
+        (part == "Mounts" ? _container[part]![0] : _container[part])![field] = JsonNode.Parse(value);
+
+        await _host.SendAsync("POST", "/containers/two/start");
+
+        Assert.That(_engine.Requests, Has.One.EndsWith("/start"));
+    }
+
+    private Task RespondAsync(HttpContext http)
+    {
+        http.Response.Headers["Api-Version"] = "1.50";
+        return http.Json(http.Request.Path.Value!.Split('/')[2..] switch
+        {
+            ["containers", "two", "json"] => _container.ToJsonString(),
+            ["images", _, "json"] => $$"""{"Id": "sha256:aaaa", "Config": {{Config}} }""",
+            _ => "[]",
+        });
     }
 }

@@ -28,7 +28,8 @@ public static class SecondServers
         return null;
     }
 
-    /// <param name="container">a standalone container that would run on the node</param>
+    /// <param name="container">a standalone container that would start on the node, with the engine's volume names
+    /// </param>
     /// <returns>why the container must be refused, or null</returns>
     public static string? Problem(StateSnapshot state, ContainerSpec container, NodeId node)
     {
@@ -36,9 +37,12 @@ public static class SecondServers
             return null;
         var all = state.AllNamespaces;
         var server = all.Tasks.Values.Where(task => task.NodeId == node && WriterGate.MayRun(task))
-            .Select(all.SpecOf).FirstOrDefault(spec => DataOf(spec) == data);
+            .Select(all.SpecOf).FirstOrDefault(spec => DataOf(spec) is { } own && InEngine(own) == data);
         return server is null ? null : $"this container and service {server.Name} would run two database servers on "
-            + $"{data.Text}, which corrupts it: use another one, or first scale {server.Name} to 0";
+            + $"{DataOf(server)!.Text}, which corrupts it: use another one, or first scale {server.Name} to 0";
+
+        DataDirectory InEngine(DataDirectory own) =>
+            own with { Source = CurrentCopies.On(all, node, own.Source).EngineName };
     }
 
     private static bool MayDoubleUp(ServiceSpec spec) => spec.Mode.Kind == ModeKind.Replicated

@@ -98,10 +98,20 @@ internal sealed class ContainerEndpoints(ApiContext context)
     {
         var guard = new EngineGuard(context, container.Engine);
         if (guard.IsInCluster && await FindInspectedAsync(http, container.Engine, container.Id) is { } found)
-        {
-            RejectStoppedTask(found);
-            await ContainerVolumes.RequireCurrentAsync(guard, found, http.RequestAborted);
-        }
+            try
+            {
+                RejectStoppedTask(found);
+                await ContainerVolumes.RequireCurrentAsync(guard, found, http.RequestAborted);
+                await guard.RequireNoSecondServerAsync(found, http.RequestAborted);
+            }
+            catch (ApiException) when (
+                found.Field("HostConfig").IsTrue("AutoRemove") && found.Field("State").Text("Status") == "created")
+            {
+                // The engine does the same after a failed start, and "docker run --rm" waits for the removal.
+                await container.Engine.CallAsync(
+                    HttpMethod.Delete, $"/containers/{found.Text("Id")}?v=1", null, http.RequestAborted);
+                throw;
+            }
         await ForwardAsync(http, container, target);
     }
 

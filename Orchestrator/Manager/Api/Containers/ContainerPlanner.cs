@@ -39,8 +39,6 @@ internal sealed class ContainerPlanner(
         var placement = ContainerPlacement.Choose(
             withoutPredecessor, spec, node => RejectionOf(node, requirements), preferred, id, usage);
         var chosen = placement.Node?.Id ?? throw NoNode(placement.Rejections);
-        if (SecondServers.Problem(state, request.Container, chosen) is { } problem)
-            throw ApiException.Conflict(problem);
         return new StandaloneContainer
         {
             Id = id,

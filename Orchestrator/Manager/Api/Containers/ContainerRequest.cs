@@ -54,12 +54,6 @@ internal sealed class ContainerRequest
     /// <summary>The container as the scheduler sees it.</summary>
     public ServiceSpec Spec { get; }
 
-    /// <summary>The container with its command and mounts, which the scheduler does not need.</summary>
-    public ContainerSpec Container => Spec.Template.Container with
-    {
-        Command = Body.Texts("Entrypoint"), Args = Body.Texts("Cmd"), Mounts = [.. MountsOf(HostConfig)],
-    };
-
     public string Image => Body.Text("Image");
 
     /// <summary>Containers that must be on the same node.</summary>
@@ -75,14 +69,14 @@ internal sealed class ContainerRequest
 
     public IEnumerable<string> Volumes => VolumesOf(Body);
 
-    public bool MountsHostPaths => MountsOf(HostConfig).Any(mount => mount.Type == MountType.Bind);
+    public bool MountsHostPaths => Sources(HostConfig, "bind").Any();
 
     private JsonNode? HostConfig => Body.Field("HostConfig");
 
     private KeyValuePair<string, JsonNode?>[] Endpoints => EndpointsOf(Body).Members();
 
-    public static IEnumerable<string> VolumesOf(JsonNode body) => MountsOf(body.Field("HostConfig"))
-        .Where(mount => mount.Type == MountType.Volume).Select(mount => mount.Source).Distinct();
+    public static IEnumerable<string> VolumesOf(JsonNode body) =>
+        Sources(body.Field("HostConfig"), "volume").Distinct();
 
     public static JsonNode? EndpointsOf(JsonNode body) => body.Field("NetworkingConfig").Field("EndpointsConfig");
 
@@ -198,31 +192,10 @@ internal sealed class ContainerRequest
             && !address.Equals(IPAddress.IPv6Any) ? address.ToString() : "",
     };
 
-    /// <summary>The bind mounts and named volumes.</summary>
-    private static IEnumerable<Mount> MountsOf(JsonNode? host)
-    {
-        var binds =
-            from bind in host.Texts("Binds")
-            let parts = bind.Split(':') // SOURCE:TARGET[:OPTIONS]
-            where parts.Length > 1
-            select new Mount
-            {
-                Type = bind.StartsWith('/') ? MountType.Bind : MountType.Volume,
-                Source = parts[0],
-                Target = parts[1],
-                ReadOnly = parts.Length > 2 && parts[2].Split(',').Contains("ro"),
-            };
-        var mounts =
-            from mount in host.Field("Mounts").Items()
-            where mount.Text("Type") is "bind" or "volume"
-            select new Mount
-            {
-                Type = mount.Text("Type") == "bind" ? MountType.Bind : MountType.Volume,
-                Source = mount.Text("Source"),
-                Target = mount.Text("Target"),
-                ReadOnly = mount.IsTrue("ReadOnly"),
-                Volume = new() { Subpath = mount.Field("VolumeOptions").Text("Subpath") },
-            };
-        return binds.Concat(mounts).Where(mount => mount.Source.Length > 0);
-    }
+    private static IEnumerable<string> Sources(JsonNode? host, string type) => host.Texts("Binds")
+        .Where(bind => bind.Contains(':') && bind.StartsWith('/') == (type == "bind"))
+        .Select(bind => bind.Split(':')[0])
+        .Concat(host.Field("Mounts").Items().Where(mount => mount.Text("Type") == type)
+            .Select(mount => mount.Text("Source")))
+        .Where(source => source.Length > 0);
 }

@@ -2,8 +2,11 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Containers;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Images;
 
 namespace Orchestrator.Manager.Api.Engines;
 
@@ -16,6 +19,8 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         + Uri.EscapeDataString($"{{\"label\":[\"{LabelNames.Placeholder}={PlaceholderPurposes.ImagePin}\"]}}");
 
     public bool IsInCluster => context.Node.Status is { Role: not LocalNodeRole.Inactive } or { IsLocked: true };
+
+    private NodeId? NodeId => engine == context.Engines.Local ? context.Node.Status.NodeId : engine.Node?.Id;
 
     /// <returns>the reason why each volume must not be deleted, by volume name</returns>
     public async Task<IReadOnlyDictionary<string, string>> KeptVolumesAsync(
@@ -44,6 +49,18 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
                 $"image {name} is in use by {(use.IsForRollback ? "a kept revision of " : "")}service {use.Service}: "
                 + "remove the service first, or free space with swarmnet image prune", ErrorCodes.InUse);
         await UnpinAsync(kept, [image], ct);
+    }
+
+    /// <summary>Rejects the start of a database server on the files of a task. Only managers know the tasks.</summary>
+    /// <param name="container">the engine's inspect response</param>
+    public async Task RequireNoSecondServerAsync(JsonNode container, CancellationToken ct)
+    {
+        if (context.Manager is not { } manager || NodeId is not { } node || container.Field("State").IsTrue("Running")
+            || !DatabaseImages.IsDatabase(new() { Image = container.Field("Config").Text("Image") }))
+            return;
+        var image = await ImageCopies.InspectAsync(engine, container.Text("Image"), ct);
+        if (SecondServers.Problem(manager.Store.Current, InspectedContainer.SpecOf(container, image), node) is { } text)
+            throw ApiException.Conflict(text);
     }
 
     /// <summary>Removes the pins of unused images now, instead of waiting for the node's agent to do so.</summary>
@@ -90,7 +107,6 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         if (request.Removes)
             await ReadBarrierMiddleware.RunBarrierAsync(manager, ct);
         var state = manager.Store.Current;
-        var id = engine == context.Engines.Local ? context.Node.Status.NodeId : engine.Node?.Id;
-        return id is { } known && state.Node(known) is { } node ? EngineUses.Of(state, node, request) : null;
+        return NodeId is { } known && state.Node(known) is { } node ? EngineUses.Of(state, node, request) : null;
     }
 }
