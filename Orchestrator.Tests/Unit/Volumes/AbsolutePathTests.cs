@@ -73,6 +73,28 @@ public sealed class AbsolutePathTests
         Assert.That(_shop.Cluster.NodesOf(id), Does.Not.Contain("a").And.Not.Contain("b"));
     }
 
+    [Test]
+    public async Task A_workload_with_several_replicas_spreads_despite_its_hostPath()
+    {
+        await _shop.SucceedAsync("apply -f /srv/shop/compose.yaml", """
+            apiVersion: apps/v1
+            kind: Deployment
+            metadata: {name: cache}
+            spec:
+              replicas: 2
+              selector: {matchLabels: {app: cache}}
+              template:
+                metadata: {labels: {app: cache}}
+                spec:
+                  hostNetwork: true
+                  containers: [{name: cache, image: app, volumeMounts: [{name: data, mountPath: /data}]}]
+                  volumes: [{name: data, hostPath: {path: /srv/cache, type: DirectoryOrCreate}}]
+            """);
+
+        var id = _shop.Cluster.State.Services.Values.Single().Id;
+        Assert.That(_shop.Cluster.NodesOf(id).Distinct().Count(), Is.EqualTo(2));
+    }
+
     [TestCase("db: volumes: ['/srv/db:/data:ro']")]
     [TestCase("db: volumes: [/srv/app.sock:/app.sock, /var/log:/logs]")]
     [TestCase(Database + ", deploy: {mode: global}")]

@@ -16,7 +16,8 @@ internal static class AbsolutePaths
     {
         var binds = AbsoluteMounts(changes);
         binds.ForEach(KeepCreateOption);
-        var newServiceWrites = binds.FindAll(bind => bind is { Change.Current: null, Mount.ReadOnly: false });
+        var newServiceWrites = binds.FindAll(
+            bind => bind is { Change.Current: null, Mount.ReadOnly: false } && !HasSeveralPods(bind.Change.Desired));
         var pathsToPin = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
         foreach (var bindsOfPath in binds.Where(bind => bind.DeployedMount is null).GroupBy(bind => bind.Path))
         {
@@ -46,6 +47,10 @@ internal static class AbsolutePaths
         let path = MountSources.Normalize(source)
         where MountSources.IsData(path) && !path.Contains("{{", StringComparison.Ordinal)
         select new BindMount(path, change, mount)).ToList();
+
+    /// <summary>Replicated pods expect to spread over the nodes, and to use each node's own hostPath.</summary>
+    private static bool HasSeveralPods(ServiceSpecDto spec) =>
+        spec.Labels?.ContainsKey(WorkloadLabels.Origin) == true && spec.Mode?.Replicated?.Replicas > 1;
 
     /// <returns>the host directory of a volume with <c>o=bind</c>; otherwise null</returns>
     private static string? BoundDirectoryOf(MountDto mount) => mount.VolumeOptions?.DriverConfig?.Options is { } options
