@@ -22,7 +22,7 @@ internal sealed class StandaloneServerTests
     public async Task StartAsync()
     {
         _container = JsonNode.Parse($$"""
-            {"Id": "two", "Name": "/two", "Image": "sha256:aaaa", "Config": {{Config}}, "State": {"Status": "created"},
+            {"Id": "two", "Name": "/two", "Image": "sha256:aaaa", "Config": {{Config}},
              "Mounts": [{"Type": "volume", "Name": "{{Copy}}", "Destination": "/var/lib/postgresql", "RW": true}]}
             """)!;
         _engine = await FakeEngine.StartAsync(RespondAsync);
@@ -44,9 +44,10 @@ internal sealed class StandaloneServerTests
         await _engine.DisposeAsync();
     }
 
-    [TestCase("start"), TestCase("restart")]
-    public async Task A_second_server_starts_only_after_the_task_has_ended(string action)
+    [TestCase("start", "exited"), TestCase("restart", "running")]
+    public async Task A_second_server_starts_only_after_the_task_has_ended(string action, string status)
     {
+        _container["State"] = new JsonObject { ["Status"] = status, ["Running"] = status == "running" };
         var response = await _host.SendAsync("POST", $"/containers/two/{action}");
         Assert.That(response.Body, Does.Contain("two database servers on volume data,"));
         Assert.That(_engine.Requests, Has.None.Match($"^DELETE|/{action}$"));
@@ -61,6 +62,7 @@ internal sealed class StandaloneServerTests
     public async Task A_refused_container_with_rm_is_removed()
     {
         _container["HostConfig"] = JsonNode.Parse("""{"AutoRemove": true}""");
+        _container["State"] = JsonNode.Parse("""{"Status": "created"}""");
 
         var response = await _host.SendAsync("POST", "/containers/two/start");
 
@@ -69,7 +71,8 @@ internal sealed class StandaloneServerTests
     }
 
     [TestCase("Config", "Cmd", """["tar", "c", "/var/lib/postgresql"]"""), TestCase("Config", "Entrypoint", """["sh"]""")]
-    [TestCase("Config", "Env", """["PGDATA=/var/lib/postgresql/17/docker"]"""), TestCase("State", "Running", "true")]
+    [TestCase("Config", "Env", """["PGDATA=/var/lib/postgresql/17/docker"]""")]
+    [TestCase("Config", "Labels", """{"swarmnet.task.id": "own"}""")]
     [TestCase("Mounts", "RW", "false"), TestCase("Mounts", "Name", "\"other\"")]
     public async Task Other_containers_start(string part, string field, string value)
     {

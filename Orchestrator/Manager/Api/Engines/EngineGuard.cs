@@ -52,11 +52,14 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
     }
 
     /// <summary>Rejects the start of a database server on the files of a task. Only managers know the tasks.</summary>
+    /// <remarks>This includes a restart: a task that waits for the container would start during it.</remarks>
     /// <param name="container">the engine's inspect response</param>
     public async Task RequireNoSecondServerAsync(JsonNode container, CancellationToken ct)
     {
-        if (context.Manager is not { } manager || NodeId is not { } node || container.Field("State").IsTrue("Running")
-            || !DatabaseImages.IsDatabase(new() { Image = container.Field("Config").Text("Image") }))
+        var config = container.Field("Config");
+        var isTask = config.Field("Labels").Text(LabelNames.TaskId).Length > 0;
+        var isDatabase = DatabaseImages.IsDatabase(new() { Image = config.Text("Image") });
+        if (isTask || !isDatabase || context.Manager is not { } manager || NodeId is not { } node)
             return;
         var image = await ImageCopies.InspectAsync(engine, container.Text("Image"), ct);
         if (SecondServers.Problem(manager.Store.Current, InspectedContainer.SpecOf(container, image), node) is { } text)
