@@ -6,7 +6,6 @@ using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Containers;
 using Orchestrator.Manager.Api.Http;
-using Orchestrator.Manager.Api.Images;
 
 namespace Orchestrator.Manager.Api.Engines;
 
