@@ -71,6 +71,35 @@ public sealed class DomainCutoverTests
         Assert.That(Routes(), Does.Contain($"{route}=503"));
     }
 
+    [Test]
+    public void Those_requests_are_held_from_the_creation_of_the_service_until_its_task_is_ready()
+    {
+        var api = Add("api", "a.test/api");
+        Assert.That(Routes(), Does.Contain("a.test/api=held"), "there is no task yet");
+
+        _plane.AddNetworkedTask(api, "api1", "one");
+        _plane.ChangeTask("api1", task => task with { Status = new() { State = TaskState.Starting, Detected = new() { Listening = [80] } } });
+        Assert.That(Routes(), Does.Contain("a.test/api=held"), "the task listens, but is not ready");
+
+        _plane.ChangeTask("api1", task => task with { Status = task.Status with { State = TaskState.Running } });
+        Assert.That(Routes(), Does.Contain("a.test/api=api1"));
+    }
+
+    [Test]
+    public void Those_requests_fail_at_once_if_no_node_suits_the_task()
+    {
+        var api = Add("api", "a.test/api");
+        Routes();
+
+        _plane.Apply(Change.Create(new ServiceTask
+        {
+            Id = new("api1"), ServiceId = api, Slot = 1, Revision = _plane.State.Service(api)!.TemplateRevision,
+            Status = new TaskStatus { State = TaskState.Pending }.WithError("no suitable node"),
+        }));
+
+        Assert.That(Routes(), Does.Contain("a.test/api=503"));
+    }
+
     private ServiceId Add(string name, string domain, string stack = "shop") => _plane.AddService(name, 1, spec => spec with
     {
         Labels = spec.Labels.Add(StackLabels.Namespace, stack).Add(GatewayOptions.Domains.Label, domain).Add(GatewayOptions.Port.Label, "80"),

@@ -14,7 +14,7 @@ public static class PlannedOutages
         var tasks = state.TasksOf(service.Id).Values;
         return tasks.Any(task => IsSuspendedOrResumed(task) || IsLoadingDump(task)
                 || (IsStartingReplacement(task) && MayServeSoon(state, service, task)))
-            || (tasks.Any(IsStartingFirst) && RouteCutovers.ShadowsAnotherService(state, service));
+            || (AwaitsFirstTask(state, service) && RouteCutovers.ShadowsAnotherService(state, service));
     }
 
     /// <summary>Whether new TCP connections are queued, like HTTP requests. A queued connection waits until its client
@@ -33,7 +33,7 @@ public static class PlannedOutages
         || IsStartingReplacement(before) != IsStartingReplacement(after)
         || (IsStartingReplacement(after) && IsUnschedulable(before) != IsUnschedulable(after));
 
-    private static bool IsUnschedulable(ServiceTask task) => task is { NodeId: null, Status.Error.Length: > 0 };
+    public static bool IsUnschedulable(ServiceTask? task) => task is { NodeId: null, Status.Error.Length: > 0 };
 
     /// <summary>A backup, restore or move suspends a task by stopping its containers. Nothing reports when a resumed
     /// task listens again, so it counts as interrupted for as long as it keeps serving.</summary>
@@ -45,16 +45,25 @@ public static class PlannedOutages
     private static bool IsLoadingDump(ServiceTask task) => // a task is isolated while it restores a database dump
         task is { IsIsolated: true, Desired: <= TaskState.Complete } && !task.Status.State.IsTerminal();
 
-    /// <summary>The first task of a slot that does not listen yet.</summary>
-    private static bool IsStartingFirst(ServiceTask task) =>
-        task is { Restart: null, Desired: TaskState.Running, Status.Detected: null or { Listening.IsEmpty: true } }
-        && !task.Status.State.IsTerminal() && !IsUnschedulable(task);
+    /// <summary>A new service gets its routes before the leader has created its tasks.</summary>
+    private static bool AwaitsFirstTask(StateSnapshot state, Service service)
+    {
+        var tasks = state.TasksOf(service.Id).Values;
+        var wantsTasks = service.Spec.Mode.IsGlobal || state.ReplicasOf(service) > 0;
+        return tasks.Any() ? tasks.Any(IsStartingFirst) : wantsTasks;
+    }
+
+    /// <summary>The first task of a slot, until it runs and listens.</summary>
+    private static bool IsStartingFirst(ServiceTask task) => task is { Restart: null, Desired: TaskState.Running }
+        && !RunsAndListens(task) && !task.Status.State.IsTerminal() && !IsUnschedulable(task);
+
+    private static bool RunsAndListens(ServiceTask task) =>
+        task.Status is { State: TaskState.Running, Detected.Listening.IsEmpty: false };
 
     private static bool IsStartingReplacement(ServiceTask task)
     {
         var isPlanned = task.Restart?.NotBefore == task.Meta.CreatedAt; // only a crash causes a restart delay
-        var isListening = task.Status is { State: TaskState.Running, Detected.Listening.IsEmpty: false };
-        return isPlanned && !isListening && task is { Desired: <= TaskState.Complete, Status.Restarts: 0 };
+        return isPlanned && !RunsAndListens(task) && task is { Desired: <= TaskState.Complete, Status.Restarts: 0 };
     }
 
     /// <summary>False if the task has ended permanently, or is unassigned and replaces one on a lost node.</summary>

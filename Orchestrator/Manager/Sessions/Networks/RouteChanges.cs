@@ -101,7 +101,9 @@ internal sealed class RouteChanges
     {
         if (before is not null && after is not null && HasSameEndpoint(before, after) && HasSameRouting(before, after))
             return;
-        if (before is { Addresses.IsEmpty: false } || after is { Addresses.IsEmpty: false })
+        // A task gets its addresses with its node. If there is none for it, requests must no longer be held.
+        if (before is { Addresses.IsEmpty: false } || after is { Addresses.IsEmpty: false }
+            || PlannedOutages.IsUnschedulable(before) != PlannedOutages.IsUnschedulable(after))
             _services.Add((after ?? before)!.ServiceId.Value);
         if (before?.NodeId is { } oldNode && IsOnNetworks(_before, before))
             _nodesWithChangedNetworks.Add(oldNode.Value);
