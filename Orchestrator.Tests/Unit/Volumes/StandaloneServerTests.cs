@@ -17,6 +17,7 @@ internal sealed class StandaloneServerTests
     private FakeEngine _engine = null!;
     private JsonNode _container = null!;
     private ServiceTask _task = null!;
+    private int _removalStatus = StatusCodes.Status200OK;
 
     [SetUp]
     public async Task StartAsync()
@@ -59,8 +60,27 @@ internal sealed class StandaloneServerTests
     }
 
     [Test]
-    public async Task A_refused_container_with_rm_is_removed()
+    public async Task Starting_a_running_container_is_left_to_the_engine()
     {
+        _container["State"] = JsonNode.Parse("""{"Status": "running", "Running": true}""");
+
+        await _host.SendAsync("POST", "/containers/two/start");
+
+        Assert.That(_engine.Requests, Has.One.EndsWith("/start"));
+    }
+
+    [Test]
+    public async Task A_server_whose_image_is_given_by_ID_is_refused()
+    {
+        _container["Config"]!["Image"] = "aaaa";
+
+        Assert.That((await _host.SendAsync("POST", "/containers/two/start")).Body, Does.Contain("two database servers"));
+    }
+
+    [TestCase(StatusCodes.Status200OK), TestCase(StatusCodes.Status500InternalServerError)]
+    public async Task A_refused_container_with_rm_is_removed(int removalStatus)
+    {
+        _removalStatus = removalStatus;
         _container["HostConfig"] = JsonNode.Parse("""{"AutoRemove": true}""");
         _container["State"] = JsonNode.Parse("""{"Status": "created"}""");
 
@@ -71,6 +91,7 @@ internal sealed class StandaloneServerTests
     }
 
     [TestCase("Config", "Cmd", """["tar", "c", "/var/lib/postgresql"]"""), TestCase("Config", "Entrypoint", """["sh"]""")]
+    [TestCase("Config", "Cmd", """["postgres", "--version"]""")]
     [TestCase("Config", "Env", """["PGDATA=/var/lib/postgresql/17/docker"]""")]
     [TestCase("Config", "Labels", """{"swarmnet.task.id": "own"}""")]
     [TestCase("Mounts", "RW", "false"), TestCase("Mounts", "Name", "\"other\"")]
@@ -86,10 +107,15 @@ internal sealed class StandaloneServerTests
     private Task RespondAsync(HttpContext http)
     {
         http.Response.Headers["Api-Version"] = "1.50";
+        if (HttpMethods.IsDelete(http.Request.Method))
+        {
+            http.Response.StatusCode = _removalStatus;
+            return Task.CompletedTask;
+        }
         return http.Json(http.Request.Path.Value!.Split('/')[2..] switch
         {
             ["containers", "two", "json"] => _container.ToJsonString(),
-            ["images", _, "json"] => $$"""{"Id": "sha256:aaaa", "Config": {{Config}} }""",
+            ["images", _, "json"] => $$"""{"Id": "sha256:aaaa", "RepoTags": ["spare:1", "postgres:18"], "Config": {{Config}} }""",
             _ => "[]",
         });
     }

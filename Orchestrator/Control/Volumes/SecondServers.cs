@@ -88,14 +88,17 @@ public static class SecondServers
             || mount.Source.Contains("{{", StringComparison.Ordinal))
             return null;
         var target = MountSources.Normalize(mount.Target);
-        var directory = container.Env.LastOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal))
-            ?.Split('=', 2)[1] ?? target;
+        var pgData = container.Env.LastOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal));
+        var directory = MountSources.Normalize(pgData?.Split('=', 2)[1] ?? target);
+        // With PGDATA, two containers can use the same files under different mount targets.
+        if (DatabaseImages.IsPostgres(container) && $"{directory}/".StartsWith($"{target}/", StringComparison.Ordinal))
+            directory = $".{directory[target.Length..]}";
         var source = MountPaths.HostPathOf(mount) ?? EngineNames.Of(ns, mount.Source);
-        return new(source, mount.Volume?.Subpath ?? "", MountSources.Normalize(directory));
+        return new(source, mount.Volume?.Subpath ?? "", directory);
     }
 
     /// <param name="Source">a host path, or the engine's name of a volume</param>
-    /// <param name="Directory">in the container</param>
+    /// <param name="Directory">in the container; for PostgreSQL, relative to the mount</param>
     private sealed record DataDirectory(string Source, string Subpath, string Directory)
     {
         public string Text => Source.StartsWith('/') ? $"path {Source}" : $"volume {EngineNames.DisplayName(Source)}";

@@ -40,8 +40,8 @@ public static class DatabaseImages
         IsDatabase(container) && StartsServer([.. container.Command, .. container.Args]);
 
     /// <param name="command">empty for the image's own</param>
-    public static bool StartsServer(IEnumerable<string> command) =>
-        command.SkipWhile(word => word.EndsWith("docker-entrypoint.sh", StringComparison.Ordinal)).FirstOrDefault()
+    public static bool StartsServer(IReadOnlyList<string> command) => command is not [.., "--version" or "--help"]
+        && command.SkipWhile(word => word.EndsWith("docker-entrypoint.sh", StringComparison.Ordinal)).FirstOrDefault()
             is null or ['-', ..] or "postgres" or "mysqld" or "mariadbd" or "mongod";
 
     /// <returns>null unless the container runs a server that writes to a mount at its data directory</returns>

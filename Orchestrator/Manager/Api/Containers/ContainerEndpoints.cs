@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;
@@ -41,8 +40,8 @@ internal sealed class ContainerEndpoints(ApiContext context)
         Map(Post, "/attach", Verb.Update, "container-process", HijackAsync);
         Map(Get, "/attach/ws", Verb.Update, "container-process", HijackAsync);
         Map(Post, "/resize", Verb.Update, "container-process", ForwardAsync);
-        foreach (var action in new[] { "/start", "/restart" })
-            Map(Post, action, Verb.Update, "container", StartAsync);
+        Map(Post, "/start", Verb.Update, "container", StartAsync);
+        Map(Post, "/restart", Verb.Update, "container", RestartAsync);
         foreach (var action in new[] { "/stop", "/kill", "/pause", "/unpause" })
             Map(Post, action, Verb.Update, "container", ForwardAsync);
         Map(Post, "/update", Verb.Update, "container", UpdateAsync);
@@ -94,34 +93,20 @@ internal sealed class ContainerEndpoints(ApiContext context)
         await JsonTree.RespondAsync(http, created ?? new JsonObject(), StatusCodes.Status201Created);
     }
 
-    private async Task StartAsync(HttpContext http, LocatedContainer container, string target)
+    private Task StartAsync(HttpContext http, LocatedContainer container, string target) =>
+        StartAsync(http, container, target, isRestart: false);
+
+    private Task RestartAsync(HttpContext http, LocatedContainer container, string target) =>
+        StartAsync(http, container, target, isRestart: true);
+
+    private async Task StartAsync(HttpContext http, LocatedContainer container, string target, bool isRestart)
     {
         var guard = new EngineGuard(context, container.Engine);
-        if (guard.IsInCluster && await FindInspectedAsync(http, container.Engine, container.Id) is { } found)
-            try
-            {
-                RejectStoppedTask(found);
-                await ContainerVolumes.RequireCurrentAsync(guard, found, http.RequestAborted);
-                await guard.RequireNoSecondServerAsync(found, http.RequestAborted);
-            }
-            catch (ApiException) when (
-                found.Field("HostConfig").IsTrue("AutoRemove") && found.Field("State").Text("Status") == "created")
-            {
-                // The engine does the same after a failed start, and "docker run --rm" waits for the removal.
-                await container.Engine.CallAsync(
-                    HttpMethod.Delete, $"/containers/{found.Text("Id")}?v=1", null, http.RequestAborted);
-                throw;
-            }
+        var found = guard.IsInCluster ? await FindInspectedAsync(http, container.Engine, container.Id) : null;
+        // Starting a running container changes nothing.
+        if (found is not null && (isRestart || !found.Field("State").IsTrue("Running")))
+            await ContainerStarts.RequireSafeAsync(guard, container.Engine, found, http.RequestAborted);
         await ForwardAsync(http, container, target);
-    }
-
-    /// <summary>The container would run beside its replacement, on the same volumes.</summary>
-    private static void RejectStoppedTask(JsonNode container)
-    {
-        var isTask = container.Field("Config").Field("Labels").Text(LabelNames.TaskId).Length > 0;
-        if (isTask && container.Field("State").Text("Status") is "exited" or "created")
-            throw ApiException.Conflict("this container belongs to a service, which starts its tasks itself. To stop "
-                + "and start a service, use swarmnet service scale; to copy its data, use swarmnet volume backup");
     }
 
     private async Task UpdateAsync(HttpContext http, LocatedContainer container, string target)

@@ -11,9 +11,11 @@ internal static class InspectedContainer
     public static ContainerSpec SpecOf(JsonNode container, JsonNode? image)
     {
         var (config, defaults) = (container.Field("Config"), image.Field("Config"));
+        // The container may name its image by ID, or by a tag that does not show what it runs.
+        string[] names = [config.Text("Image"), .. image.Texts("RepoTags"), .. image.Texts("RepoDigests")];
         return new()
         {
-            Image = config.Text("Image"),
+            Image = names.FirstOrDefault(name => DatabaseImages.IsDatabase(new() { Image = name }), names[0]),
             Command = Overridden("Entrypoint"),
             Args = Overridden("Cmd"),
             Env = [.. config.Texts("Env").Except(defaults.Texts("Env"))],

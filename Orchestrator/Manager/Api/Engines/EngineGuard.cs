@@ -55,10 +55,8 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
     /// <param name="container">the engine's inspect response</param>
     public async Task RequireNoSecondServerAsync(JsonNode container, CancellationToken ct)
     {
-        var config = container.Field("Config");
-        var isTask = config.Field("Labels").Text(LabelNames.TaskId).Length > 0;
-        var isDatabase = DatabaseImages.IsDatabase(new() { Image = config.Text("Image") });
-        if (isTask || !isDatabase || context.Manager is not { } manager || NodeId is not { } node)
+        var hasMounts = container.Field("Mounts").Items().Any();
+        if (!hasMounts || context.Manager is not { } manager || NodeId is not { } node)
             return;
         var image = await ImageCopies.InspectAsync(engine, container.Text("Image"), ct);
         if (SecondServers.Problem(manager.Store.Current, InspectedContainer.SpecOf(container, image), node) is { } text)
