@@ -55,7 +55,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
     /// <param name="container">the engine's inspect response</param>
     public async Task RequireNoSecondServerAsync(JsonNode container, CancellationToken ct)
     {
-        var hasMounts = container.Field("Mounts").Items().Any();
+        var hasMounts = container.Field("Mounts").Items().Length > 0;
         if (!hasMounts || context.Manager is not { } manager || NodeId is not { } node)
             return;
         var image = await ImageCopies.InspectAsync(engine, container.Text("Image"), ct);
