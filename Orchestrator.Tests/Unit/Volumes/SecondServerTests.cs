@@ -16,6 +16,8 @@ internal sealed class SecondServerTests : RouteFixture
     [TestCase($"service create -d --no-resolve-image --name two {Data} -e PGDATA=/var/lib/postgresql/data postgres:17")]
     [TestCase($"service create -d --no-resolve-image --name two {Data} --entrypoint docker-entrypoint.sh postgres:17 postgres")]
     [TestCase("service create -d --no-resolve-image --name two --mount source=data,target=/pg -e PGDATA=/pg postgres:17")]
+    [TestCase("service create -d --no-resolve-image --name two --mount source=data,target=/pg postgres:17 postgres -D /pg")]
+    [TestCase($"service create -d --no-resolve-image --name two --mount source=conf,target=/conf {Data} postgres:17 postgres -D /conf")]
     [TestCase("service update -d --autoscale min=1,max=2,cpu=50% --reserve-cpu 0.1 db")]
     [TestCase("service scale -d db=2")]
     [TestCase("service create -d --no-resolve-image --name two --replicas 9 --mount source=data2,target=/pg -e PGDATA=/pg/x postgres:17")]
@@ -34,6 +36,16 @@ internal sealed class SecondServerTests : RouteFixture
     {
         await SucceedAsync(Update("db", "--constraint-add node.hostname==one"));
         await SucceedAsync($"service create -d --no-resolve-image --name two {arguments}");
+    }
+
+    [TestCase($"{Data} mydb:prod", true), TestCase($"{Data},readonly mydb:prod", false)]
+    [TestCase($"{Data} mydb:prod tar c /", false), TestCase("--mount source=data,target=/archive mydb:prod", false)]
+    public async Task An_unknown_image_on_the_data_directory_gets_a_warning(string arguments, bool isWarned)
+    {
+        var outcome = await SucceedAsync($"service create -d --no-resolve-image --name two {arguments}");
+        Assert.That(outcome.Error.Contains("two and service db both write to", StringComparison.Ordinal), Is.EqualTo(isWarned), outcome.Error);
+
+        Assert.That((await SucceedAsync(Update("two", "--label-add a=b"))).Error, Does.Not.Contain("both write"));
     }
 
     [Test]

@@ -70,6 +70,18 @@ internal sealed class StandaloneServerTests
     }
 
     [Test]
+    public async Task The_anonymous_volume_of_the_image_does_not_hide_a_server_at_another_path()
+    {
+        _container["Config"]!["Cmd"] = JsonNode.Parse("""["postgres", "-D", "/x"]""");
+        _container["Mounts"] = JsonNode.Parse($$"""
+            [{"Type": "volume", "Name": "{{new string('a', 64)}}", "Destination": "/var/lib/postgresql", "RW": true},
+             {"Type": "volume", "Name": "{{Copy}}", "Destination": "/x", "RW": true}]
+            """);
+
+        Assert.That((await _host.SendAsync("POST", "/containers/two/start")).Body, Does.Contain("two database servers"));
+    }
+
+    [Test]
     public async Task A_server_whose_image_is_given_by_ID_is_refused()
     {
         _container["Config"]!["Image"] = "aaaa";
@@ -91,7 +103,8 @@ internal sealed class StandaloneServerTests
     }
 
     [TestCase("Config", "Cmd", """["tar", "c", "/var/lib/postgresql"]"""), TestCase("Config", "Entrypoint", """["sh"]""")]
-    [TestCase("Config", "Cmd", """["postgres", "--version"]""")]
+    [TestCase("Config", "Cmd", """["postgres", "--version"]"""), TestCase("Config", "Cmd", """["postgres", "-V"]""")]
+    [TestCase("Config", "Cmd", """["postgres", "-C", "max_connections"]""")]
     [TestCase("Config", "Env", """["PGDATA=/var/lib/postgresql/17/docker"]""")]
     [TestCase("Config", "Labels", """{"swarmnet.task.id": "own"}""")]
     [TestCase("Mounts", "RW", "false"), TestCase("Mounts", "Name", "\"other\"")]

@@ -45,6 +45,26 @@ public static class SecondServers
             own with { Source = CurrentCopies.On(all, node, own.Source).EngineName };
     }
 
+    /// <summary>An image with an unknown name may be a database too, or only a tool, so it is not refused.</summary>
+    /// <param name="old">the service before the update; null for a new one</param>
+    /// <returns>a warning if the service begins to share a data directory with another one, or null</returns>
+    public static string? Warning(StateSnapshot state, ServiceSpec spec, Service? old)
+    {
+        if (PossibleDataOf(spec) is not { } data || (old is not null && PossibleDataOf(old.Spec) == data))
+            return null;
+        var other = state.AllNamespaces.Services.Values.Where(service => service.Id != old?.Id)
+            .Select(service => service.Spec).FirstOrDefault(candidate => PossibleDataOf(candidate) == data
+                && (DataOf(spec) is null || DataOf(candidate) is null) && MayShareNode(state, candidate, spec));
+        return other is null ? null : $"{spec.Name} and service {other.Name} both write to the data directory on "
+            + $"{data.Text}, which two database servers would corrupt: use another one, or mount it read-only";
+    }
+
+    private static DataDirectory? PossibleDataOf(ServiceSpec spec)
+    {
+        var asDatabase = spec.Template.Container with { Image = "postgres" };
+        return DataOf(spec with { Template = spec.Template with { Container = asDatabase } });
+    }
+
     private static bool MayDoubleUp(ServiceSpec spec) => spec.Mode.Kind == ModeKind.Replicated
         && AutoscaleOptions.MaxConcurrency(spec) > 1 && spec.Template.Placement?.MaxReplicasPerNode != 1;
 
@@ -88,10 +108,9 @@ public static class SecondServers
             || mount.Source.Contains("{{", StringComparison.Ordinal))
             return null;
         var target = MountSources.Normalize(mount.Target);
-        var pgData = container.Env.LastOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal));
-        var directory = MountSources.Normalize(pgData?.Split('=', 2)[1] ?? target);
+        var directory = MountSources.Normalize(DatabaseImages.PgDataOf(container) ?? target);
         // With PGDATA, two containers can use the same files under different mount targets.
-        if (DatabaseImages.IsPostgres(container) && $"{directory}/".StartsWith($"{target}/", StringComparison.Ordinal))
+        if (DatabaseImages.IsPostgres(container) && DatabaseImages.IsWithin(directory, target))
             directory = $".{directory[target.Length..]}";
         var source = MountPaths.HostPathOf(mount) ?? EngineNames.Of(ns, mount.Source);
         return new(source, mount.Volume?.Subpath ?? "", directory);

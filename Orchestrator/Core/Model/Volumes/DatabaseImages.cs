@@ -40,7 +40,8 @@ public static class DatabaseImages
         IsDatabase(container) && StartsServer([.. container.Command, .. container.Args]);
 
     /// <param name="command">empty for the image's own</param>
-    public static bool StartsServer(IReadOnlyList<string> command) => command is not [.., "--version" or "--help"]
+    public static bool StartsServer(IReadOnlyList<string> command) =>
+        command is not ([.., "--version" or "-V" or "--help"] or [.., "postgres", "-C", _]) // these print and exit
         && command.SkipWhile(word => word.EndsWith("docker-entrypoint.sh", StringComparison.Ordinal)).FirstOrDefault()
             is null or ['-', ..] or "postgres" or "mysqld" or "mariadbd" or "mongod";
 
@@ -48,16 +49,26 @@ public static class DatabaseImages
     public static Mount? DataMountOf(ContainerSpec container) => container.Mounts.IsEmpty || !RunsServer(container)
         ? null
         : WritableMounts.Of(container).FirstOrDefault(mount =>
-            IsDataDirectory(mount.Target) || container.Env.Any(entry => IsPgData(entry, mount.Target)));
+            IsDataDirectory(mount.Target) || IsWithin(PgDataOf(container), mount.Target));
+
+    /// <returns>PostgreSQL's data directory from <c>PGDATA</c> or <c>-D</c>; null for the image's default</returns>
+    public static string? PgDataOf(ContainerSpec container)
+    {
+        var variable = container.Env.LastOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal));
+        // -D may also name a directory that has only the configuration, so it counts last.
+        if (variable is not null || container.Mounts.Any(mount => IsDataDirectory(mount.Target)))
+            return variable?.Split('=', 2)[1];
+        return container.Command.Concat(container.Args).SkipWhile(word => word != "-D").ElementAtOrDefault(1);
+    }
+
+    public static bool IsWithin(string? path, string directory) =>
+        path is not null && $"{path}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal);
 
     /// <summary>Where the official images keep files that two servers would corrupt.</summary>
     private static bool IsDataDirectory(string path) =>
         path.TrimEnd('/') is "/var/lib/postgresql" or "/var/lib/postgresql/data" or "/var/lib/mysql" or "/data/db"
             or "/var/lib/postgresql/18/docker" or "/bitnami/postgresql" or "/home/postgres/pgdata"
             or "/home/postgres/pgdata/data";
-
-    private static bool IsPgData(string variable, string target) =>
-        $"{variable}/".StartsWith($"PGDATA={target.TrimEnd('/')}/", StringComparison.Ordinal);
 
     /// <summary>Whether a mount's names suggest a write-ahead log, its archive or a tablespace.</summary>
     public static bool MayBeLog(Mount mount) => $"{mount.Source}/{mount.Target}".Split('/', '_', '-', '.')

@@ -26,10 +26,10 @@ internal static class InspectedContainer
             config.Texts(field).SequenceEqual(defaults.Texts(field)) ? [] : config.Texts(field);
     }
 
-    /// <summary>Includes the mounts of <c>--volumes-from</c>.</summary>
+    /// <summary>Includes the mounts of <c>--volumes-from</c>, but no anonymous volumes.</summary>
     private static IEnumerable<Mount> MountsOf(JsonNode container) =>
         from mount in container.Field("Mounts").Items()
-        where mount.Text("Type") is "bind" or "volume"
+        where mount.Text("Type") is "bind" or "volume" && !VolumeInventory.IsAnonymous(mount.Text("Name"))
         let isBind = mount.Text("Type") == "bind"
         let requested = container.Field("HostConfig").Field("Mounts").Items()
             .FirstOrDefault(request => request.Text("Target").TrimEnd('/') == mount.Text("Destination"))

@@ -21,6 +21,8 @@ internal static class VolumeWarnings
         var old = state.ServiceNamed(spec.Name);
         foreach (var warning in MultiWriterWarnings.Of(spec))
             yield return warning;
+        if (SecondServers.Warning(state, spec, old) is { } sharedData)
+            yield return sharedData;
         if (old is not null && spec.Mode.Replicas < old.Spec.Mode.Replicas)
             foreach (var warning in OfRestoresInProgress(state, old))
                 yield return warning;

@@ -12,7 +12,9 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
     {
         if (DatabaseImages.DataMountOf(task.Container) is not { } data)
             return;
-        var filters = Filters.Of(("volume", [MountSources.Normalize(data.Target)])); // also matches a mount's target
+        // The engine's filter matches a volume's name, a bind mount's source, and a mount's target.
+        string?[] names = [data.Source, MountPaths.HostPathOf(data), MountSources.Normalize(data.Target)];
+        var filters = Filters.Of(("volume", [.. names.OfType<string>().Distinct()]));
         var users = await client.QueryContainersAsync(new() { All = true, Filters = filters }, ct);
         var isFirstTask = users.All(user => ObservationReader.Read(user, cluster) is null || !Writes(user, data));
         foreach (var other in users.Where(user => ObservationReader.Read(user, cluster) is null && Writes(user, data)))
