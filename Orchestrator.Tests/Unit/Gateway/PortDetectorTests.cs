@@ -203,4 +203,20 @@ public sealed class PortDetectorTests
         Pass(story, seconds);
         Assert.That(story.Status.State, Is.EqualTo(expected));
     }
+
+    [Test]
+    public void Those_ports_are_reported_together_with_Running_so_that_the_next_replica_waits_too()
+    {
+        var story = new TaskStory(Assignments.Networked() with { PeerPorts = [5672], PortDetection = PortDetection.Observed })
+        {
+            Listens = false, OnStart = container => container with { Exposed = [5671, 5672] },
+        };
+        story.Run();
+        Pass(story, 20);
+        (story.Listens, story.OpenPorts) = (true, [5672, 9229]);
+        Pass(story, 10);
+
+        Assert.That(story.Reported.First(status => status.State == TaskState.Running).Detected?.Listening, Is.EqualTo([5672]));
+        Assert.That(Summary(story), Is.EqualTo("Running 5672 9229"), "scanning continues");
+    }
 }

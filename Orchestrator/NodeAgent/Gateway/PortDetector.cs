@@ -42,8 +42,9 @@ internal static class PortDetector
 
     public static bool IsScanning(TaskRecord task)
     {
-        var hasReportedPorts = task.Status.Detected is { Listening.IsEmpty: false };
-        var isFinished = task.Scan is null ? hasReportedPorts : task.Scan.WatchUntil is null;
+        // With peers, the reported ports may come from the startup check instead of a scan.
+        var hasScanned = task.Status.Detected is { Listening.IsEmpty: false } && task.Assignment.PeerPorts.IsEmpty;
+        var isFinished = task.Scan is null ? hasScanned : task.Scan.WatchUntil is null;
         return task.Assignment.PortDetection != PortDetection.None && !isFinished;
     }
 
@@ -56,14 +57,18 @@ internal static class PortDetector
     }
 
     /// <summary>Adds the detected ports to the status, and keeps the task Starting until its port is known.</summary>
-    public static TaskStatus Apply(TaskRecord task, ContainerObservation running, TaskStatus status, DateTimeOffset now)
+    public static TaskStatus Apply(
+        TaskRecord task, InspectResult.Present observed, TaskStatus status, DateTimeOffset now)
     {
-        var (previous, mode) = (task.Status, task.Assignment.PortDetection);
+        var (running, previous, mode) = (observed.Container, task.Status, task.Assignment.PortDetection);
         if (mode == PortDetection.None)
             return status with { Detected = previous.Detected };
         var exposed = previous.Detected?.Exposed ?? ExposedPort(running);
         var reported = previous.Detected?.Listening ?? [];
         var listening = task.Scan is { ChangedAt: null } stableScan ? stableScan.Listening : reported;
+        // An update starts the next replica before a scan is stable, and that replica must know which ports to await.
+        if (listening.IsEmpty && observed.IsActive)
+            listening = Normalize(StartupPortCheck.AwaitedPeerPorts(task, running, now));
         status = status with
         {
             Detected = exposed == 0 && listening.IsEmpty ? null : new() { Exposed = exposed, Listening = listening },
@@ -104,8 +109,7 @@ internal static class PortDetector
 
     public static TaskAndContainer WithScanResult(TaskAndContainer view, ScanPorts call, IEnumerable<uint> ports)
     {
-        ImmutableArray<int> listening =
-            [.. ports.Select(port => (int)port).Distinct().Order().Take(DetectedPorts.MaxListening)];
+        var listening = Normalize(ports);
         var (before, at) = (view.Task.Scan, call.At);
         var scan = Debounce(before, listening, at);
         if (at >= scan?.WatchUntil)
@@ -114,6 +118,9 @@ internal static class PortDetector
             scan == before ? view.Task : view.Task with { Scan = scan },
             view.Observed is InspectResult.Present observed ? observed with { ProbedAt = at } : view.Observed);
     }
+
+    private static ImmutableArray<int> Normalize(IEnumerable<uint> ports) =>
+        [.. ports.Select(port => (int)port).Distinct().Order().Take(DetectedPorts.MaxListening)];
 
     /// <summary>Marks the ports as stable once they have not changed for <see cref="StableTime"/>. An empty scan is
     /// ignored, because a program that restarts its server briefly has no open port.</summary>

@@ -35,12 +35,21 @@ internal static class StartupPortCheck
             return new Step.Probe(running, running.Exposed, now) { AnyPortSuffices = true };
         if (!LocalPorts.HasOverlayAddress(task.Assignment))
             return null;
-        if (!task.Assignment.PeerPorts.IsEmpty && !HasUserCheck(task, running) && age < PeerPortTimeout
-            && running.Exposed.RemoveAll(port => !task.Assignment.PeerPorts.Contains((int)port)) is [_, ..] awaited)
+        if (AwaitedPeerPorts(task, running, now) is [_, ..] awaited)
             return new Step.Probe(running, awaited, now);
         return HasUserCheck(task, running) || age >= ListenTimeout
             ? MinReadyPortCheck(task, running, now)
             : DefaultPortCheck(task, running, age, now);
+    }
+
+    /// <summary>The other replicas' ports, on all of which the task must listen now.</summary>
+    public static ImmutableArray<uint> AwaitedPeerPorts(
+        TaskRecord task, ContainerObservation running, DateTimeOffset now)
+    {
+        var peerPorts = task.Assignment.PeerPorts;
+        if (peerPorts.IsEmpty || HasUserCheck(task, running) || now - StartOf(task, running) >= PeerPortTimeout)
+            return [];
+        return running.Exposed.RemoveAll(port => !peerPorts.Contains((int)port));
     }
 
     /// <summary>A task that has passed the user's check or the listen timeout normally needs no port check. With

@@ -89,7 +89,7 @@ internal readonly struct TaskSupervisor(TaskRecord task, InspectResult.Present o
                 State = known.State,
                 Error = status.Error.Length > 0 ? status.Error : $"not ready: {status.Message}",
             };
-        status = PodView.AddPodStatus(task, observed, PortDetector.Apply(task, running, status, now));
+        status = PodView.AddPodStatus(task, observed, PortDetector.Apply(task, observed, status, now));
         return TaskMinReady.Apply(task, status, StartupPortCheck.HasUserCheck(task, running), now);
     }
 
