@@ -76,6 +76,9 @@ internal static class HostEventCatalog
         await Doctor.RequireProblemAsync(step.World, "disk", () => Task.FromResult(false));
         await operations();
         File.Delete($"{disk}/fill");
+        // A manager whose log has failed needs a few seconds to exit, and fails requests meanwhile.
+        await World.WaitAsync(20, async () => step.Hosts.Daemon(host).HasEnded
+            || (await step.Hosts.QueryAsync("swarmnet node ls", host: host)).ExitCode == 0);
         if (step.Hosts.Daemon(host).HasEnded) // as systemd would
             await step.Hosts.Daemon(host).StartAgainAsync();
     }
