@@ -1,6 +1,7 @@
 using Orchestrator.Control;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
@@ -29,6 +30,36 @@ public sealed class SchedulingEventProperties
                     () => $"{task.ServiceId} shares what is not there");
             cluster.Disturb();
         }
+    }
+
+    /// <summary>The oracle is a new scheduler, which retries every task.</summary>
+    [Test]
+    public void No_change_of_a_nodes_condition_leaves_a_schedulable_task_pending([Seeds(50)] int seed)
+    {
+        var (cluster, random) = (new GeneratedCluster(seed), new Random(seed));
+        var (plane, driver) = (cluster.Plane, new Driver(cluster));
+        for (var round = 0; round < 40; round++)
+        {
+            driver.Drive();
+            Assert.That(new Scheduler().Decide(plane.State, plane.Now, 1).Placed.Select(placed => placed.Task.ServiceId), Is.Empty, $"round {round}");
+            var node = plane.State.Nodes.Keys.ElementAt(random.Next(plane.State.Nodes.Count));
+            plane.ChangeNode(node, old => WithOtherCondition(old, random));
+            foreach (var task in plane.State.TasksOn(new NodeId(node)).Values.Where(task => task.Status.State.HoldsResources() && random.Next(3) == 0).ToArray())
+                plane.Report(task, TaskState.Failed, "exit 1");
+            plane.Advance(TimeSpan.FromMinutes(1));
+        }
+    }
+
+    private static Node WithOtherCondition(Node node, Random random)
+    {
+        var (description, labels) = (node.Description, node.Description.EngineLabels);
+        return random.Next(4) switch
+        {
+            0 => node with { Spec = node.Spec with { Availability = node.Spec.Availability == Availability.Active ? Availability.Pause : Availability.Active } },
+            1 => node with { Description = description with { RuntimeError = description.RuntimeError.Length > 0 ? "" : "no engine" } },
+            2 => node with { Description = description.WithMemoryPressure(MemoryPressure.Of(node) is null ? "1 MiB available" : "") },
+            _ => node with { Description = description with { EngineLabels = node.IsDiskFull ? labels.Remove(LabelNames.DiskFull) : labels.Add(LabelNames.DiskFull, "1 MiB free") } },
+        };
     }
 
     /// <summary>Feeds state changes to the controllers, as their loops would.</summary>

@@ -1,5 +1,6 @@
 using Orchestrator.Control;
 using Orchestrator.Control.Scheduling.Sharing;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 
@@ -106,6 +107,22 @@ internal sealed class HostChangeTests
         });
         await _commands.SucceedAsync($"{Create} --name shop_clean --mode global-job app");
         Assert.That(Plane.Wanted(_commands.IdOf("clean")).Select(task => task.NodeId?.Value), Is.EquivalentTo(["a", "b", "c"]));
+    }
+
+    [Test]
+    public async Task A_global_job_is_reconciled_when_the_engine_of_a_full_node_returns()
+    {
+        Plane.ChangeNode("b", node => node with
+        {
+            Description = node.Description with { RuntimeError = "no engine", EngineLabels = StringMap.Empty.Add(LabelNames.DiskFull, "1 MiB free") },
+        });
+        await _commands.SucceedAsync($"{Create} --name shop_clean --mode global-job app");
+        var (before, controller) = (Plane.State, new ServiceController());
+        Assert.That(controller.KeysOf(new(before, null), StateSnapshot.Empty), Is.Not.Empty);
+
+        Plane.ChangeNode("b", node => node with { Description = node.Description with { RuntimeError = "" } });
+        Assert.That(
+            controller.KeysOf(new(Plane.State, StateDifference.Between(before, Plane.State)), before), Does.Contain(_commands.IdOf("clean").Value));
     }
 
     [Test]

@@ -95,7 +95,8 @@ internal static class SchedulingEvents
     {
         if (node is null) // the node's tasks end in separate changes
             return RequeueEvents.NodeNetworks | RequeueEvents.Volumes | RequeueEvents.Queues;
-        if (old is null || (node.IsSchedulable && !old.IsSchedulable))
+        // A node with a full disk is available but not schedulable, and still restarts its own tasks.
+        if (old is null || (node.IsAvailable && !old.IsAvailable) || (node.IsSchedulable && !old.IsSchedulable))
             return RequeueEvents.All;
         var (current, previous) = (node.Description, old.Description);
         if (current.Capabilities != previous.Capabilities)
@@ -119,8 +120,9 @@ internal static class SchedulingEvents
         || node.Description.Volumes?.IsFromBackup != old.Description.Volumes?.IsFromBackup
         || !(node.Description.Volumes?.Volumes ?? []).SequenceEqual(old.Description.Volumes?.Volumes ?? []);
 
+    /// <summary>A full disk is among the attributes, as an engine label.</summary>
     public static bool AffectsEligibility(Node node, Node old) =>
-        AttributesDiffer(node, old) || node.IsSchedulable != old.IsSchedulable;
+        AttributesDiffer(node, old) || node.IsAvailable != old.IsAvailable;
 
     private static bool AreEqual(NodeResources first, NodeResources other) =>
         first.NanoCpus == other.NanoCpus && first.MemoryBytes == other.MemoryBytes
