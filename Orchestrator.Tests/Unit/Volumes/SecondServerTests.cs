@@ -17,6 +17,7 @@ internal sealed class SecondServerTests : RouteFixture
     [TestCase($"service create -d --no-resolve-image --name two {Data} --entrypoint docker-entrypoint.sh postgres:17 postgres")]
     [TestCase("service create -d --no-resolve-image --name two --mount source=data,target=/pg -e PGDATA=/pg postgres:17")]
     [TestCase("service create -d --no-resolve-image --name two --mount source=data,target=/pg postgres:17 postgres -D /pg")]
+    [TestCase("service create -d --no-resolve-image --name two --mount source=data,target=/pg postgres:17 postgres -D/pg")]
     [TestCase($"service create -d --no-resolve-image --name two --mount source=conf,target=/conf {Data} postgres:17 postgres -D /conf")]
     [TestCase("service update -d --autoscale min=1,max=2,cpu=50% --reserve-cpu 0.1 db")]
     [TestCase("service scale -d db=2")]
@@ -31,6 +32,7 @@ internal sealed class SecondServerTests : RouteFixture
     [TestCase($"{Data} backup")]
     [TestCase("--mount source=data,target=/pg -e PGDATA=/pg/two postgres:17")]
     [TestCase("--mount source=data,target=/data/db mongo")]
+    [TestCase("--mount source=data,target=/var/lib/postgresql postgres:18")]
     [TestCase("--mount source=data,target=/archive postgres:17")]
     public async Task Other_uses_of_the_volume_are_accepted(string arguments)
     {

@@ -107,17 +107,14 @@ public static class SecondServers
         if (DatabaseImages.DataMountOf(container) is not { } mount
             || mount.Source.Contains("{{", StringComparison.Ordinal))
             return null;
-        var target = MountSources.Normalize(mount.Target);
-        var directory = MountSources.Normalize(DatabaseImages.PgDataOf(container) ?? target);
-        // With PGDATA, two containers can use the same files under different mount targets.
-        if (DatabaseImages.IsPostgres(container) && DatabaseImages.IsWithin(directory, target))
-            directory = $".{directory[target.Length..]}";
+        var directory = DatabaseImages.RelativePgDataOf(container, mount)
+            ?? MountSources.Normalize(DatabaseImages.PgDataOf(container) ?? mount.Target);
         var source = MountPaths.HostPathOf(mount) ?? EngineNames.Of(ns, mount.Source);
         return new(source, mount.Volume?.Subpath ?? "", directory);
     }
 
     /// <param name="Source">a host path, or the engine's name of a volume</param>
-    /// <param name="Directory">in the container; for PostgreSQL, relative to the mount</param>
+    /// <param name="Directory">in the container; for PostgreSQL, relative to the mount if known</param>
     private sealed record DataDirectory(string Source, string Subpath, string Directory)
     {
         public string Text => Source.StartsWith('/') ? $"path {Source}" : $"volume {EngineNames.DisplayName(Source)}";

@@ -12,6 +12,10 @@ public static class MountSources
         "/", "/dev", "/etc", "/home", "/media", "/mnt", "/opt", "/proc", "/run", "/srv", "/sys", "/tmp", "/usr", "/var",
         "/var/lib", "/var/lib/docker", "/var/log", "/var/run");
 
+    /// <summary>The path is the directory or lies below it. Neither may contain "." or "..".</summary>
+    public static bool IsWithin(string path, string directory) =>
+        $"{path}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal);
+
     /// <summary>Lexical only: a manager cannot follow the symbolic links of other hosts.</summary>
     public static string Normalize(string source)
     {

@@ -5,30 +5,63 @@ using Orchestrator.Tests.Support.Runtime.Docker;
 
 namespace Orchestrator.Tests.Unit.Runtime.Docker;
 
-/// <summary>A database task beside a standalone server that mounts the volume "data" at /var/lib/postgresql/data.</summary>
+/// <summary>A database task beside a standalone server that mounts the volume "data".</summary>
 internal sealed class ForeignServerTests
 {
     private const string Target = "/var/lib/postgresql/data";
+    private const string Parent = "/var/lib/postgresql";
 
     [TestCase("data", Target, true), TestCase("data", "/pg", true), TestCase("other", Target, false)]
-    public async Task The_task_waits_if_it_has_the_same_volume(string source, string target, bool waits)
+    public async Task The_task_waits_if_it_has_the_same_volume(string source, string target, bool waits) =>
+        Assert.That(await WaitsAsync(TaskWith(source, target, target), new(Target, Target)), Is.EqualTo(waits));
+
+    [TestCase("/pg/one", true), TestCase("/pg/one/", true), TestCase("/pg/two", false), TestCase("/pg", false)]
+    public async Task The_task_waits_only_for_its_own_subdirectory(string pgData, bool waits) =>
+        Assert.That(await WaitsAsync(TaskWith("data", Target, $"{Target}/one"), new("/pg", pgData)), Is.EqualTo(waits));
+
+    [TestCase("postgres", false), TestCase("postgres -D /old", true), TestCase("postgres -c data_directory=/old", true)]
+    public async Task A_server_on_another_volume_may_mount_the_volume(string command, bool waits) => Assert.That(
+        await WaitsAsync(TaskWith("data", Target, null), new("/old", Target, command, OwnVolume: true)), Is.EqualTo(waits));
+
+    [Test]
+    public async Task PGDATA_counts_although_the_default_directory_has_a_volume() =>
+        Assert.That(await WaitsAsync(TaskWith("data", Target, null), new("/pg", "/pg", OwnVolume: true)), Is.True);
+
+    [TestCase(Parent, Parent, $"{Parent}/18/docker"), TestCase(Target, "/old", Target)]
+    public async Task The_task_waits_if_a_data_directory_is_unknown(string target, string otherTarget, string pgData) =>
+        Assert.That(await WaitsAsync(TaskWith("data", target, null), new(otherTarget, pgData)), Is.True);
+
+    private static RuntimeTask TaskWith(string source, string target, string? pgData) => RuntimeTasks.Task("one", new()
     {
+        Image = "postgres:17", Env = pgData is null ? [] : [$"PGDATA={pgData}"], Mounts = [new() { Type = MountType.Volume, Source = source, Target = target }],
+    });
+
+    private static async Task<bool> WaitsAsync(RuntimeTask task, Server server)
+    {
+        var ownVolume = server.OwnVolume ? $$""", {"Name": "own", "Source": "/volumes/own", "Destination": "{{Target}}", "RW": true}""" : "";
         await using var engine = await FakeEngine.StartAsync(http =>
         {
+            if (http.Request.Path.Value!.EndsWith("/old/json", StringComparison.Ordinal))
+                return http.Json($$"""{"Id": "old", "Config": {"Env": ["PGDATA={{server.PgData}}"]} }""");
             var filter = JsonNode.Parse(http.Request.Query["filters"].ToString())!["volume"]!.AsObject();
-            return http.Json(!filter.ContainsKey("data") && !filter.ContainsKey(Target) ? "[]" : $$"""
-                [{"Id": "old", "Names": ["/old"], "State": "running", "Command": "docker-entrypoint.sh postgres", "Labels": {},
-                  "Mounts": [{"Name": "data", "Source": "/volumes/data", "Destination": "{{Target}}", "RW": true}]}]
+            return http.Json(!filter.ContainsKey("data") && !filter.ContainsKey(server.Target) ? "[]" : $$"""
+                [{"Id": "old", "Names": ["/old"], "State": "running", "Command": "docker-entrypoint.sh {{server.Command}}", "Labels": {},
+                  "Mounts": [{"Name": "data", "Source": "/volumes/data", "Destination": "{{server.Target}}", "RW": true}{{ownVolume}}]}]
                 """);
         });
         using var client = engine.Client();
-        var task = RuntimeTasks.Task("one", new()
+        try
         {
-            Image = "postgres:17", Env = [$"PGDATA={target}"], Mounts = [new() { Type = MountType.Volume, Source = source, Target = target }],
-        });
-
-        await Assert.ThatAsync(
-            () => new ForeignServers(client, task.ClusterId).RequireNoneAsync(task, CancellationToken.None),
-            waits ? Throws.TypeOf<RuntimeException>().With.Message.Contain("container old is a database server") : Throws.Nothing);
+            await new ForeignServers(client, task.ClusterId).RequireNoneAsync(task, CancellationToken.None);
+            return false;
+        }
+        catch (RuntimeException e) when (e.Message.Contains("container old is a database server", StringComparison.Ordinal))
+        {
+            return true;
+        }
     }
+
+    /// <param name="Target">where it mounts the volume "data"</param>
+    /// <param name="OwnVolume">it also has another volume, at the default data directory</param>
+    private sealed record Server(string Target, string PgData, string Command = "postgres", bool OwnVolume = false);
 }

@@ -17,10 +17,6 @@ internal sealed record MountPlan(string Source, string Target)
     /// <summary>The id that the volume had when the task was prepared.</summary>
     internal string VolumeId { get; init; } = "";
 
-    /// <summary>The path is the directory or lies below it. Both must be normalized.</summary>
-    internal static bool IsWithin(string path, string directory) =>
-        $"{path}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal);
-
     internal IEnumerable<string> ToFields() => [Source, Target, ReadOnly ? "ro" : "rw", Subpath, Volume, VolumeId];
 
     internal static ImmutableArray<MountPlan> Read(ImmutableArray<string> fields) => fields.IsEmpty ? [] :

@@ -126,7 +126,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector insp
     };
 
     private static bool IsSystemPath(string path) =>
-        SystemDirectories.Contains(path) || MountPlan.IsWithin(path, "/proc") || MountPlan.IsWithin(path, "/sys");
+        SystemDirectories.Contains(path) || MountSources.IsWithin(path, "/proc") || MountSources.IsWithin(path, "/sys");
 
     private static bool LacksSource(Mount mount) =>
         mount.Type == MountType.Bind && !(mount.Source.StartsWith('/') && Directory.Exists(mount.Source));

@@ -1,3 +1,4 @@
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
@@ -72,7 +73,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         if (!program.Contains('/'))
             return null;
         var full = Path.GetFullPath(program, directory);
-        return sandbox.Mounts.Any(mount => MountPlan.IsWithin(full, mount.Target)) ? full : null;
+        return sandbox.Mounts.Any(mount => MountSources.IsWithin(full, mount.Target)) ? full : null;
     }
 
     /// <returns>null if the task runs as the daemon's user</returns>
@@ -137,7 +138,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     {
         var directory = spec.Dir.Length == 0 ? "/" : spec.Dir;
         bool IsProvidedByMount() => sandbox.Mounts.Any(mount =>
-            MountPlan.IsWithin(directory, mount.Target) || MountPlan.IsWithin(mount.Target, directory));
+            MountSources.IsWithin(directory, mount.Target) || MountSources.IsWithin(mount.Target, directory));
         if (!directory.StartsWith('/') || !(System.IO.Directory.Exists(directory) || IsProvidedByMount()))
             Unsupported.Reject($"there is no directory {directory} on this host (an absolute path is needed)");
         return directory;

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Archives;
 using Orchestrator.Core.Primitives.Linux;
 
@@ -101,7 +102,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
     }
 
     private bool IsInsideEarlierMount(string path) =>
-        _mountedTargets.Exists(target => MountPlan.IsWithin(path, target));
+        _mountedTargets.Exists(target => MountSources.IsWithin(path, target));
 
     private void ShadowWithTmpfs(string path, string stage)
     {
