@@ -37,14 +37,15 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
     private static bool MayUseSameFiles(
         ContainerSpec task, Mount data, Engine.ContainerListResponse other, Engine.ContainerInspectResponse details)
     {
-        var shared = other.Mounts.Where(mount => Writes(mount, data)).ToArray();
+        var writable = (other.Mounts ?? []).Where(mount => mount.RW).ToArray();
+        var shared = writable.Where(mount => Writes(mount, data)).ToArray();
         if (shared.Any(mount => other.Command.Contains(mount.Destination, StringComparison.Ordinal)))
             return true; // an option such as -D or --datadir overrides the variables
         var server = ServerWith(shared);
         if (DatabaseImages.DataMountOf(server) is not { } otherData)
         {
             // The image creates an anonymous volume even if a configuration file names another data directory.
-            var named = other.Mounts.Where(mount => mount.RW && !VolumeInventory.IsAnonymous(mount.Name ?? ""));
+            var named = writable.Where(mount => !VolumeInventory.IsAnonymous(mount.Name ?? ""));
             return DatabaseImages.DataMountOf(ServerWith(named)) is null;
         }
         var hasSubpath = data.Volume is { Subpath.Length: > 0 }
