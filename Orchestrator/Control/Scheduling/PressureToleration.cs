@@ -5,9 +5,9 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Keeps new tasks off a node that is under memory or disk pressure. The exception is a task that replaces one
-/// of the node's own tasks, and fits on no other node.</summary>
-/// <remarks>Without that exception, a single node or a database's node could not restart or update its tasks. Each
+/// <summary>Keeps new tasks off a node that is under memory or disk pressure, unless they fit on no other node. Memory
+/// pressure then admits replacements of the node's own tasks. A full disk admits any replacement, and jobs.</summary>
+/// <remarks>Without these exceptions, a single node or a database's node could not restart or update its tasks. Each
 /// group of identical pending tasks has its own instance of this class, as <c>group.Pressure</c>.</remarks>
 internal sealed class PressureToleration(StateSnapshot state, CandidateTable table)
 {
@@ -45,38 +45,46 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
     {
         var limits = new Dictionary<string, int>(StringComparer.Ordinal);
         bool? fitsOtherNode = null;
+        var forAnyFullDisk = 0;
         foreach (var task in state.TasksOf(group.Request.Service).Values.Where(state.IsUnscheduled))
-            if (task is { Run: > 0 } or { Restart: null, PinnedNode: null } && OnlyNodeOf(task) is { } only
-                && table.Find(only.Value) is { IsUnderMemoryPressure: false })
-                limits[only.Value] = limits.GetValueOrDefault(only.Value) + 1;
-            else if (task.Restart is null && StartsRepeatedly(group) && !(fitsOtherNode ??= FitsOtherNode(group)))
-                AdmitToFullDisks(limits);
-            else if (PlacedPredecessorOf(task) is { NodeId: { } node } old && MayReturn(task, old, node)
-                && (IsPinned(task, node, group) || !(fitsOtherNode ??= FitsOtherNode(group))))
-                limits[node.Value] = limits.GetValueOrDefault(node.Value) + 1;
+        {
+            var old = PlacedPredecessorOf(task);
+            var home = old?.NodeId is { } node && MayReturn(task, old, node) ? table.Find(node.Value) : null;
+            if (home is not null && IsPinned(task, home.Node.Id, group))
+                Admit(limits, home, 1);
+            else if ((old is not null || RunsWithoutPredecessor(group)) && !(fitsOtherNode ??= FitsOtherNode(group)))
+            {
+                forAnyFullDisk++;
+                if (home is { IsUnderMemoryPressure: true })
+                    Admit(limits, home, 1);
+            }
+            else if (OnlyNodeOf(task) is { } only && table.Find(only.Value) is { IsUnderMemoryPressure: false } pinned)
+                Admit(limits, pinned, 1);
+        }
+        foreach (var candidate in table.All)
+            if (forAnyFullDisk > 0 && candidate is { IsDiskFull: true, IsUnderMemoryPressure: false })
+                Admit(limits, candidate, forAnyFullDisk);
         foreach (var (node, count) in state.TaskCountsByNode(group.Request.Service))
             if (limits.TryGetValue(node, out var replacements))
                 limits[node] = replacements + count;
         return limits;
     }
 
-    /// <summary>The tasks of a cron job, or of a service that scales to zero, have no predecessor.</summary>
-    private static bool StartsRepeatedly(TaskGroupContext group) =>
-        ServiceOptions.Schedule.IsSet(group.Request.Spec) || ActivationOptions.ScalesToZero(group.Request.Spec);
+    /// <summary>The tasks of a job, or of a service that scales to zero, replace no running task.</summary>
+    private static bool RunsWithoutPredecessor(TaskGroupContext group) =>
+        group.Request.Spec.Mode.IsJob || ActivationOptions.ScalesToZero(group.Request.Spec);
 
-    private void AdmitToFullDisks(Dictionary<string, int> limits)
-    {
-        foreach (var candidate in table.All)
-            if (candidate is { IsDiskFull: true, IsUnderMemoryPressure: false })
-                limits[candidate.Node.Key] = limits.GetValueOrDefault(candidate.Node.Key) + 1;
-    }
+    private static void Admit(Dictionary<string, int> limits, Candidate candidate, int tasks) =>
+        limits[candidate.Node.Key] = limits.GetValueOrDefault(candidate.Node.Key) + tasks;
 
     /// <summary>For a task without a predecessor, such as a cleanup job, or a database that was scaled to 0.</summary>
     private NodeId? OnlyNodeOf(ServiceTask task) => task.PinnedNode ?? VolumeMounts.Of(state, task)
         .SelectMany(mount => CurrentCopies.Of(state, mount.Name)).FirstOrDefault(copy => copy.IsBound)?.NodeId;
 
-    /// <summary>An evicted task must leave its node, unless only a drain has separated it from its data.</summary>
+    /// <summary>An evicted task must leave its node, unless it only follows the task whose network or volumes it
+    /// shares, or only a drain has separated it from its data.</summary>
     private bool MayReturn(ServiceTask task, ServiceTask old, NodeId node) => old.Eviction is null
+        || !Dependencies.Of(state.SpecOf(task)).IsEmpty
         || (old.Eviction.IsDrain && LocalData.KindOn(state, task, node) == LocalDataKind.Pinned);
 
     private ServiceTask? PlacedPredecessorOf(ServiceTask? task)

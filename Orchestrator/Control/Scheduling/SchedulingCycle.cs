@@ -90,7 +90,7 @@ internal sealed class SchedulingCycle(
         Array.Resize(ref _assigned, tasks.Length);
         var dependencies = range.Request.Dependencies.IsEmpty ? null : _colocation.NeededBy(range.Request);
         var batchState = range.IsWholeService
-            ? new TaskGroupContext(range.Request, Table, _colocation, networks)
+            ? new TaskGroupContext(range.Request, Table, _colocation, networks) { Pressure = new(state, Table) }
             : GroupFor(range.Request);
         var batch = new Batch(tasks, range, batchState, dependencies);
         if (tasks[range.From].PinnedNode is not null)

@@ -60,8 +60,8 @@ internal sealed class TaskGroupContext
     /// <summary>The nodes with the local data of the task being placed. Replicas may have different volumes.</summary>
     public DataLocation Locality { get; set; } = DataLocation.Anywhere;
 
-    /// <summary>Lets replacements tolerate memory or disk pressure. Null before <see cref="LoadFromState"/>.</summary>
-    public PressureToleration? Pressure { get; private set; }
+    /// <summary>Lets replacements tolerate memory or disk pressure. Null tolerates none.</summary>
+    public PressureToleration? Pressure { get; set; }
 
     /// <summary>The group's unique ID within the candidate table, from 1.</summary>
     public long Group => _groupId;

@@ -138,9 +138,13 @@ internal static class GlobalTasks
         var filledSlots = plan.Active.Select(task => task.SlotKey).Concat(plan.CompletedSlots).ToHashSet();
         var missing = from node in plan.State.Nodes.Values
                       let slot = new TaskSlot(run, 0, node.Id)
-                      where !filledSlots.Contains(slot) && AcceptsNewTask(node, spec)
+                      where !filledSlots.Contains(slot) && (AcceptsNewTask(node, spec) || StartsAgain(node))
                       select slot;
         Replacement.FillSlots(plan, missing.Take(Scaling.MaxNewTasks), revision);
+
+        // A full disk does not keep a service from returning to its node, such as after a drain.
+        bool StartsAgain(Node node) => node is { IsAvailable: true, IsDiskFull: true } && IsEligible(node, spec)
+            && plan.Tasks.Any(task => task.NodeId == node.Id);
     }
 
     /// <summary>A job also runs on a node with a full disk, which it may be meant to clean up.</summary>
