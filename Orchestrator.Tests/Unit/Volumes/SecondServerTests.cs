@@ -18,6 +18,10 @@ internal sealed class SecondServerTests : RouteFixture
     [TestCase("service create -d --no-resolve-image --name two --mount source=data,target=/pg -e PGDATA=/pg postgres:17")]
     [TestCase("service create -d --no-resolve-image --name two --mount source=data,target=/pg postgres:17 postgres -D /pg")]
     [TestCase("service create -d --no-resolve-image --name two --mount source=data,target=/pg postgres:17 postgres -D/pg")]
+    [TestCase("service create -d --no-resolve-image --name two --mount source=data,target=/pg postgres:17 -c data_directory=/pg")]
+    [TestCase($"service create -d --no-resolve-image --name two --mount source=own,target=/var/lib/postgresql {Data} postgres:17")]
+    [TestCase("service create -d --no-resolve-image --name two --mount source=own,target=/var/lib/postgresql/data --mount source=data,target=/pg -e PGDATA=/pg postgres:17")]
+    [TestCase($"service create -d --no-resolve-image --name two {Data} postgres:17 /usr/lib/postgresql/17/bin/postgres")]
     [TestCase($"service create -d --no-resolve-image --name two --mount source=conf,target=/conf {Data} postgres:17 postgres -D /conf")]
     [TestCase("service update -d --autoscale min=1,max=2,cpu=50% --reserve-cpu 0.1 db")]
     [TestCase("service scale -d db=2")]
@@ -30,6 +34,7 @@ internal sealed class SecondServerTests : RouteFixture
     [TestCase($"{Data} -e PGDATA=/var/lib/postgresql/data/two postgres:17")]
     [TestCase($"{Data} --constraint node.hostname==other postgres:17")]
     [TestCase($"{Data} backup")]
+    [TestCase($"{Data} postgres:17 postgres -D /var/lib/postgresql/data/two")]
     [TestCase("--mount source=data,target=/pg -e PGDATA=/pg/two postgres:17")]
     [TestCase("--mount source=data,target=/data/db mongo")]
     [TestCase("--mount source=data,target=/var/lib/postgresql postgres:18")]
@@ -48,6 +53,16 @@ internal sealed class SecondServerTests : RouteFixture
         Assert.That(outcome.Error.Contains("two and service db both write to", StringComparison.Ordinal), Is.EqualTo(isWarned), outcome.Error);
 
         Assert.That((await SucceedAsync(Update("two", "--label-add a=b"))).Error, Does.Not.Contain("both write"));
+    }
+
+    [TestCase("source=v,target=/pg -e PGDATA=/pg/a postgres", "source=v,target=/pg,volume-subpath=a -e PGDATA=/pg postgres")]
+    [TestCase("source=v,target=/pg -e PGDATA=/pg/a postgres", "source=v,target=/var/lib/postgresql/data postgres -D /var/lib/postgresql/data/a")]
+    [TestCase("type=bind,source=/h/a,target=/var/lib/postgresql/data postgres", "type=bind,source=/h,target=/pg -e PGDATA=/pg/a postgres")]
+    [TestCase("source=v,target=/var/lib/mysql mariadb", "source=v,target=/x -e PGDATA=/pg mariadb --datadir=/x")]
+    public async Task Two_ways_to_name_one_directory_are_refused(string first, string second)
+    {
+        await SucceedAsync($"service create -d --no-resolve-image --name one --mount {first}");
+        Assert.That(await RefusalAsync($"service create -d --no-resolve-image --name two --mount {second}", ExitCode.Conflict), Does.Contain("two database servers"));
     }
 
     [Test]

@@ -72,7 +72,7 @@ internal sealed class StandaloneServerTests
     [Test]
     public async Task The_anonymous_volume_of_the_image_does_not_hide_a_server_at_another_path()
     {
-        _container["Config"]!["Cmd"] = JsonNode.Parse("""["postgres", "-D", "/x"]""");
+        _container["Config"]!["Cmd"] = JsonNode.Parse("""["postgres", "-D", "/x/18/docker"]""");
         _container["Mounts"] = JsonNode.Parse($$"""
             [{"Type": "volume", "Name": "{{new string('a', 64)}}", "Destination": "/var/lib/postgresql", "RW": true},
              {"Type": "volume", "Name": "{{Copy}}", "Destination": "/x", "RW": true}]

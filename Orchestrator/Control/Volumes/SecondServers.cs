@@ -1,6 +1,5 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Volumes;
@@ -41,7 +40,7 @@ public static class SecondServers
         return server is null ? null : $"this container and service {server.Name} would run two database servers on "
             + $"{DataOf(server)!.Text}, which corrupts it: use another one, or first scale {server.Name} to 0";
 
-        DataDirectory InEngine(DataDirectory own) =>
+        DataFiles InEngine(DataFiles own) =>
             own with { Source = CurrentCopies.On(all, node, own.Source).EngineName };
     }
 
@@ -59,7 +58,7 @@ public static class SecondServers
             + $"{data.Text}, which two database servers would corrupt: use another one, or mount it read-only";
     }
 
-    private static DataDirectory? PossibleDataOf(ServiceSpec spec)
+    private static DataFiles? PossibleDataOf(ServiceSpec spec)
     {
         var asDatabase = spec.Template.Container with { Image = "postgres" };
         return DataOf(spec with { Template = spec.Template with { Container = asDatabase } });
@@ -69,7 +68,7 @@ public static class SecondServers
         && AutoscaleOptions.MaxConcurrency(spec) > 1 && spec.Template.Placement?.MaxReplicasPerNode != 1;
 
     /// <summary>A new service's replicas may each start with their own node's volume, if there are enough.</summary>
-    private static bool MustShareFiles(StateSnapshot state, Service service, DataDirectory data)
+    private static bool MustShareFiles(StateSnapshot state, Service service, DataFiles data)
     {
         var nodes = state.Nodes.Values.Count(node => node.IsSchedulable && NodeEligibility.Allows(node, service.Spec));
         return state.Service(service.Id) is not null || CurrentCopies.Of(state, data.Source).Length == 1
@@ -77,7 +76,7 @@ public static class SecondServers
     }
 
     private static Service? OtherServer(
-        StateSnapshot state, ImmutableArray<Change> changes, Service next, DataDirectory data)
+        StateSnapshot state, ImmutableArray<Change> changes, Service next, DataFiles data)
     {
         var written = changes.Where(change => change is { Table: Table.Services, Kind: not ChangeKind.Precondition })
             .ToList();
@@ -97,25 +96,31 @@ public static class SecondServers
     }
 
     /// <returns>null unless the service runs a database server on a volume or host path with a fixed name</returns>
-    private static DataDirectory? DataOf(ServiceSpec spec) =>
+    private static DataFiles? DataOf(ServiceSpec spec) =>
         spec.Mode is { IsJob: true } or { Kind: ModeKind.Replicated, Replicas: 0 }
             ? null
             : DataOf(spec.Namespace, spec.Template.Container);
 
-    private static DataDirectory? DataOf(string ns, ContainerSpec container)
+    private static DataFiles? DataOf(string ns, ContainerSpec container)
     {
-        if (DatabaseImages.DataMountOf(container) is not { } mount
-            || mount.Source.Contains("{{", StringComparison.Ordinal))
+        if (DataDirectory.Of(container) is not { } data || data.Mount.Source.Contains("{{", StringComparison.Ordinal))
             return null;
-        var directory = DatabaseImages.RelativePgDataOf(container, mount)
-            ?? MountSources.Normalize(DatabaseImages.PgDataOf(container) ?? mount.Target);
-        var source = MountPaths.HostPathOf(mount) ?? EngineNames.Of(ns, mount.Source);
-        return new(source, mount.Volume?.Subpath ?? "", directory);
+        var (source, path) = data.Location();
+        var isHostPath = MountPaths.HostPathOf(data.Mount) is not null;
+        return new(isHostPath ? source : EngineNames.Of(ns, source), path, KindOf(container));
+    }
+
+    private static string KindOf(ContainerSpec container)
+    {
+        if (DatabaseImages.IsPostgres(container))
+            return "postgres";
+        return DatabaseImages.IsMySql(container) ? "mysql" : "other";
     }
 
     /// <param name="Source">a host path, or the engine's name of a volume</param>
-    /// <param name="Directory">in the container; for PostgreSQL, relative to the mount if known</param>
-    private sealed record DataDirectory(string Source, string Subpath, string Directory)
+    /// <param name="Path">in the volume</param>
+    /// <param name="Kind">different kinds of database use different files in one directory</param>
+    private sealed record DataFiles(string Source, string Path, string Kind)
     {
         public string Text => Source.StartsWith('/') ? $"path {Source}" : $"volume {EngineNames.DisplayName(Source)}";
     }

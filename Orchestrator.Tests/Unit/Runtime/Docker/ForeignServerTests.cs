@@ -20,6 +20,8 @@ internal sealed class ForeignServerTests
         Assert.That(await WaitsAsync(TaskWith("data", Target, $"{Target}/one"), new("/pg", pgData)), Is.EqualTo(waits));
 
     [TestCase("postgres", false), TestCase("postgres -D /old", true), TestCase("postgres -c data_directory=/old", true)]
+    [TestCase("postgres -c log_directory=/old/log", false), TestCase("postgres -c config_file=/etc/pg.conf", true)]
+    [TestCase("/usr/lib/postgresql/17/bin/postgres -D /old", true)]
     public async Task A_server_on_another_volume_may_mount_the_volume(string command, bool waits) => Assert.That(
         await WaitsAsync(TaskWith("data", Target, null), new("/old", Target, command, OwnVolume: true)), Is.EqualTo(waits));
 

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Guesses from an image's name whether its files allow only one writer. A match adds safeguards.</summary>
@@ -44,47 +42,9 @@ public static class DatabaseImages
     /// <param name="command">empty for the image's own</param>
     public static bool StartsServer(IReadOnlyList<string> command) =>
         command is not ([.., "--version" or "-V" or "--help"] or [.., "postgres", "-C", _]) // these print and exit
-        && command.SkipWhile(word => word.EndsWith("docker-entrypoint.sh", StringComparison.Ordinal)).FirstOrDefault()
+        && command.SkipWhile(word => word.EndsWith("docker-entrypoint.sh", StringComparison.Ordinal))
+            .Select(word => word.StartsWith('/') ? Path.GetFileName(word) : word).FirstOrDefault()
             is null or ['-', ..] or "postgres" or "mysqld" or "mariadbd" or "mongod";
-
-    /// <returns>null unless the container runs a server that writes to a mount at its data directory</returns>
-    public static Mount? DataMountOf(ContainerSpec container) => container.Mounts.IsEmpty || !RunsServer(container)
-        ? null
-        : WritableMounts.Of(container).FirstOrDefault(mount => IsDataDirectory(mount.Target)
-            || (PgDataOf(container) is { } directory && MountSources.IsWithin(directory, mount.Target)));
-
-    /// <summary>Lets containers be compared that mount the same files at different targets.</summary>
-    /// <returns>PostgreSQL's data directory relative to the mount, such as <c>./pgdata</c>; null for other databases,
-    /// for a directory outside the mount, and if only the image knows the subdirectory</returns>
-    public static string? RelativePgDataOf(ContainerSpec container, Mount mount)
-    {
-        var target = MountSources.Normalize(mount.Target);
-        var directory = PgDataOf(container);
-        if (!IsPostgres(container) || (directory is null && IsAboveDataDirectory(target)))
-            return null;
-        directory = MountSources.Normalize(directory ?? target);
-        return MountSources.IsWithin(directory, target) ? $".{directory[target.Length..]}" : null;
-    }
-
-    /// <returns>PostgreSQL's data directory from <c>PGDATA</c> or <c>-D</c>; null for the image's default</returns>
-    public static string? PgDataOf(ContainerSpec container)
-    {
-        var variable = container.Env.LastOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal));
-        // -D may also name a directory that has only the configuration, so it counts last.
-        if (variable is not null || container.Mounts.Any(mount => IsDataDirectory(mount.Target)))
-            return variable?.Split('=', 2)[1];
-        var rest = container.Command.Concat(container.Args)
-            .SkipWhile(word => !word.StartsWith("-D", StringComparison.Ordinal)).ToArray();
-        return rest is ["-D", ..] ? rest.ElementAtOrDefault(1) : rest.FirstOrDefault()?["-D".Length..];
-    }
-
-    /// <summary>Where the official images keep files that two servers would corrupt.</summary>
-    private static bool IsDataDirectory(string path) => IsAboveDataDirectory(path)
-        || path.TrimEnd('/') is "/var/lib/postgresql/data" or "/var/lib/mysql" or "/data/db"
-            or "/var/lib/postgresql/18/docker" or "/home/postgres/pgdata/data";
-
-    private static bool IsAboveDataDirectory(string path) =>
-        path.TrimEnd('/') is "/var/lib/postgresql" or "/bitnami/postgresql" or "/home/postgres/pgdata";
 
     /// <summary>Whether a mount's names suggest a write-ahead log, its archive or a tablespace.</summary>
     public static bool MayBeLog(Mount mount) => $"{mount.Source}/{mount.Target}".Split('/', '_', '-', '.')

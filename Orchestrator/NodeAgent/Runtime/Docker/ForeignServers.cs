@@ -10,10 +10,14 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
     /// <exception cref="RuntimeException">Pending: another container's server has the task's data directory</exception>
     public async Task RequireNoneAsync(RuntimeTask task, CancellationToken ct)
     {
-        if (DatabaseImages.DataMountOf(task.Container) is not { } data)
+        if (DataDirectory.Of(task.Container) is not { } data)
             return;
         // The engine's filter matches a volume's name, a bind mount's source, and a mount's target.
-        string?[] names = [data.Source, MountPaths.HostPathOf(data), MountSources.Normalize(data.Target)];
+        string?[] names =
+        [
+            data.Mount.Source, data.Location().Source, MountPaths.HostPathOf(data.Mount),
+            MountSources.Normalize(data.Mount.Target),
+        ];
         var filters = Filters.Of(("volume", [.. names.OfType<string>().Distinct()]));
         var users = await client.QueryContainersAsync(new() { All = true, Filters = filters }, ct);
         var isFirstTask = users.All(user => ObservationReader.Read(user, cluster) is null || !Writes(user, data));
@@ -27,7 +31,7 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
                 (docker, token) => docker.Containers.InspectContainerAsync(other.ID, token), ct);
             var mayRun = isRunning || details.HostConfig?.RestartPolicy?.Name == Engine.RestartPolicyKind.Always;
             var name = other.Names?.FirstOrDefault()?.TrimStart('/') ?? other.ID;
-            if (mayRun && MayUseSameFiles(task.Container, data, other, details))
+            if (mayRun && MayUseSameFiles(task, data, other, details))
                 throw new RuntimeException(RuntimeFailure.Pending, $"container {name} is a database server on the same "
                     + $"files, which two servers would corrupt: stop and remove it on this node (docker rm {name})");
         }
@@ -35,39 +39,37 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
 
     /// <summary>True unless the other server's data directory is known, and is not the task's.</summary>
     private static bool MayUseSameFiles(
-        ContainerSpec task, Mount data, Engine.ContainerListResponse other, Engine.ContainerInspectResponse details)
+        RuntimeTask task, DataDirectory data,
+        Engine.ContainerListResponse other, Engine.ContainerInspectResponse details)
     {
-        var writable = (other.Mounts ?? []).Where(mount => mount.RW).ToArray();
-        var shared = writable.Where(mount => Writes(mount, data)).ToArray();
-        if (shared.Any(mount => other.Command.Contains(mount.Destination, StringComparison.Ordinal)))
-            return true; // an option such as -D or --datadir overrides the variables
-        var server = ServerWith(shared);
-        if (DatabaseImages.DataMountOf(server) is not { } otherData)
+        // The image creates an anonymous volume even if its configuration names another data directory.
+        var mounts = (other.Mounts ?? []).Where(mount => mount.RW && !VolumeInventory.IsAnonymous(mount.Name ?? ""));
+        var server = new ContainerSpec
         {
-            // The image creates an anonymous volume even if a configuration file names another data directory.
-            var named = writable.Where(mount => !VolumeInventory.IsAnonymous(mount.Name ?? ""));
-            return DatabaseImages.DataMountOf(ServerWith(named)) is null;
-        }
-        var hasSubpath = data.Volume is { Subpath.Length: > 0 }
-            || (details.HostConfig?.Mounts ?? []).Any(mount => mount.VolumeOptions is { Subpath.Length: > 0 });
-        var ownPath = DatabaseImages.RelativePgDataOf(task, data);
-        var otherPath = DatabaseImages.RelativePgDataOf(server, otherData);
-        return hasSubpath || ownPath is null || otherPath is null || ownPath == otherPath;
-
-        ContainerSpec ServerWith(IEnumerable<Engine.MountPoint> mounts) => new()
-        {
-            Image = task.Image, // the container's own image may have any name
+            Image = task.Container.Image, // the container's own image may have any name
+            Args = [.. other.Command.Split(' ')],
             Env = [.. details.Config?.Env ?? []],
-            Mounts = [.. mounts.Select(BindMountOf)],
+            Mounts = [.. mounts.Select(mount => MountOf(mount, data.Mount, details))],
         };
+        if (DataDirectory.Of(server) is not { } otherData || DataDirectory.MayBeOverridden(server))
+            return true;
+        var isUnknown = data.IsAssumed || otherData.IsAssumed || DataDirectory.MayBeOverridden(task.Container);
+        return otherData.Location() == data.Location() || (isUnknown && otherData.Mount.Source == data.Mount.Source);
     }
 
-    private static Mount BindMountOf(Engine.MountPoint mount) =>
-        new() { Type = MountType.Bind, Source = mount.Source, Target = mount.Destination };
+    /// <summary>The task's own volume keeps its definition, which may bind a host path.</summary>
+    private static Mount MountOf(Engine.MountPoint mount, Mount own, Engine.ContainerInspectResponse details)
+    {
+        var subpath = (details.HostConfig?.Mounts ?? [])
+            .FirstOrDefault(request => request.Target?.TrimEnd('/') == mount.Destination)?.VolumeOptions?.Subpath;
+        return IsSame(mount, own)
+            ? own with { Target = mount.Destination, Volume = (own.Volume ?? new()) with { Subpath = subpath ?? "" } }
+            : new() { Type = MountType.Bind, Source = mount.Source, Target = mount.Destination };
+    }
 
-    private static bool Writes(Engine.ContainerListResponse container, Mount data) =>
-        (container.Mounts ?? []).Any(mount => Writes(mount, data));
+    private static bool Writes(Engine.ContainerListResponse container, DataDirectory data) => (container.Mounts ?? [])
+        .Any(mount => mount.RW && (IsSame(mount, data.Mount) || mount.Source == data.Location().Source));
 
-    private static bool Writes(Engine.MountPoint mount, Mount data) =>
-        mount.RW && (mount.Name == data.Source || mount.Source == MountPaths.HostPathOf(data));
+    private static bool IsSame(Engine.MountPoint mount, Mount own) =>
+        mount.Name == own.Source || mount.Source == MountPaths.HostPathOf(own);
 }

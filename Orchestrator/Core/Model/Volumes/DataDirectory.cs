@@ -1,0 +1,87 @@
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>Where a database server keeps the files that a second server would corrupt. Pure.</summary>
+/// <param name="Mount">the writable mount that has the directory</param>
+/// <param name="Path">below the mount's target, with a leading slash; empty for the target itself</param>
+public sealed record DataDirectory(Mount Mount, string Path)
+{
+    /// <summary>The path is the default of the usual image, and another version may use another one.</summary>
+    public bool IsAssumed { get; private init; }
+
+    /// <summary>Equal for two containers that reach one directory through different targets or subpaths.</summary>
+    /// <returns>a host path or a volume's name, and the path in that volume</returns>
+    public (string Source, string Path) Location()
+    {
+        var path = $"/{Mount.Volume?.Subpath}/{Path}";
+        return MountPaths.HostPathOf(Mount) is { } hostPath
+            ? (MountSources.Normalize(hostPath + path), "")
+            : (Mount.Source, MountSources.Normalize(path));
+    }
+
+    /// <returns>null unless the container runs a server whose data directory is on a writable mount</returns>
+    public static DataDirectory? Of(ContainerSpec container)
+    {
+        if (container.Mounts.IsEmpty || !DatabaseImages.RunsServer(container))
+            return null;
+        if (OptionOf(container, "data_directory=", "--data-directory=", "--datadir=", "--dbpath=") is { } stated)
+            return At(container, stated);
+        if (!DatabaseImages.IsPostgres(container))
+            return DefaultOf(container);
+        var variable = container.Env.LastOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal));
+        var usual = variable?.Split('=', 2)[1] is ['/', ..] pgData ? At(container, pgData) : DefaultOf(container);
+        // -D may also name a directory that has only the configuration, which is then on another mount.
+        var option = OptionOf(container, "-D") is { } path ? At(container, path) : null;
+        return usual is null || option?.Mount == usual.Mount ? option : usual;
+    }
+
+    /// <summary>Whether a configuration file or <c>-D</c> may override the result of <see cref="Of"/>.</summary>
+    public static bool MayBeOverridden(ContainerSpec container) =>
+        OptionOf(container, "-D", "config_file=", "--config-file=", "--defaults-file=", "--config=") is not null;
+
+    /// <returns>the absolute path that follows one of the prefixes, in the same word or as the next one</returns>
+    private static string? OptionOf(ContainerSpec container, params string[] prefixes)
+    {
+        string[] words = [.. container.Command, .. container.Args];
+        for (var at = words.Length - 1; at >= 0; at--)
+            foreach (var prefix in prefixes)
+            {
+                if (words[at].StartsWith($"{prefix}/", StringComparison.Ordinal))
+                    return words[at][prefix.Length..];
+                if (at > 0 && words[at].StartsWith('/') && words[at - 1] == prefix.TrimEnd('='))
+                    return words[at];
+            }
+        return null;
+    }
+
+    private static DataDirectory? At(ContainerSpec container, string directory)
+    {
+        directory = MountSources.Normalize(directory);
+        var mount = Innermost(container, target => MountSources.IsWithin(directory, target));
+        return mount is null ? null : new(mount, directory[TargetOf(mount).TrimEnd('/').Length..]);
+    }
+
+    private static DataDirectory? DefaultOf(ContainerSpec container)
+    {
+        if (Innermost(container, target => DefaultPathIn(target) is not null) is not { } mount)
+            return null;
+        var path = DefaultPathIn(TargetOf(mount))!;
+        return new(mount, path) { IsAssumed = path.Length > 0 };
+    }
+
+    private static Mount? Innermost(ContainerSpec container, Func<string, bool> hasTarget) =>
+        WritableMounts.Of(container).Where(mount => hasTarget(TargetOf(mount))).MaxBy(mount => TargetOf(mount).Length);
+
+    private static string TargetOf(Mount mount) => MountSources.Normalize(mount.Target);
+
+    /// <returns>where the usual images keep their data below a mount's target; null for other targets</returns>
+    private static string? DefaultPathIn(string target) => target switch
+    {
+        "/var/lib/postgresql/data" or "/var/lib/postgresql/18/docker" or "/home/postgres/pgdata/data" => "",
+        "/var/lib/mysql" or "/data/db" => "",
+        "/var/lib/postgresql" => "/18/docker",
+        "/bitnami/postgresql" or "/home/postgres/pgdata" => "/data",
+        _ => null,
+    };
+}
