@@ -1,4 +1,3 @@
-using Orchestrator.Control;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 
@@ -36,12 +35,13 @@ internal sealed class FullDiskPlacementTests
         Set(LabelNames.DiskFull);
         _plane.AddNode("b");
         var web = _plane.AddService("web", 2);
+        var sidecar = _plane.AddService("app", 1, spec => spec with { Labels = spec.Labels.Add("swarmnet.network-from", "web") });
         Run();
         if (hasOtherNode)
             _plane.AddNode("c");
         _plane.SetNodeState("b", NodeState.Down);
         Run();
-        Assert.That(_plane.Wanted(web).Select(task => task.NodeId?.Value), Is.EqualTo([expected, expected]));
+        Assert.That(_plane.Wanted(web).Concat(_plane.Wanted(sidecar)).Select(task => task.NodeId?.Value), Is.EqualTo([expected, expected, expected]));
     }
 
     [Test]

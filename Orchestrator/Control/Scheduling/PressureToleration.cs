@@ -44,15 +44,15 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
     private Dictionary<string, int> MaxTasksByNode(TaskGroupContext group)
     {
         var limits = new Dictionary<string, int>(StringComparer.Ordinal);
-        bool? fitsOtherNode = null;
+        bool? hasChoice = null;
         var forAnyFullDisk = 0;
         foreach (var task in state.TasksOf(group.Request.Service).Values.Where(state.IsUnscheduled))
         {
             var old = PlacedPredecessorOf(task);
             var home = old?.NodeId is { } node && MayReturn(task, old, node) ? table.Find(node.Value) : null;
-            if (home is not null && IsPinned(task, home.Node.Id, group))
+            if (home is not null && IsPinned(task, home.Node.Id))
                 Admit(limits, home, 1);
-            else if ((old is not null || RunsWithoutPredecessor(group)) && !(fitsOtherNode ??= FitsOtherNode(group)))
+            else if ((old is not null || RunsWithoutPredecessor(group)) && !(hasChoice ??= HasChoice(group)))
             {
                 forAnyFullDisk++;
                 if (home is { IsUnderMemoryPressure: true })
@@ -94,9 +94,11 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
         return task;
     }
 
-    private bool IsPinned(ServiceTask task, NodeId node, TaskGroupContext group) =>
-        task.PinnedNode is not null || !group.Request.Dependencies.IsEmpty
-        || LocalData.KindOn(state, task, node) == LocalDataKind.Pinned;
+    private bool IsPinned(ServiceTask task, NodeId node) =>
+        task.PinnedNode is not null || LocalData.KindOn(state, task, node) == LocalDataKind.Pinned;
+
+    /// <summary>A task that shares another's network or volumes must run wherever that one runs.</summary>
+    private bool HasChoice(TaskGroupContext group) => group.Request.Dependencies.IsEmpty && FitsOtherNode(group);
 
     private bool FitsOtherNode(TaskGroupContext group)
     {
