@@ -33,6 +33,24 @@ internal static partial class Doctor
             world.Violations.Add(Property.Diagnosis, "the printed fix does not work", $"{command}: {result}");
     }
 
+    /// <summary>A manager may exit before it has reported its disk. The advice is then to run doctor on its host.</summary>
+    public static async Task RequireFullDiskAsync(World world, int host)
+    {
+        if (!await World.WaitAsync(Seconds, async () => await FixesAsync(world, "disk") is not [] || await ExplainsExitAsync(world, host)))
+            world.Violations.Add(Property.Diagnosis, "no problem is open", "disk stays broken");
+    }
+
+    private static async Task<bool> ExplainsExitAsync(World world, int host)
+    {
+        var daemon = world.Hosts.Daemon(host);
+        if (!daemon.HasEnded)
+            return false;
+        var command = $"export SWARMNET_DATA_DIR={daemon.DataDirectory}; swarmnet doctor --format json";
+        var output = (await world.Hosts.RunAsync(command, host: host)).Output;
+        return output.StartsWith('[') && JsonNode.Parse(output)!.AsArray()
+            .Any(finding => (string?)finding!["Check"] == "space" && (string?)finding["Severity"] == "error");
+    }
+
     private static async Task<string[]> FixesAsync(World world, string subject)
     {
         var output = (await world.Hosts.QueryAsync("swarmnet doctor --format json")).Output;

@@ -73,7 +73,7 @@ internal static class HostEventCatalog
         step.World.Transcript.Add($"host{host}: the disk has {freeMegabytes} MB left");
         await Hosts.OutsideAsync($"fallocate -l $(($(df --output=avail -k {disk} | tail -1) - {freeMegabytes * 1024}))K "
             + $"{disk}/fill || test -e {disk}/fill");
-        await Doctor.RequireProblemAsync(step.World, "disk", () => Task.FromResult(false));
+        await Doctor.RequireFullDiskAsync(step.World, host);
         await operations();
         File.Delete($"{disk}/fill");
         // A manager whose log has failed needs a few seconds to exit, and fails requests meanwhile.
