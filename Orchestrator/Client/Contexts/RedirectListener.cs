@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Web;
-using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Contexts;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Machines;
 

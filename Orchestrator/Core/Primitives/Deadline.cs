@@ -1,7 +1,7 @@
-namespace Orchestrator.Client.Transport;
+namespace Orchestrator.Core.Primitives;
 
 /// <summary>Cancels with the caller's token or on timeout, whichever comes first.</summary>
-internal sealed class Deadline : IDisposable
+public sealed class Deadline : IDisposable
 {
     private readonly CancellationTokenSource _timer;
     private readonly CancellationTokenSource _linked;
@@ -13,6 +13,9 @@ internal sealed class Deadline : IDisposable
     }
 
     public CancellationToken Token => _linked.Token;
+
+    /// <summary>The time has run out. The caller's cancellation does not set this.</summary>
+    public bool HasExpired => _timer.IsCancellationRequested;
 
     public void Dispose()
     {
