@@ -68,18 +68,8 @@ internal sealed class BundleWriter(string root, uint user, uint group)
         var path = PathIn(parent, old);
         if (old.Kind == BundleKind.Folder)
             _ = LibC.unlinkat(LibC.AT_FDCWD, LibC.CString(path), LibC.AT_REMOVEDIR);
-        else if (!IsUntouched(old))
+        else if (!TryDeleteFile(old, path))
             return false;
-        else
-        {
-            Check(Rename(path, _staged), old); // check again after the rename: tasks can no longer open it then
-            if (!IsUntouched(old with { Name = StagingName }))
-            {
-                TryMove(_staged, path, old);
-                return false;
-            }
-            File.Delete(_staged);
-        }
         DurableFile.FlushDirectory(parent.HandlePath);
         return true;
     }
@@ -95,21 +85,40 @@ internal sealed class BundleWriter(string root, uint user, uint group)
         return lease is not null && HasContent(lease, old);
     }
 
-    /// <summary>Swaps in the staged file, then rechecks the old file, which tasks can no longer open.</summary>
+    /// <summary>Moves the file to the staging path first, and moves it back if a task has just changed it.</summary>
+    private bool TryDeleteFile(BundleEntry old, string path)
+    {
+        if (!IsUntouched(old))
+            return false;
+        Check(Rename(path, _staged), old);
+        if (!IsStagedUntouched(old))
+        {
+            TryMove(_staged, path, old);
+            return false;
+        }
+        File.Delete(_staged);
+        return true;
+    }
+
+    /// <summary>Swaps the staged file with the old one, and swaps them back if a task has just changed it.</summary>
     private bool TryExchange(BundleEntry old, VolumeEntry parent)
     {
         var path = PathIn(parent, old);
         if (!IsUntouched(old))
             return false;
         if (Rename(_staged, path, LibC.RENAME_EXCHANGE) != 0)
-            Check(Rename(_staged, path), old); // some file systems support no flags
-        else if (!IsUntouched(old with { Name = StagingName }))
         {
-            Check(Rename(_staged, path, LibC.RENAME_EXCHANGE), old);
-            return false;
+            Check(Rename(_staged, path), old); // some file systems support no flags
+            return true;
         }
-        return true;
+        if (IsStagedUntouched(old))
+            return true;
+        Check(Rename(_staged, path, LibC.RENAME_EXCHANGE), old);
+        return false;
     }
+
+    /// <summary>Checks the old file again after its move to the staging path, where tasks no longer open it.</summary>
+    private bool IsStagedUntouched(BundleEntry old) => IsUntouched(old with { Name = StagingName });
 
     /// <returns>false if the target exists</returns>
     private static bool TryMove(string from, string to, BundleEntry entry)

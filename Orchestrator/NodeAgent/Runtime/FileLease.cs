@@ -7,14 +7,12 @@ namespace Orchestrator.NodeAgent.Runtime;
 /// A Linux file lease. While it is held, no other process has the file open for writing: such an open call blocks until
 /// the lease ends. A file system without leases gives no such guarantee.
 /// </summary>
-internal sealed class FileLease : IDisposable
+internal sealed class FileLease(SafeFileHandle handle) : IDisposable
 {
     /// <summary>SIGURG, which is ignored. The default signal for a blocked open, SIGIO, kills the daemon.</summary>
     private const int BreakSignal = 23;
 
-    private FileLease(SafeFileHandle handle) => Handle = handle;
-
-    public SafeFileHandle Handle { get; }
+    public SafeFileHandle Handle { get; } = handle;
 
     /// <param name="isExclusive">also excludes readers, and opens the file for writing</param>
     /// <returns>null if the file is in use</returns>

@@ -155,6 +155,8 @@ public sealed record RuntimeNetwork(NetworkId Id, string Name, string Attachment
     /// <summary>The engine's driver for an engine-managed network; empty for an overlay network.</summary>
     public string EngineDriver { get; init; } = "";
 
+    internal bool IsOverlay => EngineDriver.Length == 0;
+
     /// <summary>The engine network that holds the configuration of an engine-managed network.</summary>
     public string ConfigFrom { get; init; } = "";
 
@@ -264,7 +266,28 @@ public sealed class RuntimeException(RuntimeFailure failure, string message, Exc
 
     public TaskError Details { get; init; } = TaskError.Other;
 
-    internal static RuntimeException WaitingFor(Dependency dependency) => new(
-        RuntimeFailure.Pending,
-        $"waiting for {dependency.Service} to run on this node: this task shares its {dependency.Description}");
+    internal static RuntimeException Unavailable(string message, Exception? inner = null) =>
+        new(RuntimeFailure.Unavailable, message, inner);
+
+    internal static RuntimeException Rejected(string message, Exception? inner = null) =>
+        new(RuntimeFailure.Rejected, message, inner);
+
+    internal static RuntimeException Pending(string message, Exception? inner = null) =>
+        new(RuntimeFailure.Pending, message, inner);
+
+    internal static RuntimeException WaitingFor(Dependency dependency) =>
+        Pending($"waiting for {dependency.Service} to run on this node: this task shares its {dependency.Description}");
+
+    /// <param name="prefix">precedes the message of the file system's error</param>
+    internal static void RejectOnIoError(string prefix, Action work)
+    {
+        try
+        {
+            work();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw Rejected(prefix + e.Message, e);
+        }
+    }
 }

@@ -4,6 +4,7 @@ using System.Globalization;
 using Orchestrator.Core.Primitives.Linux;
 using Orchestrator.Core.Primitives.Tunnels;
 using Orchestrator.NodeAgent.Runtime.Processes;
+using static Orchestrator.NodeAgent.Runtime.Processes.SystemCalls;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
@@ -14,7 +15,6 @@ namespace Orchestrator.NodeAgent.Runtime;
 /// <param name="agentDirectory">ROOT is outside it, because <c>leave --force</c> deletes it while tasks run</param>
 public sealed class ScratchVolumes(string agentDirectory)
 {
-    private const UnixFileMode OwnerOnly = (UnixFileMode)0b111_000_000;
     private const UnixFileMode Everyone = (UnixFileMode)0b111_111_111;
 
     private readonly string _root = Path.TrimEndingDirectorySeparator(agentDirectory) + "-scratch";
@@ -49,8 +49,7 @@ public sealed class ScratchVolumes(string agentDirectory)
                 catch (Exception e) when (
                     e is IOException or UnauthorizedAccessException or Win32Exception or TaskAccessException)
                 {
-                    throw new RuntimeException(
-                        RuntimeFailure.Rejected, $"scratch volume at {mount.Target}: {e.Message}", e);
+                    throw RuntimeException.Rejected($"scratch volume at {mount.Target}: {e.Message}", e);
                 }
             return true;
         });
@@ -88,7 +87,7 @@ public sealed class ScratchVolumes(string agentDirectory)
         {
             // Prepare it under a temporary name. An existing volume is left alone, as the task may have set its mode.
             var staging = mount.Directory + "~";
-            Directory.CreateDirectory(Path.GetDirectoryName(mount.Directory)!, OwnerOnly);
+            Directory.CreateDirectory(Path.GetDirectoryName(mount.Directory)!, DurableFile.OwnerOnlyDirectory);
             Directory.CreateDirectory(staging);
             TaskFolder.SetOwnerAndMode(staging, 0, (uint)(mount.Group ?? 0), mode);
             Directory.Move(staging, mount.Directory);
@@ -112,16 +111,8 @@ public sealed class ScratchVolumes(string agentDirectory)
     private static void BindSubpath(ScratchMount mount)
     {
         using var source = OpenSubpath(mount);
-        TaskFolder.Unmount(mount.StagingPath);
-        if (Directory.Exists(mount.StagingPath))
-            Directory.Delete(mount.StagingPath);
-        File.Delete(mount.StagingPath);
-        if (source.IsDirectory)
-            Directory.CreateDirectory(mount.StagingPath);
-        else
-            File.WriteAllBytes(mount.StagingPath, []);
-        Check(LibC.mount(source.HandlePath, mount.StagingPath, null, LibC.MS_BIND, null),
-            $"mount the subpath {mount.Subpath}");
+        source.RecreateMountPoint(mount.StagingPath);
+        Mount(source.HandlePath, mount.StagingPath, LibC.MS_BIND, $"mount the subpath {mount.Subpath}");
     }
 
     private static VolumeEntry OpenSubpath(ScratchMount mount)
@@ -134,11 +125,5 @@ public sealed class ScratchVolumes(string agentDirectory)
         {
             throw new IOException($"cannot open the subpath {mount.Subpath}: {e.Message}", e);
         }
-    }
-
-    private static void Check(int result, string action)
-    {
-        if (result != 0)
-            throw new IOException($"cannot {action}: {Errno.Message}");
     }
 }

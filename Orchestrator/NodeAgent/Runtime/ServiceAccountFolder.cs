@@ -12,7 +12,7 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
 
     private const string TokenFile = "token";
     private const string CaFile = "ca.pem";
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+    private const UnixFileMode OwnerOnly = DurableFile.OwnerOnlyDirectory;
     private const UnixFileMode Traversable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 

@@ -8,7 +8,7 @@ public sealed record TaskFolder(
 {
     private const string SecretsTarget = "/run/secrets";
 
-    private const UnixFileMode FolderMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+    private const UnixFileMode FolderMode = DurableFile.OwnerOnlyDirectory;
 
     private const uint ExecuteBits = 0b001_001_001;
 

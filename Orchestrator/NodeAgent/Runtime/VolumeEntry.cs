@@ -1,6 +1,7 @@
 using Microsoft.Win32.SafeHandles;
 using Orchestrator.Core.Primitives.Archives;
 using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
@@ -98,6 +99,16 @@ internal sealed class VolumeEntry : IDisposable
             throw ErrnoException();
     }
 
+    /// <summary>Replaces a host path, and any mounts on it, with an empty mount point that fits this entry.</summary>
+    public void RecreateMountPoint(string path)
+    {
+        TaskFolder.Unmount(path);
+        if (Directory.Exists(path))
+            Directory.Delete(path);
+        File.Delete(path);
+        SystemCalls.CreateMountPoint(path, isFile: !IsDirectory);
+    }
+
     public void Dispose() => _handle.Dispose();
 
     /// <inheritdoc cref="Open(byte[])"/>
@@ -141,7 +152,7 @@ internal sealed class VolumeEntry : IDisposable
         {
             while (LibC.readdir(directory) is var entry and not 0)
             {
-                var name = NameOf(entry);
+                byte[] name = [.. LibC.NameOf(entry), 0];
                 if (name is not ([(byte)'.', 0] or [(byte)'.', (byte)'.', 0]))
                     yield return name;
             }
@@ -153,8 +164,6 @@ internal sealed class VolumeEntry : IDisposable
             _ = LibC.closedir(directory);
         }
     }
-
-    private static byte[] NameOf(nint entry) => [.. LibC.NameOf(entry), 0];
 
     private static IOException ErrnoException() => new(Errno.Message);
 }

@@ -18,17 +18,9 @@ internal static class VolumeIdentityFile
     private const int BytesPerVolume = 32;
 
     /// <returns>null if the file is missing, unreadable or damaged</returns>
-    public static VolumeIdentity? Read(string? dataDir)
-    {
-        try
-        {
-            return PathOf(dataDir) is { } path && File.Exists(path) ? Parse(File.ReadAllText(path)) : null;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
-    }
+    public static VolumeIdentity? Read(string? dataDir) => PathOf(dataDir) is { } path && File.Exists(path)
+        ? FileErrors.OrElse(() => Parse(File.ReadAllText(path)), null)
+        : null;
 
     public static bool Update(string dataDir, VolumeIdentity identity)
     {
@@ -38,21 +30,35 @@ internal static class VolumeIdentityFile
         return true;
     }
 
+    /// <summary>The volumes to report to the managers. Those with an ID come first, in case the list is cut.</summary>
+    public static ImmutableArray<EngineVolume> ToInventory(IEnumerable<EngineVolume> volumes) => TrimToSizeLimit(
+    [
+        .. volumes.OrderBy(volume => volume.Id.Length == 0).ThenBy(volume => volume.Name, StringComparer.Ordinal)
+            .Take(VolumeInventory.MaxVolumes),
+    ]);
+
     /// <summary>Drops the oldest identities from an oversized list, as a cluster backup probably has them.</summary>
-    public static ImmutableArray<EngineVolume> TrimToSizeLimit(EngineVolume[] volumes)
+    public static ImmutableArray<EngineVolume> TrimToSizeLimit(ImmutableArray<EngineVolume> volumes)
     {
+        var trimmed = volumes.ToBuilder();
         var bytes = volumes.Sum(volume => volume.Name.Length + BytesPerVolume);
         foreach (var (index, volume) in volumes.Index().OrderByDescending(pair => pair.Item.Identity?.Generation))
-            if (volume.Identity is { } identity && (bytes += Format(identity).Length) > MaxInventoryBytes)
-                volumes[index] = volume with { Identity = null };
-        return [.. volumes];
+        {
+            if (volume.Identity is not { } identity)
+                continue;
+            bytes += Format(identity).Length;
+            if (bytes > MaxInventoryBytes)
+                trimmed[index] = volume with { Identity = null };
+        }
+        return trimmed.ToImmutable();
     }
 
     private static string? PathOf(string? dataDir) =>
         Path.GetFileName(dataDir) == "_data" ? Path.Combine(Path.GetDirectoryName(dataDir)!, Name) : null;
 
-    /// <summary>Writes one field per line, then the identity of the volume that replaced this one, then the ID of the
-    /// cluster restore that issued the identity. Version 0.4 ignores the last two parts.</summary>
+    /// <summary>Writes eight lines, one for each field. If another volume has replaced this one, eight more lines have
+    /// its identity. If a cluster restore issued the identity, a last line such as <c>fork=ID</c> has the restore's ID.
+    /// Version 0.4 reads only the first eight lines.</summary>
     private static string Format(VolumeIdentity identity) => string.Join(
         '\n', identity.Name, identity.Id, identity.StoredDataId, // the data ID stays the same when a volume moves
         identity.Generation, StateOf(identity),

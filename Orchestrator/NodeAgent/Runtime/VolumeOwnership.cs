@@ -37,7 +37,7 @@ internal static class VolumeOwnership
         }
         catch (IOException e)
         {
-            throw new RuntimeException(RuntimeFailure.Rejected,
+            throw RuntimeException.Rejected(
                 $"cannot give volume {name} to group {group} ({ContainerOptions.FsGroup.Label}): {e.Message}", e);
         }
     }

@@ -7,9 +7,10 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <summary>Replaces a bind mount inside a running container. Needs root.</summary>
 internal static class BindMount
 {
-    // System calls from 424 on have the same number on all architectures.
+    // open_tree(2) and move_mount(2). System calls from 424 on have the same number on all architectures.
     private const int OpenTree = 428, MoveMount = 429;
-    private const int CloneTree = 1, FromDescriptor = 4;
+    private const int CloneTree = 1; // OPEN_TREE_CLONE
+    private const int FromDescriptor = 4; // MOVE_MOUNT_F_EMPTY_PATH
 
     private static readonly byte[] NoPath = [0];
 

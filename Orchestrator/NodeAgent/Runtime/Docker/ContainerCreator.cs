@@ -39,17 +39,21 @@ internal sealed partial class ContainerCreator(
             body.Image = PushedReference.EngineNameOf(task.Container.Image);
         await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
         await PrepareImageAsync(task, body, ct);
+
         var sharedContainers = await _shared.FindAsync(task.Shared, ct); // the task shares their network or volumes
         ContainerMapper.AddShared(body.HostConfig!, sharedContainers);
         Dictionary<string, EndpointSettings> toConnect = [];
         if (!task.Networks.IsEmpty && !ContainerMapper.SharesNetwork(task))
             toConnect = ContainerMapper.AddNetworks(
                 body, task.Networks, await Networks.CreateAsync(task.Networks, ct), api);
-        await _volumes.RequireAsync(task, ct);
+
+        await _volumes.RequireAsync(task, ct); // again, after the pull
         await EngineSecurity.RequireSafeVolumesAsync(client, task, sharedContainers, ct);
         var volumes = await _volumeSetup.LocateAsync(task, ct);
         var id = await Subpaths.CreateAsync(
             task, volumes, emulatesSubpaths, () => CreateWithSharedAsync(task, body, sharedContainers, ct));
+
+        // The container exists, but has not started.
         if (TaskHostsFile.IsNeeded(task))
             TaskHostsFile.Write(task, body, id);
         // Checked again: another task may have created the volume while the image was pulled.
@@ -68,9 +72,9 @@ internal sealed partial class ContainerCreator(
         {
             // A task that waits for a shared container retries often: pull a missing image now, but refresh it later.
             await _images.FetchAsync(task, ct);
-            await _shared.FindAsync(task.Shared, ct);
+            _ = await _shared.FindAsync(task.Shared, ct); // throws Pending until they run
         }
-        await _images.RefreshAsync(task, ct);
+        await _images.RefreshAsync(task, ct); // pulls a present tag again if the pull policy is "always"
         if (ImageUser.IsNeeded(task) || VolumeSetup.IsNeeded(task))
             body.Image = await _images.FetchAsync(task, ct); // pull first, so that a failed pull creates no volume
         if (ImageUser.IsNeeded(task))
@@ -100,7 +104,7 @@ internal sealed partial class ContainerCreator(
             var current = await _shared.FindAsync(task.Shared, ct);
             if (current.Select(source => source.Id).SequenceEqual(sharedContainers.Select(source => source.Id)))
                 throw;
-            throw new RuntimeException(RuntimeFailure.Pending,
+            throw RuntimeException.Pending(
                 $"a container whose network or volumes this task shares was just replaced: {e.Message}", e);
         }
     }
@@ -141,13 +145,11 @@ internal sealed partial class ContainerCreator(
         if (await client.FindContainerAsync(task.Name, ct) is not { } existing) // the conflict had another cause
         {
             await CheckVolumeDriversAsync(task, conflict, ct);
-            throw new RuntimeException(
-                RuntimeFailure.Unavailable, $"container {task.Name} is being removed: {conflict.Message}");
+            throw RuntimeException.Unavailable($"container {task.Name} is being removed: {conflict.Message}");
         }
         if (ObservationReader.Read(existing, cluster) is { } found && found.TaskId == task.TaskId)
             return found.ContainerId;
-        throw new RuntimeException(
-            RuntimeFailure.Rejected,
+        throw RuntimeException.Rejected(
             $"the name {task.Name} is in use by a container that does not belong to this cluster (id {existing.ID}): "
             + "remove or rename that container");
     }
@@ -164,8 +166,7 @@ internal sealed partial class ContainerCreator(
         {
             var desired = mount.Volume!.Driver!.Name;
             if (volume.Driver != desired && volume.Driver != desired + PluginTag)
-                throw new RuntimeException(
-                    RuntimeFailure.Rejected,
+                throw RuntimeException.Rejected(
                     $"volume {volume.Name} already exists on this node with driver {volume.Driver}, not {desired}: "
                     + $"remove the volume or use another name ({conflict.Message})",
                     conflict);

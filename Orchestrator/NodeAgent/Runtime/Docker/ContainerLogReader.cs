@@ -28,14 +28,34 @@ internal sealed class ContainerLogReader(EngineClient client)
         var pipe = PipeReader.Create(stream, new StreamPipeReaderOptions(leaveOpen: true));
         try
         {
-            var messages = container.Tty ? LogTerminal.ReadAsync(pipe, ct) : LogFrames.ReadAsync(pipe, ct);
-            await using var enumerator = messages.GetAsyncEnumerator(ct);
+            await using var enumerator = ParseAsync(pipe, container.Tty, ct).GetAsyncEnumerator(ct);
             while (await NextAsync(enumerator, ct))
                 yield return enumerator.Current;
         }
         finally
         {
             await pipe.CompleteAsync();
+        }
+    }
+
+    private static async IAsyncEnumerable<EngineLogEntry> ParseAsync(
+        PipeReader reader, bool isTerminal, [EnumeratorCancellation] CancellationToken ct)
+    {
+        var last = DateTimeOffset.UnixEpoch;
+        while (true)
+        {
+            var result = await reader.ReadAsync(ct);
+            var buffer = result.Buffer;
+            while (isTerminal
+                ? LogTerminal.TryTake(ref buffer, result.IsCompleted, last, out var message)
+                : LogFrames.TryTake(ref buffer, last, out message))
+            {
+                last = message.Timestamp;
+                yield return message;
+            }
+            if (result.IsCompleted)
+                yield break;
+            reader.AdvanceTo(buffer.Start, buffer.End);
         }
     }
 

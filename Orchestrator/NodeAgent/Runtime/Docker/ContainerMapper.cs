@@ -38,6 +38,7 @@ internal static class ContainerMapper
         return EngineSecurity.AddTo(body, task);
     }
 
+    /// <summary>Adds to the request as many of the networks as this engine accepts at creation.</summary>
     /// <param name="names">the networks' names in the engine</param>
     /// <returns>the networks that this engine can connect only after the container is created</returns>
     public static Dictionary<string, Engine.EndpointSettings> AddNetworks(
@@ -70,7 +71,7 @@ internal static class ContainerMapper
         return new Engine.EndpointSettings
         {
             // No engine aliases on swarmnet's own networks: the engine's DNS would return only this host's tasks.
-            Aliases = OrNull(network.EngineDriver.Length > 0 ? network.Aliases : []),
+            Aliases = OrNull(network.IsOverlay ? [] : network.Aliases),
             DriverOpts = options,
         };
     }
@@ -81,22 +82,24 @@ internal static class ContainerMapper
         {
             if (dependency.Network)
                 host.NetworkMode = $"container:{container}";
-            if (dependency.Volumes && (dependency.Network || !mounts.Any(IsNameFile)))
+            if (!dependency.Volumes)
+                continue;
+            // VolumesFrom would include resolv.conf and hosts, which fit only the source container's network.
+            if (dependency.Network || !mounts.Any(IsDnsFile))
                 host.VolumesFrom = [.. host.VolumesFrom ?? [], $"{container}:{(dependency.ReadOnly ? "ro" : "rw")}"];
-            else if (dependency.Volumes)
-                host.Binds = [.. host.Binds ?? [], .. Volumes(mounts, dependency.ReadOnly)];
+            else
+                host.Binds = [.. host.Binds ?? [], .. BindsWithoutDnsFiles(mounts, dependency.ReadOnly)];
         }
     }
 
-    /// <summary>Binds each mount except resolv.conf and hosts, which describe the source container's network.</summary>
-    private static IEnumerable<string> Volumes(IList<Engine.MountPoint> mounts, bool readOnly) =>
+    private static IEnumerable<string> BindsWithoutDnsFiles(IList<Engine.MountPoint> mounts, bool readOnly) =>
         from mount in mounts
-        where !IsNameFile(mount) && mount.Destination != ServiceAccountFolder.MountPoint
+        where !IsDnsFile(mount) && mount.Destination != ServiceAccountFolder.MountPoint
             && mount.Type is "bind" or "volume"
         let source = mount.Type == "volume" ? mount.Name : mount.Source
         select $"{source}:{mount.Destination}:{(readOnly || !mount.RW ? "ro" : "rw")}";
 
-    private static bool IsNameFile(Engine.MountPoint mount) =>
+    private static bool IsDnsFile(Engine.MountPoint mount) =>
         mount.Destination is ResolverPath or TaskHostsFile.Target;
 
     /// <summary>Whether the task uses another container's networks, ports and name servers.</summary>
@@ -124,7 +127,7 @@ internal static class ContainerMapper
             NetworkMode = task.NodeNetwork,
             Binds = OrNull(
             [
-                .. NameFileBinds(task), .. TaskFileMounts.Binds(task.Files), .. TaskFileMounts.Binds(task.Uploaded),
+                .. DnsFileBinds(task), .. TaskFileMounts.Binds(task.Files), .. TaskFileMounts.Binds(task.Uploaded),
                 .. spec.Mounts.Select(mount => EngineMountMapper.AsBind(mount, api)).OfType<string>(),
             ]),
             DNS = OrNull(dns?.Nameservers ?? []),
@@ -167,7 +170,7 @@ internal static class ContainerMapper
 
     /// <summary>Mounts resolv.conf to bypass the engine's DNS, unless the user does. Like the engine's own files, these
     /// are writable, which VPN clients need. <c>z</c> is for SELinux.</summary>
-    private static IEnumerable<string> NameFileBinds(RuntimeTask task)
+    private static IEnumerable<string> DnsFileBinds(RuntimeTask task)
     {
         var options = task.Container.ReadOnly ? "ro,z" : "rw,z";
         if (task.ResolverFile.Length > 0 && !task.Container.Mounts.Any(mount => mount.Target == ResolverPath))

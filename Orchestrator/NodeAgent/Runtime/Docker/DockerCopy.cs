@@ -46,7 +46,8 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
             ? CopyPlan.ForArchive(path, found)
             : CopyPlan.For(request.SourceName, request.SourceIsDirectory, path, found);
         // Unless the client sets the owners, a replaced file keeps its owner. The engine would give it to root.
-        var keepsOldOwners = request is { SourceName.Length: > 0, KeepsOwners: false } && found != PathKind.Missing;
+        var clientSetsOwners = request.KeepsOwners || request.SourceName.Length == 0; // cp -a, or a tar archive
+        var keepsOldOwners = !clientSetsOwners && found != PathKind.Missing;
         var owners = keepsOldOwners ? await FindOwnersAsync(ct) : null;
         using var exchange = await EngineExchange.SendAsync(
             engine, HttpMethod.Put, $"{Route(plan.Directory)}&noOverwriteDirNonDir=true",
@@ -55,18 +56,25 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         if (keepsOldOwners && owners is null)
             await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Stderr, UnknownOwners), ct);
         var filter = owners is null ? null : new OwnerFilter(name => owners.Find(Path.Join(plan.Directory, name)));
+        await SendArchiveAsync(exchange, filter, plan.Directory, ct);
+    }
+
+    /// <summary>Reads the response while it sends, because the engine may abort the upload at any time.</summary>
+    private async Task SendArchiveAsync(
+        EngineExchange exchange, OwnerFilter? filter, string directory, CancellationToken ct)
+    {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var sending = SendChunksAsync(exchange.Stream, filter, lifetime.Token);
         try
         {
             var response = exchange.ReadStatusAsync(lifetime.Token);
-            // Any other send failure means that the engine has aborted the upload, and its response has the reason.
-            if (await Task.WhenAny(response, sending) == sending
-                && sending.Exception?.InnerException is TaskAccessException)
+            var first = await Task.WhenAny(response, sending);
+            // A TaskAccessException means a bad archive. For any other send failure, the response has the reason.
+            if (first == sending && sending.Exception?.InnerException is TaskAccessException)
                 await sending;
             var status = await response;
             if (status == HttpStatusCode.NotFound)
-                throw CopyPlan.MissingDirectory(plan.Directory);
+                throw CopyPlan.MissingDirectory(directory);
             if (status != HttpStatusCode.OK)
                 throw await exchange.ReadErrorResponseAsync(status, ct);
         }
@@ -117,7 +125,7 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         if (status == HttpStatusCode.NotFound)
             return (PathKind.Missing, "");
         if (status != HttpStatusCode.OK)
-            throw new RuntimeException(RuntimeFailure.Rejected,
+            throw RuntimeException.Rejected(
                 $"the Docker engine cannot examine {path} (status {(int)status}): is a part of it not a directory?");
         try
         {

@@ -10,7 +10,7 @@ public sealed record DockerEndpoint
     private const string Scheme = "unix://";
 
     /// <summary>The kernel's limit for a socket path, without the terminating zero.</summary>
-    private const int MaxPathBytes = 107;
+    internal const int MaxPathBytes = 107;
 
     private DockerEndpoint(string path) => Path = path;
 

@@ -21,16 +21,6 @@ public sealed class DockerRuntime(
 
     private const int MaxInspects = 8;
 
-    /// <summary>Shorter than the timeout of <see cref="DescribeAsync"/>'s callers, to leave time for a ping.</summary>
-    private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(3);
-
-    private static readonly TimeSpan ImagesTimeout = TimeSpan.FromSeconds(1);
-
-    /// <summary>The engine waits 15 s for an unreachable volume plugin, which must not delay the description.</summary>
-    private static readonly TimeSpan VolumesTimeout = TimeSpan.FromSeconds(2);
-
-    private static readonly TimeSpan ImagesInterval = TimeSpan.FromMinutes(5);
-
     /// <summary>Extra time for starting and removing, which run hooks and wait for disks and cgroups.</summary>
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(50);
 
@@ -44,12 +34,8 @@ public sealed class DockerRuntime(
     private readonly ContainerProcesses _processes = new();
     private readonly EngineShutdown _shutdown = new(client, time);
     private readonly EngineVolumes _volumes = new(client, cluster);
+    private readonly EngineDescriber _describer = new(client, cluster, time, images);
     private long _hostMemory;
-    private NodeDescription? _description;
-    private long? _imagesReadAt;
-    private ImmutableArray<string> _images = [];
-    private ImmutableArray<EngineVolume> _volumeInventory = [];
-    private ImmutableArray<string> _managedDrivers = [];
 
     public string Kind => KindName;
 
@@ -59,24 +45,7 @@ public sealed class DockerRuntime(
 
     public IEngineAttachments Attachments { get; } = new EngineAttachments(client, cluster, log);
 
-    /// <summary>Returns the previous description if the engine's info call hangs but a ping succeeds.</summary>
-    /// <remarks>A DNS lookup for an unreachable registry blocks the info call, but no other call.</remarks>
-    public async Task<NodeDescription> DescribeAsync(CancellationToken ct)
-    {
-        if (_description is not { } known)
-            return _description = await ReadDescriptionAsync(ct);
-        using var timeout = new CancellationTokenSource(DescribeTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        try
-        {
-            return _description = await ReadDescriptionAsync(linked.Token);
-        }
-        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
-        {
-            await client.RequestAsync((docker, token) => docker.System.PingAsync(token), ct);
-            return known;
-        }
-    }
+    public Task<NodeDescription> DescribeAsync(CancellationToken ct) => _describer.DescribeAsync(ReadInfoAsync, ct);
 
     public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
     {
@@ -173,14 +142,13 @@ public sealed class DockerRuntime(
         _ownedContainers.Replace(listed.Select(container => container.ContainerId));
         // Unmounts the volume subpaths of containers that were removed externally.
         await _creator.ReleaseLostSubpathsAsync(containers.Select(container => container.ID), ct);
+        var observed = new ContainerObservation?[listed.Length]; // null: removed since the listing
         await Parallel.ForAsync(
             0, listed.Length, new ParallelOptions { MaxDegreeOfParallelism = MaxInspects, CancellationToken = ct },
-            async (i, token) =>
-            {
-                if (listed[i].State != ContainerState.Running)
-                    listed[i] = await InspectAsync(listed[i].ContainerId, token) ?? listed[i] with { ContainerId = "" };
-            });
-        return [.. listed.Where(container => container.ContainerId.Length > 0)]; // an empty ID: removed meanwhile
+            async (i, token) => observed[i] = listed[i].State == ContainerState.Running
+                ? listed[i]
+                : await InspectAsync(listed[i].ContainerId, token));
+        return [.. observed.OfType<ContainerObservation>()];
     }
 
     public async Task<IReadOnlyList<ContainerObservation>> InspectTaskAsync(TaskId task, CancellationToken ct)
@@ -271,53 +239,6 @@ public sealed class DockerRuntime(
         return ValueTask.CompletedTask;
     }
 
-    private async Task<NodeDescription> ReadDescriptionAsync(CancellationToken ct)
-    {
-        await ReadVolumesAsync(ct);
-        var description = InfoReader.Read(await ReadInfoAsync(ct));
-        return description with
-        {
-            Images = await GetImagesAsync(ct),
-            Plugins = [.. description.Plugins.Union(_managedDrivers).Order(StringComparer.Ordinal)],
-            Volumes = _volumeInventory.IsEmpty ? null : new VolumeInventory { Volumes = _volumeInventory },
-        };
-    }
-
-    private async Task ReadVolumesAsync(CancellationToken ct)
-    {
-        using var timeout = new CancellationTokenSource(VolumesTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        try
-        {
-            _volumeInventory = await _volumes.ListAsync(linked.Token);
-            _managedDrivers = await _volumes.ListManagedDriversAsync(linked.Token);
-        }
-        catch (Exception e) when (e is RuntimeException or OperationCanceledException && !ct.IsCancellationRequested)
-        {
-            // The previous lists stay: tasks can run without them.
-        }
-    }
-
-    /// <summary>The list is refreshed rarely, because each change to it is replicated to all managers.</summary>
-    private async Task<ImmutableArray<string>> GetImagesAsync(CancellationToken ct)
-    {
-        if (_imagesReadAt is { } read && time.GetElapsedTime(read) < ImagesInterval)
-            return _images;
-        _imagesReadAt = time.GetTimestamp();
-        try
-        {
-            _images = ImageReader.Read(await (images?.ReconcileAsync(ListImagesAsync, ct) ?? ListImagesAsync(ct)));
-        }
-        catch (RuntimeException)
-        {
-            // The previous list stays: the engine may still be able to run tasks.
-        }
-        return _images;
-    }
-
-    private Task<IList<Engine.ImagesListResponse>> ListImagesAsync(CancellationToken ct) =>
-        client.RequestAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), ImagesTimeout, ct);
-
     private async Task<Engine.SystemInfoResponse> ReadInfoAsync(CancellationToken ct)
     {
         var info = await client.GetInfoAsync(ct);
@@ -348,8 +269,8 @@ public sealed class DockerRuntime(
         }
         catch (RuntimeException e) when (e.Failure == RuntimeFailure.NotFound)
         {
-            // The missing object may be a network or a driver, rather than the container.
-            throw new RuntimeException(RuntimeFailure.Pending, e.Message, e.InnerException);
+            // The missing object may be a network or a driver. StartAsync checks whether it is the container.
+            throw RuntimeException.Pending(e.Message, e.InnerException);
         }
     }
 
@@ -371,11 +292,11 @@ public sealed class DockerRuntime(
     {
         try
         {
-            await client.RemoveAsync(call, timeout, ct);
+            await client.RequestUnlessMissingAsync(call, timeout, ct);
         }
         catch (RuntimeException e) when (e.Status() is not null)
         {
-            throw new RuntimeException(RuntimeFailure.Unavailable, e.Message, e);
+            throw RuntimeException.Unavailable(e.Message, e);
         }
     }
 

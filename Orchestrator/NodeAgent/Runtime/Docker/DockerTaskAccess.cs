@@ -19,8 +19,7 @@ internal sealed class DockerTaskAccess(EngineClient engine, TimeProvider time) :
     {
         if ((await engine.FindContainerAsync(containerId, ct))?.State is not { Running: true } state)
             throw new RuntimeException(RuntimeFailure.NotFound, "the task's container is not running");
-        return ProcessOf(containerId, (int)state.Pid)?.Pid ?? throw new RuntimeException(
-            RuntimeFailure.Rejected,
+        return ProcessOf(containerId, (int)state.Pid)?.Pid ?? throw RuntimeException.Rejected(
             "the node's daemon cannot see the container's processes: run it in the PID namespace of the Docker engine");
     }
 

@@ -109,8 +109,8 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         }
     }
 
-    /// <summary>Succeeds if the object was already removed.</summary>
-    internal async Task RemoveAsync(
+    /// <summary>For calls that stop or remove an object. Succeeds if the object is missing.</summary>
+    internal async Task RequestUnlessMissingAsync(
         Func<IDockerClient, CancellationToken, Task> call, TimeSpan timeout, CancellationToken ct)
     {
         try
@@ -167,12 +167,14 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         using var unversioned = EngineTransport.CreateClient(endpoint, api: null);
         var reported = await GuardAsync(unversioned.System.GetVersionAsync, TimeSpan.Zero, ct);
         if (!Version.TryParse(reported.APIVersion, out var newest))
-            throw Unusable($"the server at {Endpoint} is not a Docker engine: it reports no API version");
+            throw RuntimeException.Unavailable(
+                $"the server at {Endpoint} is not a Docker engine: it reports no API version");
         if (newest < OldestApi)
-            throw Unusable($"the Docker engine at {Endpoint} is too old: it supports API {newest}, but {OldestApi} "
-                + "(Engine 20.10) or newer is required");
+            throw RuntimeException.Unavailable($"the Docker engine at {Endpoint} is too old: "
+                + $"it supports API {newest}, but {OldestApi} (Engine 20.10) or newer is required");
         if (Version.TryParse(reported.MinAPIVersion, out var oldest) && oldest > NewestApi)
-            throw Unusable($"the Docker engine at {Endpoint} is too new for this version of swarmnet: it requires API "
+            throw RuntimeException.Unavailable(
+                $"the Docker engine at {Endpoint} is too new for this version of swarmnet: it requires API "
                 + $"{oldest} or newer, but swarmnet supports up to {NewestApi}: update swarmnet");
         return newest < NewestApi ? newest : NewestApi;
     }
@@ -183,17 +185,17 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         if (await ReadVersionAsync(ct) == docker.Options.ApiVersion)
             return;
         _docker = null;
-        throw Unusable($"the Docker engine at {Endpoint} has just been replaced by another version");
+        throw RuntimeException.Unavailable(
+            $"the Docker engine at {Endpoint} has just been replaced by another version");
     }
 
     private async Task<T> GuardAsync<T>(Func<CancellationToken, Task<T>> work, TimeSpan timeout, CancellationToken ct)
     {
         var limit = timeout == Timeout.InfiniteTimeSpan ? timeout : LongDelay.Capped(timeout + ResponseTimeout);
-        using var deadline = new CancellationTokenSource(limit, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, deadline.Token);
+        using var deadline = new Deadline(limit, time, ct);
         try
         {
-            return await work(linked.Token) ?? throw EngineFailures.Unparsable(Endpoint, null);
+            return await work(deadline.Token) ?? throw EngineFailures.Unparsable(Endpoint, null);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -215,6 +217,4 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
             throw EngineFailures.Unparsable(Endpoint, e);
         }
     }
-
-    private static RuntimeException Unusable(string message) => new(RuntimeFailure.Unavailable, message);
 }

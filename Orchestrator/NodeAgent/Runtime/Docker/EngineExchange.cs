@@ -8,18 +8,15 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>One HTTP request on its own connection to the engine. HttpClient can neither half-close an upgraded
 /// connection, nor read a response while the request body is still being sent.</summary>
-internal sealed class EngineExchange : IDisposable
+internal sealed class EngineExchange(EngineClient client, NetworkStream stream) : IDisposable
 {
     private const int MaxHeadBytes = 32 * 1024;
     private const int MaxErrorBytes = 8 * 1024;
 
-    private readonly EngineClient _client;
     private string[] _head = [];
 
-    private EngineExchange(EngineClient client, NetworkStream stream) => (_client, Stream) = (client, stream);
-
     /// <summary>For the rest of the request's body, and for the response's body.</summary>
-    public NetworkStream Stream { get; }
+    public NetworkStream Stream { get; } = stream;
 
     /// <param name="path">the API path, with its query</param>
     /// <param name="headers">whole lines</param>
@@ -54,13 +51,13 @@ internal sealed class EngineExchange : IDisposable
         }
         catch (IOException e)
         {
-            throw _client.ConnectionLost(e);
+            throw client.ConnectionLost(e);
         }
         _head = Encoding.ASCII.GetString(head, 0, length).Split("\r\n");
         return _head[0].Split(' ') is [_, var code, ..]
             && int.TryParse(code, CultureInfo.InvariantCulture, out var status)
             ? (HttpStatusCode)status
-            : throw EngineFailures.Unparsable(_client.Endpoint, null);
+            : throw EngineFailures.Unparsable(client.Endpoint, null);
     }
 
     /// <summary>Like <see cref="ReadStatusAsync"/>, for requests that the engine responds to immediately.</summary>
@@ -68,11 +65,11 @@ internal sealed class EngineExchange : IDisposable
     {
         try
         {
-            return await ReadStatusAsync(ct).WaitAsync(_client.ResponseTimeout, time, ct);
+            return await ReadStatusAsync(ct).WaitAsync(client.ResponseTimeout, time, ct);
         }
         catch (TimeoutException)
         {
-            throw EngineFailures.TimedOut(_client.Endpoint, _client.ResponseTimeout);
+            throw EngineFailures.TimedOut(client.Endpoint, client.ResponseTimeout);
         }
     }
 

@@ -5,6 +5,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
+/// <summary>The Docker engine's calls for images.</summary>
 internal sealed class EngineImages(EngineClient client, TimeProvider time)
 {
     private const int SaveBufferBytes = 80 * 1024;
@@ -18,10 +19,21 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
     /// <summary>An engine may write a whole archive to its own disk before it sends the first byte.</summary>
     private static readonly TimeSpan SaveStartTimeout = TimeSpan.FromMinutes(10);
 
+    private readonly KeyedLock _repositories = new();
+
+    /// <summary>Callers hold this lock while they change the tags of the image's repository.</summary>
+    public Task<KeyedLock.Handle> LockRepositoryAsync(string image, CancellationToken ct) =>
+        _repositories.EnterAsync(PrivateImages.RepositoryOf(image), ct);
+
     public Task<ImageInspectResponse?> FindAsync(string name, CancellationToken ct) => client.FindImageAsync(name, ct);
 
     public Task<IList<ImagesListResponse>> ListAsync(CancellationToken ct) =>
         client.RequestAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), DiskTimeout, ct);
+
+    public Task<ImageInspectResponse?> TryFindAsync(string name, CancellationToken ct) =>
+        NullOnErrorAsync(FindAsync(name, ct));
+
+    public Task<IList<ImagesListResponse>?> TryListAsync(CancellationToken ct) => NullOnErrorAsync(ListAsync(ct));
 
     /// <summary>The image IDs of all containers, even stopped ones, except helper containers that never run.</summary>
     public async Task<HashSet<string>> ListUsedAsync(CancellationToken ct)
@@ -43,7 +55,7 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
     }
 
     /// <summary>Untags the image, and deletes it if no tag is left. Keeps its parents as the build cache.</summary>
-    public Task RemoveAsync(string name, CancellationToken ct) => client.RemoveAsync(
+    public Task RemoveAsync(string name, CancellationToken ct) => client.RequestUnlessMissingAsync(
         (docker, token) => docker.Images.DeleteImageAsync(name, new() { NoPrune = true }, token), DiskTimeout, ct);
 
     /// <exception cref="IOException">the engine stalled</exception>
@@ -86,13 +98,11 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
         ImageTransfer transfer, Stream input, string tag, List<LayerBlob>? blobs, Func<long, bool> hasSpace,
         CancellationToken ct)
     {
-        var (pipe, error, total) = (new Pipe(), "", 0L);
-        using var stall = new CancellationTokenSource(StallTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, stall.Token);
+        var (pipe, error) = (new Pipe(), "");
         // The containerd image store reports a layer that it cannot unpack as ordinary output.
         var output = new SyncProgress<JSONMessage>(message => error = message.Error?.Message
             ?? (message.Stream?.StartsWith("Error", StringComparison.Ordinal) == true ? message.Stream : error));
-        var writing = WriteAsync();
+        var writing = WriteArchiveAsync(transfer, input, pipe.Writer, tag, blobs, hasSpace, ct);
         try
         {
             await client.RequestAsync(
@@ -111,32 +121,51 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
             await pipe.Reader.CompleteAsync();
             await writing; // an input failure is the cause of the engine's error, so it takes precedence
         }
+    }
 
-        // The engine stores the archive, and then unpacks all of its layers beside it.
-        void Reserve(long layerBytes)
+    /// <summary>Converts the input to the archive that the engine reads from the pipe.</summary>
+    private async Task WriteArchiveAsync(
+        ImageTransfer transfer, Stream input, PipeWriter pipe, string tag, List<LayerBlob>? blobs,
+        Func<long, bool> hasSpace, CancellationToken ct)
+    {
+        var bytesToUnpack = 0L;
+        using var stall = new CancellationTokenSource(StallTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, stall.Token);
+        try
         {
-            total += layerBytes;
-            if (!hasSpace(layerBytes + total))
-                throw new IOException("the node has too little free disk space for the image");
+            await transfer.WriteArchiveAsync(
+                input, pipe.AsStream(leaveOpen: true), tag, blobs, RequireSpace,
+                () => stall.CancelAfter(StallTimeout), linked.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            throw new IOException($"no progress for {StallTimeout.TotalMinutes:0} minutes");
+        }
+        finally
+        {
+            // After a failure the archive lacks its manifest, and the engine discards it.
+            await pipe.CompleteAsync();
         }
 
-        async Task WriteAsync()
+        // The engine stores this layer in its copy of the archive, and later unpacks all layers beside that copy.
+        void RequireSpace(long layerBytes)
         {
-            try
-            {
-                await transfer.WriteArchiveAsync(
-                    input, pipe.Writer.AsStream(leaveOpen: true), tag, blobs, Reserve,
-                    () => stall.CancelAfter(StallTimeout), linked.Token);
-            }
-            catch (OperationCanceledException) when (!ct.IsCancellationRequested)
-            {
-                throw new IOException($"no progress for {StallTimeout.TotalMinutes:0} minutes");
-            }
-            finally
-            {
-                // After a failure the archive lacks its manifest, and the engine discards it.
-                await pipe.Writer.CompleteAsync();
-            }
+            bytesToUnpack += layerBytes;
+            if (!hasSpace(layerBytes + bytesToUnpack))
+                throw new IOException("the node has too little free disk space for the image");
+        }
+    }
+
+    /// <summary>One image with unreadable metadata must not prevent pulls and pushes of others.</summary>
+    private static async Task<T?> NullOnErrorAsync<T>(Task<T> call)
+    {
+        try
+        {
+            return await call;
+        }
+        catch (RuntimeException)
+        {
+            return default;
         }
     }
 }

@@ -6,7 +6,7 @@ internal static class EngineMountMapper
 {
     private static readonly Version CreateMountpointApi = new(1, 42);
     private static readonly Version ReadOnlyRecursionApi = new(1, 44);
-    private static readonly Version SubpathApi = new(1, 45);
+    public static readonly Version SubpathApi = new(1, 45);
 
     /// <exception cref="RuntimeException">Rejected: this engine would ignore an option of the mount</exception>
     public static Engine.Mount Map(Mount mount, Version api)

@@ -12,7 +12,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     /// <summary>The driver of overlay networks; its socket is <c>/run/docker/plugins/swarmnet.sock</c>.</summary>
     internal const string Driver = "swarmnet";
 
-    /// <summary>An engine waits 15 s for an unreachable driver.</summary>
+    /// <summary>Well above the 15 s that an engine waits for an unreachable driver.</summary>
     private static readonly TimeSpan DriverTimeout = TimeSpan.FromSeconds(50);
 
     /// <summary>Many tasks that start together need the same network.</summary>
@@ -54,8 +54,8 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         foreach (var name in missing)
         {
             if (!_known.TryGetValue(name, out var network))
-                throw new RuntimeException(
-                    RuntimeFailure.Pending, $"waiting for network {name}, which is not on this node's Docker engine");
+                throw RuntimeException.Pending(
+                    $"waiting for network {name}, which is not on this node's Docker engine");
             await CreateOnceAsync(network, ct);
         }
         return missing.Length > 0;
@@ -124,7 +124,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     {
         try
         {
-            await client.RemoveAsync(
+            await client.RequestUnlessMissingAsync(
                 (docker, token) => docker.Networks.DeleteNetworkAsync(network.ID, token), DriverTimeout, ct);
         }
         catch (RuntimeException e) when (e.Status() is not null)
@@ -181,48 +181,56 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         var existing = await ListAllAsync(ct);
         if (IndexClusterNetworks(existing).TryGetValue(network.Id, out var created))
             return created.Name;
-        var request =
-            network.EngineDriver.Length == 0 ? OverlayRequest(network) : OtherDriverRequest(network, existing);
-        // An engine before API 1.44 would create a second network of the same name. A worker in Swarm mode has Swarm's
-        // networks only while a task uses them, and could start none on a network whose name was taken meanwhile.
-        if (existing.Any(other => other.Name == network.Name || other.Scope == "swarm"))
-            request.Name = FallbackName(network);
+        var request = network.IsOverlay ? OverlayRequest(network) : OtherDriverRequest(network, existing);
         try
         {
-            await SendCreateAsync(request, network, ct);
+            if (MayBeTaken(network.Name, existing))
+                return await SendCreateAsync(request, FallbackName(network), network.Id, ct);
+            return await CreateWithFallbackAsync(request, network, ct);
         }
         catch (RuntimeException e) when (e.Status() is not null)
         {
             // An engine has no reason to reject a network of swarmnet's own driver, so that error is transient.
             throw new RuntimeException(
-                network.EngineDriver.Length == 0 ? RuntimeFailure.Unavailable : RuntimeFailure.Rejected,
+                network.IsOverlay ? RuntimeFailure.Unavailable : RuntimeFailure.Rejected,
                 $"cannot create network {network.Name} on this node's Docker engine: {e.Message}", e);
         }
-        return request.Name;
     }
 
-    private async Task SendCreateAsync(NetworksCreateParameters request, RuntimeNetwork network, CancellationToken ct)
+    /// <summary>An engine before API 1.44 would create a second network of the same name. In Docker's Swarm mode, any
+    /// name may be taken: a worker lists a Swarm network only while a task uses it, and Swarm could no longer start
+    /// tasks on that network if swarmnet took its name.</summary>
+    private static bool MayBeTaken(string name, IList<NetworkResponse> existing) =>
+        existing.Any(other => other.Name == name || other.Scope == "swarm");
+
+    private async Task<string> CreateWithFallbackAsync(
+        NetworksCreateParameters request, RuntimeNetwork network, CancellationToken ct)
     {
         try
         {
-            var created = await client.RequestAsync(
-                (docker, token) => docker.Networks.CreateNetworkAsync(request, token), DriverTimeout, ct);
-            _ids[created.ID] = network.Id;
+            return await SendCreateAsync(request, network.Name, network.Id, ct);
         }
-        catch (RuntimeException e) when (e.Status() is HttpStatusCode.Conflict or HttpStatusCode.Forbidden
-            && request.Name == network.Name)
+        catch (RuntimeException e) when (e.Status() is HttpStatusCode.Conflict or HttpStatusCode.Forbidden)
         {
             // The name was taken just now, or is one of the engine's own.
-            request.Name = FallbackName(network);
-            await SendCreateAsync(request, network, ct);
+            return await SendCreateAsync(request, FallbackName(network), network.Id, ct);
         }
+    }
+
+    private async Task<string> SendCreateAsync(
+        NetworksCreateParameters request, string name, NetworkId id, CancellationToken ct)
+    {
+        request.Name = name;
+        var created = await client.RequestAsync(
+            (docker, token) => docker.Networks.CreateNetworkAsync(request, token), DriverTimeout, ct);
+        _ids[created.ID] = id;
+        return name;
     }
 
     private static string FallbackName(RuntimeNetwork network) => $"{network.Name}-{network.Id}";
 
     private NetworksCreateParameters OverlayRequest(RuntimeNetwork network) => new()
     {
-        Name = network.Name,
         Driver = Driver,
         IPAM = new IPAM { Driver = "null" },
         Labels = LabelsOf(network),
@@ -234,7 +242,6 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         var options = network.Options.ToDictionary();
         var request = new NetworksCreateParameters
         {
-            Name = network.Name,
             Driver = network.EngineDriver,
             Options = options,
             Labels = LabelsOf(network),
@@ -242,8 +249,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         if (network.ConfigFrom.Length == 0)
             return request;
         var settings = existing.FirstOrDefault(other => other.ConfigOnly && other.Name == network.ConfigFrom)
-            ?? throw new RuntimeException(
-                RuntimeFailure.Rejected,
+            ?? throw RuntimeException.Rejected(
                 $"network {network.Name} takes its settings from {network.ConfigFrom}, but this node's Docker engine "
                 + "has no such network: create it on this node with 'docker network create --config-only'");
         request.EnableIPv6 = settings.EnableIPv6;

@@ -50,13 +50,13 @@ internal static class EngineSecurity
         foreach (var mount in task.Container.Mounts.Where(one => one is { Type: MountType.Volume, Source.Length: > 0 }))
             // Templates are expanded only here, after the API has validated the name.
             if (mount.Source.Contains('/', StringComparison.Ordinal) || !await IsSafeAsync(client, mount.Source, ct))
-                throw new RuntimeException(RuntimeFailure.Rejected,
+                throw RuntimeException.Rejected(
                     $"volume {mount.Source} on this node is a path, a device or a plugin's volume, and the service's "
                     + "author lacks the permission \"use host-mount\": use another volume name");
         foreach (var (dependency, _, mounts) in sources.Where(source => source.Dependency.Volumes))
             foreach (var mount in mounts.Where(one => one.Type == "volume"))
                 if (mount.Name is not { } name || !await IsSafeAsync(client, name, ct))
-                    throw new RuntimeException(RuntimeFailure.Rejected,
+                    throw RuntimeException.Rejected(
                         $"volume {mount.Name} of {dependency.Service} is a path, a device or a plugin's volume, and "
                         + "this service's author lacks the permission \"use host-mount\": remove --volumes-from");
     }

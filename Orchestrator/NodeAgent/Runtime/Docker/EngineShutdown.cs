@@ -35,8 +35,11 @@ internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
         if (!info.LiveRestoreEnabled)
             return true;
         // With live-restore, only the restart that enabled it can have ended the container.
-        return ended.FinishedAt is { } finished && EngineTime.Nanoseconds(finished) < engineStart
-            && finished.UtcTicks < Volatile.Read(ref _liveRestoreSince);
+        if (ended.FinishedAt is not { } finished)
+            return false;
+        var endedBeforeEngineStart = EngineTime.Nanoseconds(finished) < engineStart;
+        var endedBeforeLiveRestore = finished.UtcTicks < Volatile.Read(ref _liveRestoreSince);
+        return endedBeforeEngineStart && endedBeforeLiveRestore;
     }
 
     /// <summary>Estimates when the current engine process started, from its oldest event.</summary>

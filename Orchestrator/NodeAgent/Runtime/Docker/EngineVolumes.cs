@@ -16,12 +16,8 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     public async Task<ImmutableArray<EngineVolume>> ListAsync(CancellationToken ct)
     {
         var listed = await client.RequestAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
-        return VolumeIdentityFile.TrimToSizeLimit(
-        [
-            .. (listed.Volumes ?? []).Where(volume => VolumeInventory.CanList(volume.Name)).Select(ToEngineVolume)
-                .OrderBy(volume => volume.Id.Length == 0).ThenBy(volume => volume.Name, StringComparer.Ordinal)
-                .Take(VolumeInventory.MaxVolumes),
-        ]);
+        return VolumeIdentityFile.ToInventory(
+            (listed.Volumes ?? []).Where(volume => VolumeInventory.CanList(volume.Name)).Select(ToEngineVolume));
     }
 
     /// <summary>Volume and log drivers from <c>docker plugin install</c>, which the engine's info leaves out.</summary>
@@ -47,7 +43,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         {
             var found = await FindAsync(volume.EngineName, ct);
             if (!volume.Matches(found))
-                throw new RuntimeException(RuntimeFailure.Pending, MissingMessage(volume, task.NodeId, found));
+                throw RuntimeException.Pending(MissingMessage(volume, task.NodeId, found));
         }
     }
 
@@ -93,15 +89,14 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         created = await client.FindVolumeAsync(volume.EngineName, ct) ?? created;
         return volume.Id.Length > 0 && ToEngineVolume(created).Id == volume.Id
             ? DirectoryOf(created)
-            : throw new RuntimeException(
-                RuntimeFailure.Rejected, $"another Docker volume is already named {volume.EngineName}");
+            : throw RuntimeException.Rejected($"another Docker volume is already named {volume.EngineName}");
     }
 
     public async Task<string?> FindUserAsync(VolumeReference volume, CancellationToken ct)
     {
         var users = await client.QueryContainersAsync(
             new() { Filters = Filters.Of(("volume", [volume.EngineName])) }, ct);
-        return users.Select(NameOf).FirstOrDefault();
+        return users.Select(ObservationReader.NameOf).FirstOrDefault();
     }
 
     public async Task RemoveAsync(
@@ -112,10 +107,10 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         var users = await client.QueryContainersAsync(
             new() { All = true, Filters = Filters.Of(("volume", [volume.EngineName])) }, ct);
         if (users.FirstOrDefault(user => ObservationReader.Read(user, cluster) is null) is { } foreign) // not a task
-            throw new RuntimeException(
-                RuntimeFailure.Rejected, $"container {NameOf(foreign)} uses the volume; remove that container first");
+            throw RuntimeException.Rejected(
+                $"container {ObservationReader.NameOf(foreign)} uses the volume; remove that container first");
         if (users.Any(user => ObservationReader.Read(user, cluster)!.State == ContainerState.Running))
-            throw new RuntimeException(RuntimeFailure.Pending, "a task that uses the volume is still stopping");
+            throw RuntimeException.Pending("a task that uses the volume is still stopping");
         foreach (var user in users)
             await removeContainer(user.ID, ct);
         await client.RequestAsync(
@@ -144,10 +139,10 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     private static string DirectoryOf(Engine.VolumeResponse volume)
     {
         if (volume.Driver != "local" || volume.Options?.ContainsKey("device") == true)
-            throw new RuntimeException(RuntimeFailure.Rejected,
+            throw RuntimeException.Rejected(
                 $"Docker volume {volume.Name} has a driver or a device of its own, and is not a plain directory");
         if (!Directory.Exists(volume.Mountpoint))
-            throw new RuntimeException(RuntimeFailure.Rejected,
+            throw RuntimeException.Rejected(
                 $"the daemon cannot access {volume.Mountpoint}: it must run as root on the Docker Engine's host");
         // An administrator may have moved the data to another disk. restic would save only the link.
         return Directory.ResolveLinkTarget(volume.Mountpoint, returnFinalTarget: true)?.FullName ?? volume.Mountpoint;
@@ -155,9 +150,6 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
 
     private async Task<EngineVolume?> FindAsync(string name, CancellationToken ct) =>
         await client.FindVolumeAsync(name, ct) is { } found ? ToEngineVolume(found) : null;
-
-    private static string NameOf(Engine.ContainerListResponse container) =>
-        container.Names?.FirstOrDefault()?.TrimStart('/') ?? container.ID;
 
     private static EngineVolume ToEngineVolume(Engine.VolumeResponse volume)
     {

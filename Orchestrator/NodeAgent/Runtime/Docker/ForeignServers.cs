@@ -3,15 +3,37 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Keeps a database task from starting on the files of a server that is no task, such as the container that
-/// Docker Compose started before the move to a stack. The managers do not know such containers.</summary>
+/// <summary>Keeps a database task from starting on the files of a foreign server: a database container that is not one
+/// of this cluster's tasks, such as the one that Docker Compose started before the move to a stack. The managers do not
+/// know such containers.</summary>
 internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
 {
-    /// <exception cref="RuntimeException">Pending: another container's server has the task's data directory</exception>
+    /// <exception cref="RuntimeException">Pending: a foreign server has the task's data directory</exception>
     public async Task RequireNoneAsync(RuntimeTask task, CancellationToken ct)
     {
         if (DataDirectory.Of(task.Container) is not { } data)
             return;
+        var writers = await ListWritersAsync(data, ct);
+        var isFirstTask = !writers.Exists(IsTask);
+        foreach (var other in writers.Where(container => !IsTask(container)))
+        {
+            // A stopped container only delays the first task, so that it never takes a working service down.
+            if (!IsRunning(other) && !isFirstTask)
+                continue;
+            if (!DatabaseImages.StartsServer(other.Command.Split(' ')))
+                continue;
+            var details = await client.RequestAsync(
+                (docker, token) => docker.Containers.InspectContainerAsync(other.ID, token), ct);
+            var startsWithEngine = details.HostConfig?.RestartPolicy?.Name == Engine.RestartPolicyKind.Always;
+            var mayRun = IsRunning(other) || startsWithEngine;
+            if (mayRun && MayUseSameFiles(task.Container, data, SpecOf(other, details, task.Container, data.Mount)))
+                throw WaitingFor(ObservationReader.NameOf(other));
+        }
+    }
+
+    /// <summary>The containers, running or not, that have a writable mount of the task's data.</summary>
+    private async Task<List<Engine.ContainerListResponse>> ListWritersAsync(DataDirectory data, CancellationToken ct)
+    {
         // The engine's filter matches a volume's name, a bind mount's source, and a mount's target.
         string?[] names =
         [
@@ -19,57 +41,63 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
             MountSources.Normalize(data.Mount.Target),
         ];
         var filters = Filters.Of(("volume", [.. names.OfType<string>().Distinct()]));
-        var users = await client.QueryContainersAsync(new() { All = true, Filters = filters }, ct);
-        var isFirstTask = users.All(user => ObservationReader.Read(user, cluster) is null || !Writes(user, data));
-        foreach (var other in users.Where(user => ObservationReader.Read(user, cluster) is null && Writes(user, data)))
-        {
-            var isRunning = other.State is "running" or "paused" or "restarting";
-            // A stopped container only delays the first task, so that it never takes a working service down.
-            if (!(isRunning || isFirstTask) || !DatabaseImages.StartsServer(other.Command.Split(' ')))
-                continue;
-            var details = await client.RequestAsync(
-                (docker, token) => docker.Containers.InspectContainerAsync(other.ID, token), ct);
-            var mayRun = isRunning || details.HostConfig?.RestartPolicy?.Name == Engine.RestartPolicyKind.Always;
-            var name = other.Names?.FirstOrDefault()?.TrimStart('/') ?? other.ID;
-            if (mayRun && MayUseSameFiles(task, data, other, details))
-                throw new RuntimeException(RuntimeFailure.Pending, $"container {name} is a database server on the same "
-                    + $"files, which two servers would corrupt: stop and remove it on this node (docker rm {name})");
-        }
+        var candidates = await client.QueryContainersAsync(new() { All = true, Filters = filters }, ct);
+        return [.. candidates.Where(container => (container.Mounts ?? []).Any(WritesData))];
+
+        bool WritesData(Engine.MountPoint mount) =>
+            mount.RW && (HasSameSource(mount, data.Mount) || mount.Source == data.Location().Source);
     }
 
-    /// <summary>True unless the other server's data directory is known, and is not the task's.</summary>
-    private static bool MayUseSameFiles(
-        RuntimeTask task, DataDirectory data,
-        Engine.ContainerListResponse other, Engine.ContainerInspectResponse details)
+    /// <summary>True unless the foreign server's data directory is known, and is not the task's.</summary>
+    private static bool MayUseSameFiles(ContainerSpec task, DataDirectory taskData, ContainerSpec foreign)
+    {
+        // An option such as "-c config_file=…" may select any directory.
+        if (DataDirectory.Of(foreign) is not { } foreignData || DataDirectory.MayBeOverridden(foreign))
+            return true;
+        if (foreignData.Location() == taskData.Location())
+            return true;
+        // If either path is only a guess, such as the usual image's default, sharing the volume is enough.
+        var isGuess = taskData.IsAssumed || foreignData.IsAssumed || DataDirectory.MayBeOverridden(task);
+        return isGuess && foreignData.Mount.Source == taskData.Mount.Source;
+    }
+
+    /// <summary>Describes the foreign container as a spec, so that the same rules find its data directory.</summary>
+    private static ContainerSpec SpecOf(
+        Engine.ContainerListResponse foreign, Engine.ContainerInspectResponse details, ContainerSpec task,
+        Mount taskMount)
     {
         // The image creates an anonymous volume even if its configuration names another data directory.
-        var mounts = (other.Mounts ?? []).Where(mount => mount.RW && !VolumeInventory.IsAnonymous(mount.Name ?? ""));
-        var server = new ContainerSpec
+        var mounts = (foreign.Mounts ?? []).Where(mount => mount.RW && !VolumeInventory.IsAnonymous(mount.Name ?? ""));
+        return new ContainerSpec
         {
-            Image = task.Container.Image, // the container's own image may have any name
-            Args = [.. other.Command.Split(' ')],
+            Image = task.Image, // the rules recognize a database by its image, but the foreign image may have any name
+            Args = [.. foreign.Command.Split(' ')],
             Env = [.. details.Config?.Env ?? []],
-            Mounts = [.. mounts.Select(mount => MountOf(mount, data.Mount, details))],
+            Mounts = [.. mounts.Select(mount => MountOf(mount, details, taskMount))],
         };
-        if (DataDirectory.Of(server) is not { } otherData || DataDirectory.MayBeOverridden(server))
-            return true;
-        var isUnknown = data.IsAssumed || otherData.IsAssumed || DataDirectory.MayBeOverridden(task.Container);
-        return otherData.Location() == data.Location() || (isUnknown && otherData.Mount.Source == data.Mount.Source);
     }
 
-    /// <summary>The task's own volume keeps its definition, which may bind a host path.</summary>
-    private static Mount MountOf(Engine.MountPoint mount, Mount own, Engine.ContainerInspectResponse details)
+    private static Mount MountOf(Engine.MountPoint mount, Engine.ContainerInspectResponse details, Mount taskMount)
     {
+        if (!HasSameSource(mount, taskMount))
+            return new() { Type = MountType.Bind, Source = mount.Source, Target = mount.Destination };
+        // The task's own volume keeps its definition, which may bind a host path.
         var subpath = (details.HostConfig?.Mounts ?? [])
             .FirstOrDefault(request => request.Target?.TrimEnd('/') == mount.Destination)?.VolumeOptions?.Subpath;
-        return IsSame(mount, own)
-            ? own with { Target = mount.Destination, Volume = (own.Volume ?? new()) with { Subpath = subpath ?? "" } }
-            : new() { Type = MountType.Bind, Source = mount.Source, Target = mount.Destination };
+        var volume = (taskMount.Volume ?? new()) with { Subpath = subpath ?? "" };
+        return taskMount with { Target = mount.Destination, Volume = volume };
     }
 
-    private static bool Writes(Engine.ContainerListResponse container, DataDirectory data) => (container.Mounts ?? [])
-        .Any(mount => mount.RW && (IsSame(mount, data.Mount) || mount.Source == data.Location().Source));
+    private static bool HasSameSource(Engine.MountPoint mount, Mount taskMount) =>
+        mount.Name == taskMount.Source || mount.Source == MountPaths.HostPathOf(taskMount);
 
-    private static bool IsSame(Engine.MountPoint mount, Mount own) =>
-        mount.Name == own.Source || mount.Source == MountPaths.HostPathOf(own);
+    private bool IsTask(Engine.ContainerListResponse container) =>
+        ObservationReader.Read(container, cluster) is not null;
+
+    private static bool IsRunning(Engine.ContainerListResponse container) =>
+        container.State is "running" or "paused" or "restarting";
+
+    private static RuntimeException WaitingFor(string name) => RuntimeException.Pending(
+        $"container {name} is a database server on the same files, which two servers would corrupt: "
+        + $"stop and remove it on this node (docker rm {name})");
 }

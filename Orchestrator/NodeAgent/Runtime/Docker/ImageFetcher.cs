@@ -8,6 +8,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// Ensures that task images are on the node, according to the service's pull policy. A pushed image came from a client
 /// and cannot be pulled. A copy is an image that another node (a peer) sends after a failed or stalled pull.
 /// </summary>
+/// <remarks>The private methods that pull return an error message, which is empty on success.</remarks>
 internal sealed class ImageFetcher(EngineClient client, TimeProvider time, ImageStore? store = null)
 {
     /// <summary>Timeout for the registry's first response when the node already has a usable image.</summary>
@@ -90,28 +91,28 @@ internal sealed class ImageFetcher(EngineClient client, TimeProvider time, Image
         return tag;
     }
 
-    /// <returns>the pull error; empty on success</returns>
     private async Task<string> PullAsync(RuntimeTask task, bool force, CancellationToken ct)
     {
         var requestedAt = time.GetTimestamp();
+        var image = task.Container.Image;
         // The containers of a pod share one X-Registry-Auth header, but may come from different registries.
-        task = task with { RegistryAuth = RegistryCredentials.HeaderFor(task.Container.Image, task.RegistryAuth) };
+        task = task with { RegistryAuth = RegistryCredentials.HeaderFor(image, task.RegistryAuth) };
         // The key includes the credentials, so a task cannot reuse the result of another task's authenticated pull.
-        using var pullLock = await _pulls.EnterAsync($"{task.Container.Image} {task.RegistryAuth}", ct);
-        var isPresent = await ExistsAsync(task.Container.Image, ct);
+        using var pullLock = await _pulls.EnterAsync($"{image} {task.RegistryAuth}", ct);
+        var isPresent = await ExistsAsync(image, ct);
         if (isPresent && !force)
             return "";
-        // Reuse the result of a pull that began after this request.
+        // Each holder of the lock leaves its outcome for the waiters. Reuse it if that pull began after this request.
         if (pullLock.Result is PullOutcome last && last.StartedAt >= requestedAt)
             return last.Error;
         var startedAt = time.GetTimestamp();
-        var progressed = () => _fallback.ReportProgress(task.Container.Image);
-        var pull = () => isPresent
-            ? PullWithTimeoutAsync(task, ct)
-            : _puller.PullAsync(task.Container.Image, task.RegistryAuth, progressed, ct);
-        var error = store is null ? await pull() : await store.TrackPullAsync(task.Container.Image, pull, ct);
+        var error = await (store?.TrackPullAsync(image, SendPullAsync, ct) ?? SendPullAsync());
         pullLock.Result = new PullOutcome(startedAt, error);
         return error;
+
+        Task<string> SendPullAsync() => isPresent
+            ? PullWithTimeoutAsync(task, ct)
+            : _puller.PullAsync(image, task.RegistryAuth, () => _fallback.ReportProgress(image), ct);
     }
 
     /// <summary>Best-effort pull: the node has a usable image, so failures are returned, not thrown.</summary>

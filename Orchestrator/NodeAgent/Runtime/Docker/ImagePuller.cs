@@ -14,6 +14,8 @@ internal sealed class ImagePuller(EngineClient client, TimeProvider time)
     /// <summary>Consecutive <see cref="IdleTimeout"/> periods after which the pull counts as stalled.</summary>
     private const int MaxIdlePeriods = 15;
 
+    /// <param name="onProgress">called for each report that differs from the last one. The containerd image store
+    /// repeats its last report while a download is stalled; <see cref="PullFallback"/> detects that stall</param>
     /// <returns>the registry's error; empty on success</returns>
     /// <exception cref="RuntimeException">Unavailable: the engine does not respond, or the pull has stalled</exception>
     public async Task<string> PullAsync(string image, string registryAuth, Action onProgress, CancellationToken ct)
@@ -27,22 +29,21 @@ internal sealed class ImagePuller(EngineClient client, TimeProvider time)
         var reports = new Dictionary<string, (string?, long?)>(StringComparer.Ordinal);
         var progress = new SyncProgress<JSONMessage>(message =>
         {
-            // The containerd image store repeats its last report while a download is stalled.
             var report = (message.Status, message.Progress?.Current);
             if (!reports.TryGetValue(message.ID ?? "", out var last) || last != report)
                 onProgress();
             reports[message.ID ?? ""] = report;
-            idlePeriods = 0;
+            idlePeriods = 0; // any message shows that the engine is still working on the pull
             timer.Change(IdleTimeout, Timeout.InfiniteTimeSpan);
             error = message.Error?.Message ?? error; // errors can arrive after a success status
         });
-        var pull = PullAsync(name, registryAuth, progress, stop.Token);
+        var pull = SendPullAsync(name, registryAuth, progress, stop.Token);
         try
         {
             while (await Task.WhenAny(pull, idle.WaitAsync(stop.Token)) != pull)
             {
                 if (++idlePeriods > MaxIdlePeriods)
-                    throw new RuntimeException(RuntimeFailure.Unavailable,
+                    throw RuntimeException.Unavailable(
                         $"the pull of {image} has stalled: no progress "
                         + $"for {IdleTimeout.TotalMinutes * idlePeriods:0} minutes");
                 await client.RequestAsync((docker, token) => docker.System.PingAsync(token), ct);
@@ -62,7 +63,7 @@ internal sealed class ImagePuller(EngineClient client, TimeProvider time)
         }
     }
 
-    private Task PullAsync(
+    private Task SendPullAsync(
         ImageName image, string registryAuth, SyncProgress<JSONMessage> progress, CancellationToken ct)
     {
         // Always pass a tag: otherwise the engine pulls all tags.

@@ -6,8 +6,8 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>An image that was pulled to this node, pushed to it by a client, or copied from another node.</summary>
-/// <param name="Name">as the engine lists it</param>
-/// <param name="Pushed">the reference of a pushed image; empty for a pulled one</param>
+/// <param name="Name">as the engine lists it; for a pushed image, a name of this version: app:swarmnet-…</param>
+/// <param name="Pushed">the reference of a pushed image, such as app:1@sha256:…; empty for any other</param>
 /// <param name="TaggedAt">Unix milliseconds of the push that gave it the user's tag; 0 if it lacks that tag</param>
 /// <param name="OwnsTag">swarmnet also set the user's tag on the pushed image in the engine</param>
 /// <param name="Blobs">the layers of a pushed image in the containerd image store, lowest first</param>
@@ -17,7 +17,10 @@ internal sealed record ImageRecord(
     long Size = 0, string Os = "", string Architecture = "", string Signature = "",
     IReadOnlyList<LayerBlob>? Blobs = null, string? CopyOf = null)
 {
-    /// <summary>The name and tag of a pushed image.</summary>
+    [JsonIgnore]
+    public bool IsPushed => Pushed.Length > 0;
+
+    /// <summary>The user's tag of a pushed image, such as app:1.</summary>
     [JsonIgnore]
     public string Tag => Pushed.Split('@')[0];
 

@@ -16,10 +16,10 @@ internal static class ImageUser
     public static string Resolve(RuntimeTask task, Engine.ImageInspectResponse image)
     {
         if (MayRunSecret(task.Container) && image.Config?.Entrypoint is null or [] or [""])
-            throw new RuntimeException(RuntimeFailure.Rejected, ContainerVariables.SecretProgram);
+            throw RuntimeException.Rejected(ContainerVariables.SecretProgram);
         var user = ContainerUser.Complete(task.Container.User, image.Config?.User ?? "");
         return task.Privileges.RunAsNonRoot && ContainerUser.RootProblem(user) is { } problem
-            ? throw new RuntimeException(RuntimeFailure.Rejected,
+            ? throw RuntimeException.Rejected(
                 $"{ContainerOptions.RunAsNonRoot.Label}: {problem}: set a numeric user other than 0")
             : user;
     }

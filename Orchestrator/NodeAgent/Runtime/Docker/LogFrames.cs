@@ -1,7 +1,5 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.IO.Pipelines;
-using System.Runtime.CompilerServices;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
@@ -13,28 +11,10 @@ internal static class LogFrames
     /// <summary>Engines cut messages at 16 KiB; log drivers may be more generous.</summary>
     private const int MaxFrameBytes = 4 << 20;
 
+    /// <param name="last">the timestamp for a message that has none</param>
+    /// <returns>false without a complete frame; one that is truncated by the end of the log is never read</returns>
     /// <exception cref="InvalidDataException">it is not a framed log</exception>
-    public static async IAsyncEnumerable<EngineLogEntry> ReadAsync(
-        PipeReader reader, [EnumeratorCancellation] CancellationToken ct)
-    {
-        var last = DateTimeOffset.UnixEpoch;
-        while (true)
-        {
-            var result = await reader.ReadAsync(ct);
-            var buffer = result.Buffer;
-            while (TakeFrame(ref buffer, last, out var message))
-            {
-                last = message.Timestamp;
-                yield return message;
-            }
-            // Discard a frame truncated by the end of the connection.
-            if (result.IsCompleted)
-                yield break;
-            reader.AdvanceTo(buffer.Start, buffer.End);
-        }
-    }
-
-    private static bool TakeFrame(ref ReadOnlySequence<byte> buffer, DateTimeOffset last, out EngineLogEntry message)
+    public static bool TryTake(ref ReadOnlySequence<byte> buffer, DateTimeOffset last, out EngineLogEntry message)
     {
         message = default;
         if (buffer.Length < HeaderBytes)

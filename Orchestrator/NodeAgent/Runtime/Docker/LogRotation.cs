@@ -58,7 +58,7 @@ internal sealed class LogRotation(EngineClient client, ClusterId cluster)
         await _containers.RemoveAsync(name, ct); // left by an interrupted attempt
         var id = await _containers.CreateAsync(name, image, PlaceholderPurposes.LogSettings, ct);
         var found = await client.FindContainerAsync(id, ct)
-            ?? throw new RuntimeException(RuntimeFailure.Pending, $"container {name} was removed outside of swarmnet");
+            ?? throw RuntimeException.Pending($"container {name} was removed outside of swarmnet");
         await _containers.RemoveAsync(id, ct);
         return _engineDefault = found.HostConfig?.LogConfig ?? new LogConfig();
     }

@@ -1,6 +1,4 @@
 using System.Buffers;
-using System.IO.Pipelines;
-using System.Runtime.CompilerServices;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
@@ -10,26 +8,7 @@ internal static class LogTerminal
 {
     private const int MessageBytes = 16 * 1024;
 
-    public static async IAsyncEnumerable<EngineLogEntry> ReadAsync(
-        PipeReader reader, [EnumeratorCancellation] CancellationToken ct)
-    {
-        var last = DateTimeOffset.UnixEpoch;
-        while (true)
-        {
-            var result = await reader.ReadAsync(ct);
-            var buffer = result.Buffer;
-            while (TakeMessage(ref buffer, result.IsCompleted, last, out var message))
-            {
-                last = message.Timestamp;
-                yield return message;
-            }
-            if (result.IsCompleted)
-                yield break;
-            reader.AdvanceTo(buffer.Start, buffer.End);
-        }
-    }
-
-    private static bool TakeMessage(
+    public static bool TryTake(
         ref ReadOnlySequence<byte> buffer, bool completed, DateTimeOffset last, out EngineLogEntry message)
     {
         message = default;

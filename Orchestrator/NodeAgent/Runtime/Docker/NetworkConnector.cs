@@ -29,8 +29,7 @@ internal sealed class NetworkConnector(EngineClient client)
             catch (RuntimeException e) when (e.Status() is not null)
             {
                 // The container or network was just removed; the next attempt handles that.
-                throw new RuntimeException(
-                    RuntimeFailure.Unavailable, $"the container cannot join network {network}: {e.Message}", e);
+                throw RuntimeException.Unavailable($"the container cannot join network {network}: {e.Message}", e);
             }
         }
     }

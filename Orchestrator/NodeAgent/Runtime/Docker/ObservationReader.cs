@@ -57,10 +57,12 @@ internal static class ObservationReader
         };
     }
 
-    /// <summary>The engine names anonymous volumes with 64 hexadecimal digits.</summary>
+    public static string NameOf(Engine.ContainerListResponse container) =>
+        container.Names?.FirstOrDefault()?.TrimStart('/') ?? container.ID;
+
     private static ImmutableArray<string> AnonymousVolumes(IList<Engine.MountPoint>? mounts) =>
-        (mounts ?? []).Where(mount => mount is { Type: "volume", Name.Length: 64, Destination: not null }
-            && mount.Name.All(char.IsAsciiHexDigitLower)).Select(mount => mount.Destination!).ToImmutableArray();
+        (mounts ?? []).Where(mount => mount is { Type: "volume", Name: not null, Destination: not null }
+            && VolumeInventory.IsAnonymous(mount.Name)).Select(mount => mount.Destination!).ToImmutableArray();
 
     private static ContainerState ToContainerState(string? status, bool wasStarted) => status switch
     {

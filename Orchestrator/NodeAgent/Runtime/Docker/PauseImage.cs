@@ -32,14 +32,14 @@ internal sealed class PauseImage(EngineClient client)
             LoadTimeout, ct);
         return error.Length == 0
             ? true
-            : throw new RuntimeException(RuntimeFailure.Rejected, $"the engine cannot load the image {Name}: {error}");
+            : throw RuntimeException.Rejected($"the engine cannot load the image {Name}: {error}");
     }
 
     /// <summary>In the format of <c>docker save</c>.</summary>
     private static byte[] Archive(Architecture architecture)
     {
-        var layer = Tar(("pause", PauseProgram.For(architecture) ?? throw new RuntimeException(
-            RuntimeFailure.Rejected, $"init containers and sidecars need x86-64 or arm64, not {architecture}")));
+        var layer = Tar(("pause", PauseProgram.For(architecture) ?? throw RuntimeException.Rejected(
+            $"init containers and sidecars need x86-64 or arm64, not {architecture}")));
         var config = Encoding.ASCII.GetBytes($$"""
             {"architecture":"{{(architecture == Architecture.X64 ? "amd64" : "arm64")}}","os":"linux",
             "created":"2026-01-01T00:00:00Z","config":{"Entrypoint":["/pause"]},

@@ -35,7 +35,7 @@ internal sealed class PlaceholderContainers(EngineClient client)
         client.QueryContainersAsync(
             new() { All = true, Filters = Filters.Of(("label", [$"{LabelNames.Placeholder}={purpose}"])) }, ct);
 
-    public Task RemoveAsync(string nameOrId, CancellationToken ct) => client.RemoveAsync(
+    public Task RemoveAsync(string nameOrId, CancellationToken ct) => client.RequestUnlessMissingAsync(
         (docker, token) => docker.Containers.RemoveContainerAsync(nameOrId, new() { RemoveVolumes = true }, token),
         DiskTimeout, ct);
 }

@@ -21,7 +21,7 @@ internal sealed class PodCreator(EngineClient client)
         {
             if (!await _image.EnsureLoadedAsync(ct))
                 throw;
-            throw new RuntimeException(RuntimeFailure.Pending, $"the image {PauseImage.Name} was just removed", e);
+            throw RuntimeException.Pending($"the image {PauseImage.Name} was just removed", e);
         }
     }
 

@@ -37,29 +37,34 @@ internal sealed class PullFallback(TimeProvider time)
         await using var timer =
             time.CreateTimer(_ => stalled.TrySetResult(), null, StartTimeout, Timeout.InfiniteTimeSpan);
         _stallTimers[timer] = image;
-        List<Task<string>> attempts = [pull(stop.Token)]; // index 0 is the pull, index 1 the copy
+        var pulling = pull(stop.Token);
+        Task<string>? copying = null;
         try
         {
-            if (await Task.WhenAny(attempts[0], stalled.Task) == attempts[0] && await SucceedsAsync(attempts[0]))
+            if (await Task.WhenAny(pulling, stalled.Task) == pulling && await SucceedsAsync(pulling))
                 return "";
-            attempts.Add(copy(stop.Token));
+            copying = copy(stop.Token);
             while (true)
             {
-                var ended = attempts.IndexOf(await Task.WhenAny(attempts));
-                if (await SucceedsAsync(attempts[ended]))
+                var ended = await Task.WhenAny(pulling, copying);
+                if (await SucceedsAsync(ended))
                     return "";
-                var other = attempts[1 - ended];
+                var other = ended == pulling ? copying : pulling;
                 if (await Task.WhenAny(other, Task.Delay(RetryInterval, time, stop.Token)) == other)
-                    return await SucceedsAsync(other) ? "" : $"{await attempts[0]}; {await attempts[1]}";
+                    return await SucceedsAsync(other) ? "" : $"{await pulling}; {await copying}";
                 ct.ThrowIfCancellationRequested();
-                attempts[ended] = ended == 0 ? pull(stop.Token) : copy(stop.Token);
+                if (ended == pulling)
+                    pulling = pull(stop.Token);
+                else
+                    copying = copy(stop.Token);
             }
         }
         finally
         {
             _stallTimers.TryRemove(timer, out _);
             await stop.CancelAsync();
-            await Task.WhenAll(attempts.Cast<Task>()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(pulling, copying ?? Task.CompletedTask)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -8,7 +8,7 @@ internal sealed class SavedImages(EngineImages engine, string directory)
 {
     private readonly KeyedLock _lock = new();
 
-    public bool Has(ImageRecord entry) => entry.Pushed.Length > 0 && File.Exists(PathOf(entry));
+    public bool Has(ImageRecord entry) => entry.IsPushed && File.Exists(PathOf(entry));
 
     /// <summary>Saves archives of these images, as far as disk space allows, and deletes all others.</summary>
     /// <exception cref="RuntimeException">an archive cannot be written</exception>
@@ -28,7 +28,7 @@ internal sealed class SavedImages(EngineImages engine, string directory)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new RuntimeException(RuntimeFailure.Rejected, $"cannot write an image to {directory}: {e.Message}");
+            throw RuntimeException.Rejected($"cannot write an image to {directory}: {e.Message}");
         }
     }
 

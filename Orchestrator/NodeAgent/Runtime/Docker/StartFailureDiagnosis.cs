@@ -29,8 +29,7 @@ internal sealed class StartFailureDiagnosis(EngineClient client, EngineNetworks 
             return;
         var owner = await client.FindContainerAsync(mode[ContainerPrefix.Length..], ct);
         if (owner?.State?.Running != true)
-            throw new RuntimeException(
-                RuntimeFailure.Pending,
+            throw RuntimeException.Pending(
                 $"the container whose network this task shares is not running: {error.Message}",
                 error);
     }
@@ -47,8 +46,7 @@ internal sealed class StartFailureDiagnosis(EngineClient client, EngineNetworks 
             var holder = running.FirstOrDefault(other => ObservationReader.Ports(other.Ports ?? [])
                 .Any(taken => taken.Published == port.Published && PortUse.Overlap(taken, port)));
             if (holder is not null || !PortUse.IsFree(port))
-                throw new RuntimeException(
-                    RuntimeFailure.Rejected,
+                throw RuntimeException.Rejected(
                     $"host port {port.Published} is already in use on this node{HolderSuffix(holder, container)}: "
                     + error.Message,
                     error);

@@ -9,8 +9,6 @@ internal static class SubpathMounts
 {
     private const string Hidden = "/dev/.swarmnet-volumes";
 
-    private static readonly Version SubpathApi = new(1, 45);
-
     /// <summary>Setting masked paths replaces the defaults, so this repeats those of Engine 20.10 to 25.</summary>
     private static readonly ImmutableArray<string> Masked =
     [
@@ -23,15 +21,15 @@ internal static class SubpathMounts
         mount is { Type: MountType.Volume, Source.Length: > 0, Volume.Subpath.Length: > 0 };
 
     public static bool AreEmulated(RuntimeTask task, Version api) =>
-        api < SubpathApi && task.Container.Mounts.Any(IsSubpath);
+        api < EngineMountMapper.SubpathApi && task.Container.Mounts.Any(IsSubpath);
 
-    /// <param name="pins">the directory with the subpaths' mount points on the host, named 0, 1, and so on</param>
-    public static Engine.CreateContainerParameters Map(RuntimeTask task, Version api, string pins)
+    /// <param name="staging">the directory with the subpaths' mount points on the host, named 0, 1, and so on</param>
+    public static Engine.CreateContainerParameters Map(RuntimeTask task, Version api, string staging)
     {
         var subpaths = task.Container.Mounts.Where(IsSubpath).ToArray();
         var binds = subpaths.Select((mount, index) => new Mount
         {
-            Type = MountType.Bind, Source = $"{pins}/{index}", Target = mount.Target, ReadOnly = mount.ReadOnly,
+            Type = MountType.Bind, Source = $"{staging}/{index}", Target = mount.Target, ReadOnly = mount.ReadOnly,
         });
         var maskedMounts = subpaths.Select((mount, index) => mount with
         {

@@ -13,25 +13,19 @@ internal static class TaskHostsFile
     /// <summary>False if only the engine knows an entry: an address on its own networks, or host-gateway.</summary>
     public static bool IsNeeded(RuntimeTask task) =>
         task.ResolverFile.Length > 0 && !ContainerMapper.SharesNetwork(task)
-        && task.Networks.All(network => network is { HidesIpv6: true, EngineDriver.Length: 0 })
+        && task.Networks.All(network => network is { HidesIpv6: true, IsOverlay: true })
         && task.AttachmentValues("addr6").Any()
         && !task.Container.Hosts.Any(line => line.StartsWith("host-gateway", StringComparison.Ordinal))
         && !task.Container.Mounts.Any(mount => mount.Target == Target);
 
     public static string PathOf(RuntimeTask task) => RuntimeTask.HostsFileBeside(task.ResolverFile);
 
-    public static void Write(RuntimeTask task, Engine.CreateContainerParameters body, string containerId)
-    {
-        try
+    public static void Write(RuntimeTask task, Engine.CreateContainerParameters body, string containerId) =>
+        RuntimeException.RejectOnIoError(prefix: "", () =>
         {
             File.WriteAllText(PathOf(task), TextOf(task, body, containerId));
             File.SetUnixFileMode(PathOf(task), File.GetUnixFileMode(task.ResolverFile));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new RuntimeException(RuntimeFailure.Rejected, e.Message, e);
-        }
-    }
+        });
 
     private static string TextOf(RuntimeTask task, Engine.CreateContainerParameters body, string containerId)
     {

@@ -8,9 +8,6 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <param name="Engine">the engine's socket</param>
 public sealed record TaskSockets(string ApiSocket, string Engine)
 {
-    /// <summary>The kernel's limit for the path of a socket.</summary>
-    private const int MaxPathBytes = 107;
-
     /// <summary>Private to the daemon's user. The sockets in it get the engine socket's group and mode, so the host's
     /// docker group could otherwise use them.</summary>
     public string Folder => ApiSocket + ".d";
@@ -20,7 +17,7 @@ public sealed record TaskSockets(string ApiSocket, string Engine)
     public string ReadOnly => Path.Combine(Folder, "ro");
 
     /// <summary>False if the API socket's path is too long to derive these paths from it.</summary>
-    public bool AreAvailable => Encoding.UTF8.GetByteCount(Full) <= MaxPathBytes;
+    public bool AreAvailable => Encoding.UTF8.GetByteCount(Full) <= DockerEndpoint.MaxPathBytes;
 
     public bool IsEngine(string path) => Normalize(path) == Normalize(Engine) || Normalize(path) == "/run/docker.sock";
 
@@ -33,12 +30,12 @@ public sealed record TaskSockets(string ApiSocket, string Engine)
     {
         var binds = container.Mounts.Where(mount => mount.Type == MountType.Bind).ToArray();
         if (mode == DockerSocketMode.ReadOnly && binds.FirstOrDefault(mount => Exposes(mount.Source)) is { } exposing)
-            throw new RuntimeException(RuntimeFailure.Rejected, $"the Docker socket is to be read-only, but the mount "
+            throw RuntimeException.Rejected($"the Docker socket is to be read-only, but the mount "
                 + $"of {exposing.Source} gives full access: mount only /var/run/docker.sock");
         if (mode == DockerSocketMode.Engine || !binds.Any(mount => IsEngine(mount.Source)))
             return container;
         if (!AreAvailable)
-            throw new RuntimeException(RuntimeFailure.Rejected,
+            throw RuntimeException.Rejected(
                 $"the socket for tasks needs a shorter path than {Full}: start the daemon with a shorter --socket");
         CopyPermissions();
         var source = mode == DockerSocketMode.ReadOnly ? ReadOnly : Full;
@@ -53,7 +50,7 @@ public sealed record TaskSockets(string ApiSocket, string Engine)
     {
         const uint ModeAndOwner = 0x1a;
         if (LibC.statx(LibC.AT_FDCWD, Engine, 0, ModeAndOwner, out var status) != 0)
-            throw new RuntimeException(RuntimeFailure.Unavailable, $"{Engine}: {new Win32Exception().Message}");
+            throw RuntimeException.Unavailable($"{Engine}: {new Win32Exception().Message}");
         foreach (var path in new[] { Full, ReadOnly }.Where(File.Exists))
             // chown fails if the daemon is not root. The socket then keeps its group and its restrictive mode.
             if (LibC.chown(path, uint.MaxValue, status.Group) == 0)

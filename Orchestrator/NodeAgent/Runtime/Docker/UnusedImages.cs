@@ -35,9 +35,7 @@ internal static class UnusedImages
             // Skip the placeholder "<none>", and the digests that the containerd image store lists as tags.
             string[] tags =
                 [.. (image.RepoTags ?? []).Where(tag => !tag.StartsWith('<') && !ImageName.IsImmutable(tag))];
-            var isNeededByName = tags.Concat(image.RepoDigests ?? []).Any(neededNames.Contains)
-                || (ImageName.IsImmutable(name) && neededNames.Contains(name))
-                || group.Any(record => record.CopyOf is { } original && neededNames.Contains(original));
+            var isNeededByName = NamesOf(image, tags, group).Any(neededNames.Contains);
             var isNeededById = neededIds.Any(
                 prefix => WithoutAlgorithm(id).StartsWith(prefix, StringComparison.Ordinal));
             if (isNeededByName || isNeededById)
@@ -47,18 +45,30 @@ internal static class UnusedImages
         }
     }
 
+    /// <summary>The names by which a task may refer to the image. A recorded name counts only if it is a digest,
+    /// because a tag may have moved since. A copy from a peer also stands for the image whose pull failed.</summary>
+    private static string[] NamesOf(ImagesListResponse image, string[] tags, IEnumerable<ImageRecord> records) =>
+    [
+        .. tags, .. image.RepoDigests ?? [], .. records.Select(record => record.Name).Where(ImageName.IsImmutable),
+        .. records.Select(record => record.CopyOf).OfType<string>(),
+    ];
+
+    /// <param name="tags">the image's present tags in the engine</param>
+    /// <returns>none if the image must stay</returns>
     private static ImmutableArray<string> NamesToRemove(
         ImageRecord[] records, string[] tags, IReadOnlyList<ImageRecord> tracked)
     {
         var (name, id) = (records[0].Name, records[0].Id);
-        if (records[0].Pushed.Length > 0) // of a pushed image, remove only the tags that swarmnet set
+        // Of a pushed image, remove only what swarmnet set: the user's tag (app:1) and the name (app:swarmnet-…).
+        if (records[0].IsPushed)
             return [.. records.Where(item => item.OwnsTag).Select(item => item.Tag).Append(name).Intersect(tags)];
         var ownTags = tracked.Where(record => record.Id == id).SelectMany(record => new[] { record.Name, record.Tag });
         if (tags.Except(ownTags).Any())
             return []; // the host has tagged the pulled image for its own use
         if (ImageName.IsImmutable(name) || tags.Contains(name))
-            return [name];
-        return tags.Length == 0 ? [id] : []; // a later pull has moved the tag
+            return [name]; // the pulled name still refers to this image
+        // A later pull has moved the tag. Any remaining tag has a record of its own, and is handled with that.
+        return tags.Length == 0 ? [id] : [];
     }
 
     private static string WithoutAlgorithm(string id) =>

@@ -36,7 +36,7 @@ internal sealed class VolumeSetup(EngineClient client)
                 located.Add(new HostVolume(mount, volume.Mountpoint, NeedsMode(mount, volume),
                     NeedsGroup(task, mount) || MustReapplyGroup(task, mount, volume.Mountpoint)));
             else if (needsChange)
-                throw new RuntimeException(RuntimeFailure.Rejected,
+                throw RuntimeException.Rejected(
                     $"cannot set the group or mode of volume {EngineNames.DisplayName(mount.Source)}: "
                     + $"swarmnet cannot reach {volume.Mountpoint}: run it as root on the engine's host");
         }
@@ -80,18 +80,8 @@ internal sealed class VolumeSetup(EngineClient client)
         return isNew;
     }
 
-    private static void RejectOnIoError(Mount mount, Action action)
-    {
-        try
-        {
-            action();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new RuntimeException(RuntimeFailure.Rejected,
-                $"cannot set the mode of volume {EngineNames.DisplayName(mount.Source)}: {e.Message}", e);
-        }
-    }
+    private static void RejectOnIoError(Mount mount, Action action) => RuntimeException.RejectOnIoError(
+        $"cannot set the mode of volume {EngineNames.DisplayName(mount.Source)}: ", action);
 
     private async Task<Engine.VolumeResponse> FindOrCreateAsync(Mount mount, CancellationToken ct)
     {

@@ -9,10 +9,13 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// planted. Like the kubelet, this class therefore opens each subpath and bind-mounts the open handle on the host. The
 /// engine then mounts this staging mount into the container.
 /// </summary>
+/// <remarks>With a newer engine there are no staging mounts, and each <c>staging</c> path here is empty.</remarks>
 /// <param name="root">has a state file per container ID, and a tmpfs with the staging mounts per container name.
 /// Those mounts expose the data of volumes, so nothing here may ever be deleted recursively</param>
 internal sealed class VolumeSubpaths(string root)
 {
+    private const string CannotPrepare = "cannot prepare the subpaths of the volumes: ";
+    private const string StagingField = "pins";
     private const UnixFileMode TraverseOnly = (UnixFileMode)0b111_001_001;
 
     /// <summary>Outside the daemon's runtime directory, which systemd and the package delete recursively.</summary>
@@ -32,17 +35,17 @@ internal sealed class VolumeSubpaths(string root)
         var mounts = task.Container.Mounts.Where(SubpathMounts.IsSubpath).ToArray();
         var accessible = volumes.Where(volume => SubpathMounts.IsSubpath(volume.Mount)).ToArray();
         if (isEmulated && mounts.Except(accessible.Select(volume => volume.Mount)).FirstOrDefault() is { } unsupported)
-            throw new RuntimeException(RuntimeFailure.Rejected,
+            throw RuntimeException.Rejected(
                 $"mount at {unsupported.Target}: before Docker Engine 26, "
                 + "volume-subpath requires a local volume without driver options, and swarmnet running as root");
         if (accessible.Length == 0 || (!isEmulated && LibC.geteuid() != 0))
             return await create(); // no subpaths, or the daemon cannot access them and leaves them to the engine
-        var staging = isEmulated ? StagingDirectoryOf(task.Name) : ""; // an empty path means no staging mounts
+        var staging = isEmulated ? StagingDirectoryOf(task.Name) : "";
         try
         {
-            RejectOnIoError(() => CreatePlaceholders(staging, accessible.Length));
+            RuntimeException.RejectOnIoError(CannotPrepare, () => CreatePlaceholders(staging, accessible.Length));
             var id = await create();
-            RejectOnIoError(() => SaveState(id, staging, accessible));
+            RuntimeException.RejectOnIoError(CannotPrepare, () => SaveState(id, staging, accessible));
             return id;
         }
         catch
@@ -58,7 +61,7 @@ internal sealed class VolumeSubpaths(string root)
     {
         if (LoadState(containerId) is not { } record)
             return;
-        var staging = record.Text("pins"); // the staging directory; empty if the engine mounts the subpaths itself
+        var staging = record.Text(StagingField);
         foreach (var (index, (volume, subpath)) in record.All("volume").Zip(record.All("subpath")).Index())
             try
             {
@@ -70,8 +73,7 @@ internal sealed class VolumeSubpaths(string root)
             {
                 // A newer engine follows links within the volume, and reports its own errors.
                 if (staging.Length > 0)
-                    throw new RuntimeException(
-                        RuntimeFailure.Rejected, $"cannot mount volume subpath {subpath}: {e.Message}", e);
+                    throw RuntimeException.Rejected($"cannot mount volume subpath {subpath}: {e.Message}", e);
             }
     }
 
@@ -80,14 +82,15 @@ internal sealed class VolumeSubpaths(string root)
     {
         if (LoadState(containerId) is not { } record)
             return;
-        RemoveStaging(record.Text("pins"));
+        RemoveStaging(record.Text(StagingField));
         File.Delete(Path.Combine(root, containerId));
     }
 
-    private FieldFile? LoadState(string containerId) =>
-        containerId.All(char.IsAsciiHexDigit) && Path.Combine(root, containerId) is var path && File.Exists(path)
-            ? FieldFile.Load(path)
-            : null;
+    private FieldFile? LoadState(string containerId)
+    {
+        var path = Path.Combine(root, containerId);
+        return containerId.All(char.IsAsciiHexDigit) && File.Exists(path) ? FieldFile.Load(path) : null;
+    }
 
     /// <summary>Creates the bind mount sources, which must exist. They are on a tmpfs, so that an engine that cannot
     /// see the daemon's mounts rejects the container instead of giving it an empty directory.</summary>
@@ -104,12 +107,14 @@ internal sealed class VolumeSubpaths(string root)
             Directory.CreateDirectory($"{staging}/{index}");
     }
 
+    /// <summary>Also deletes the placeholders, which only the container's creation needs. A start without
+    /// <see cref="Prepare"/> then fails, instead of mounting an empty directory.</summary>
     private void SaveState(string containerId, string staging, HostVolume[] volumes)
     {
         for (var index = 0; staging.Length > 0 && index < volumes.Length; index++)
-            Directory.Delete($"{staging}/{index}"); // Prepare replaces this placeholder with the mount
+            Directory.Delete($"{staging}/{index}");
         var record = new FieldFile();
-        record.Add("pins", staging);
+        record.Add(StagingField, staging);
         record.AddAll("volume", volumes.Select(volume => volume.Directory));
         record.AddAll("subpath", volumes.Select(volume => volume.Mount.Volume!.Subpath));
         record.Save(Path.Combine(root, containerId));
@@ -117,14 +122,7 @@ internal sealed class VolumeSubpaths(string root)
 
     private static void MountHandle(VolumeEntry entry, string mountPoint)
     {
-        TaskFolder.Unmount(mountPoint);
-        if (Directory.Exists(mountPoint))
-            Directory.Delete(mountPoint);
-        File.Delete(mountPoint);
-        if (entry.IsDirectory)
-            Directory.CreateDirectory(mountPoint);
-        else
-            File.Open(mountPoint, FileMode.CreateNew).Dispose();
+        entry.RecreateMountPoint(mountPoint);
         if (LibC.mount(entry.HandlePath, mountPoint, null, LibC.MS_BIND, null) == 0)
             return;
         var failure = new IOException(Errno.Message);
@@ -137,26 +135,7 @@ internal sealed class VolumeSubpaths(string root)
         if (staging.Length == 0)
             return;
         TaskFolder.Unmount(staging);
-        try
-        {
-            Directory.Delete(staging);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // It is gone already, or stays as an empty directory until the host restarts.
-        }
-    }
-
-    private static void RejectOnIoError(Action work)
-    {
-        try
-        {
-            work();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new RuntimeException(
-                RuntimeFailure.Rejected, $"cannot prepare the subpaths of the volumes: {e.Message}", e);
-        }
+        // On failure it is gone already, or stays as an empty directory until the host restarts.
+        FileErrors.Try(() => Directory.Delete(staging));
     }
 }

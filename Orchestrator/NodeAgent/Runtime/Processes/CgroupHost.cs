@@ -3,18 +3,14 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>The writable cgroup hierarchies of this host: v1, v2 or none.</summary>
-internal sealed class CgroupHost
+internal sealed class CgroupHost(ImmutableArray<string> bases)
 {
     private const string Parent = "swarmnet";
     private const int Writable = 2; // W_OK
     private static readonly string[] RequiredControllers = ["memory", "cpu", "cpuacct", "pids"];
 
-    private readonly ImmutableArray<string> _bases;
-
-    private CgroupHost(ImmutableArray<string> bases) => _bases = bases;
-
     /// <summary>The cgroups of one task, each as <c>controller:directory</c>; the controller is empty in v2.</summary>
-    internal ImmutableArray<string> GroupsOf(TaskId task) => [.. _bases.Select(root => $"{root}/{task.Value}")];
+    internal ImmutableArray<string> GroupsOf(TaskId task) => [.. bases.Select(root => $"{root}/{task.Value}")];
 
     internal IEnumerable<string> Unenforced(ResourceLimits limits)
     {
@@ -36,7 +32,7 @@ internal sealed class CgroupHost
         return new CgroupHost(openScope(mount) is { } scope && TryDelegate(scope) ? [":" + scope] : V2Bases(mount));
     }
 
-    private bool Has(string controller) => _bases.Any(root =>
+    private bool Has(string controller) => bases.Any(root =>
         root.StartsWith(controller + ":", StringComparison.Ordinal)
         || (root[0] == ':' && Controllers($"{root[1..]}/cgroup.controllers").Contains(controller)));
 
@@ -69,17 +65,7 @@ internal sealed class CgroupHost
     private static string[] Controllers(string file) =>
         ProcFiles.TryRead(file).Split((char[])[' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
 
-    private static bool TryCreate(string directory)
-    {
-        try
-        {
-            // The directory may exist already, left by a daemon that ran as root.
-            Directory.CreateDirectory(directory);
-            return LibC.access(directory, Writable) == 0;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return false;
-        }
-    }
+    /// <summary>Also checks the permission, because a daemon that ran as root may have left the directory.</summary>
+    private static bool TryCreate(string directory) =>
+        FileErrors.Try(() => Directory.CreateDirectory(directory)) && LibC.access(directory, Writable) == 0;
 }

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
-using System.Threading.Channels;
+using Orchestrator.NodeAgent.Runtime.Docker;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 internal sealed class ChangeFeed(string root, TimeProvider time)
 {
     private const int MaxPending = 1024;
-    private readonly ConcurrentDictionary<Subscription, byte> _subscriptions = [];
+    private readonly ConcurrentDictionary<ChangeHints, byte> _subscriptions = [];
 
     /// <summary>Reports a change that writes no marker file, such as a health change.</summary>
     internal void Notify(string taskId)
@@ -25,12 +25,13 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
         Directory.CreateDirectory(markers);
         using var watcher =
             new FileSystemWatcher(markers) { NotifyFilter = NotifyFilters.FileName | NotifyFilters.LastWrite };
-        var subscription = new Subscription();
+        var subscription = new ChangeHints(MaxPending);
         watcher.Created += (_, e) => subscription.Add(e.Name);
         watcher.Changed += (_, e) => subscription.Add(e.Name);
         watcher.Deleted += (_, e) => subscription.Add(e.Name);
-        watcher.Error += (_, _) => subscription.Add(null);
-        using var timer = time.CreateTimer(_ => subscription.Tick(), null, period, period);
+        watcher.Error += (_, _) => subscription.AddAll();
+        var isSweepDue = false;
+        using var timer = time.CreateTimer(_ => RequestSweep(), null, period, period);
         _subscriptions.TryAdd(subscription, 0);
         try
         {
@@ -38,12 +39,22 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
             // A full resync covers the changes before the subscription.
             yield return new RuntimeEvent(null);
             while (true)
-                foreach (var change in await subscription.TakeAsync(sweep, ct))
-                    yield return new RuntimeEvent(change);
+            {
+                var changes = await subscription.TakeAsync(ct);
+                var swept = Interlocked.Exchange(ref isSweepDue, false) ? sweep() : [];
+                foreach (var change in changes.Union(swept.Select(id => new RuntimeEvent(id))))
+                    yield return change;
+            }
         }
         finally
         {
             _subscriptions.TryRemove(subscription, out _);
+        }
+
+        void RequestSweep()
+        {
+            Volatile.Write(ref isSweepDue, true);
+            subscription.Wake();
         }
     }
 
@@ -57,55 +68,6 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
         catch (IOException)
         {
             watcher.EnableRaisingEvents = false;
-        }
-    }
-
-    /// <summary>One reader's coalesced changes. An overflow triggers a full resync.</summary>
-    private sealed class Subscription
-    {
-        private readonly Lock _lock = new();
-        private readonly HashSet<string> _changed = new(StringComparer.Ordinal);
-        private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(
-            new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
-
-        private bool _all;
-        private bool _sweep;
-
-        internal void Add(string? taskId)
-        {
-            lock (_lock)
-            {
-                if (taskId is null || _changed.Count >= MaxPending)
-                    _all = true;
-                else
-                    _changed.Add(taskId);
-            }
-            _wake.Writer.TryWrite(true);
-        }
-
-        internal void Tick()
-        {
-            lock (_lock)
-                _sweep = true;
-            _wake.Writer.TryWrite(true);
-        }
-
-        internal async Task<IReadOnlyCollection<string?>> TakeAsync(
-            Func<IEnumerable<string>> sweep, CancellationToken ct)
-        {
-            await _wake.Reader.ReadAsync(ct);
-            HashSet<string?> changed;
-            bool due;
-            lock (_lock)
-            {
-                changed = _all ? [null] : [.. _changed];
-                due = _sweep;
-                _changed.Clear();
-                _all = _sweep = false;
-            }
-            if (due)
-                changed.UnionWith(sweep());
-            return changed;
         }
     }
 }

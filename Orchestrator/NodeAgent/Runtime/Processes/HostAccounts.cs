@@ -24,7 +24,7 @@ internal sealed class HostAccounts(string directory = "/etc")
         // The fields of a passwd line are name:password:uid:gid:comment:home:shell.
         var passwd = Lines("passwd").FirstOrDefault(fields => fields.Length >= 6 && Matches(fields, parts[0]));
         var uid = Number(passwd is not null ? passwd[2] : parts[0])
-            ?? throw new RuntimeException(RuntimeFailure.Rejected, $"there is no user {parts[0]} on this host");
+            ?? throw RuntimeException.Rejected($"there is no user {parts[0]} on this host");
         var group = parts.Length == 2 ? GroupOf(parts[1]) : Number(passwd?[3] ?? "0") ?? 0;
         var memberships = passwd is null ? [] : Memberships(passwd[0]);
         return new HostAccount(uid, group)
@@ -41,7 +41,7 @@ internal sealed class HostAccounts(string directory = "/etc")
     {
         var entry = Lines("group").FirstOrDefault(fields => fields.Length >= 3 && Matches(fields, name));
         return (entry is not null ? Number(entry[2]) : Number(name))
-            ?? throw new RuntimeException(RuntimeFailure.Rejected, $"there is no group {name} on this host");
+            ?? throw RuntimeException.Rejected($"there is no group {name} on this host");
     }
 
     private IEnumerable<uint> Memberships(string user)

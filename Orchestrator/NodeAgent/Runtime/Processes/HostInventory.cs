@@ -1,5 +1,5 @@
-using System.Globalization;
 using System.Runtime.InteropServices;
+using Orchestrator.NodeAgent.Runtime.Usage;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
@@ -13,9 +13,7 @@ internal static class HostInventory
         Resources = new NodeResources
         {
             NanoCpus = Environment.ProcessorCount * NanosecondsPerCore,
-            MemoryBytes = MemoryBytes(ProcFiles.TryRead("/proc/meminfo")) is var bytes and > 0
-                ? bytes
-                : throw new RuntimeException(RuntimeFailure.Unavailable, "/proc/meminfo cannot be read"),
+            MemoryBytes = MemoryBytes(),
         },
         EngineVersion = "process",
         EngineLabels = StringMap.Empty
@@ -25,12 +23,10 @@ internal static class HostInventory
         Runtime = "process",
     };
 
-    internal static long MemoryBytes(string meminfo)
+    private static long MemoryBytes()
     {
-        foreach (var line in meminfo.Split('\n'))
-            if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["MemTotal:", var kibibytes, ..])
-                return long.Parse(kibibytes, CultureInfo.InvariantCulture) << 10;
-        return 0;
+        var kibibytes = KernelFiles.Field(ProcFiles.TryRead("/proc/meminfo"), "MemTotal:") ?? 0;
+        return kibibytes > 0 ? kibibytes << 10 : throw RuntimeException.Unavailable("/proc/meminfo cannot be read");
     }
 
     /// <summary>As <c>uname -m</c> names it.</summary>

@@ -21,8 +21,7 @@ internal static class HostPorts
                 .Select(other => other.Published).ToHashSet();
             var chosen = port with { Published = port.Published == 0 ? Pick(port, others) : port.Published };
             if (others.Contains(chosen.Published) || !PortUse.IsFree(chosen))
-                throw new RuntimeException(
-                    RuntimeFailure.Rejected,
+                throw RuntimeException.Rejected(
                     $"port {chosen.Published}/{PortNames.Name(port.Protocol)} is already in use on this host");
             ports.Add(chosen);
         }
@@ -54,7 +53,6 @@ internal static class HostPorts
                 return (uint)bound.Port;
         }
 
-        throw new RuntimeException(RuntimeFailure.Rejected,
-            $"there is no free {PortNames.Name(port.Protocol)} port on this host");
+        throw RuntimeException.Rejected($"there is no free {PortNames.Name(port.Protocol)} port on this host");
     }
 }

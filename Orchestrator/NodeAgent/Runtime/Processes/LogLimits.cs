@@ -25,7 +25,7 @@ internal readonly record struct LogLimits(long Bytes, long Files)
                 "max-size" => limits with { Bytes = Size(value) },
                 "max-file" => limits with { Files = FileCount(value) },
                 _ when Cosmetic.Contains(name) => limits,
-                _ => throw new RuntimeException(RuntimeFailure.Rejected, $"unknown log option {name}"),
+                _ => throw RuntimeException.Rejected($"unknown log option {name}"),
             };
         return limits;
     }

@@ -21,7 +21,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector insp
     internal ImmutableArray<MountPlan> Plan(RuntimeTask task)
     {
         var mounts = task.Container.Mounts.Concat((task.Uploaded?.Files ?? []).Select(UploadAsMount));
-        ImmutableArray<MountPlan> own = [.. mounts.Select((mount, i) => Plan(task, mount, i))];
+        ImmutableArray<MountPlan> own = [.. mounts.Select((mount, i) => PlanMount(task, mount, i))];
         if (!own.IsEmpty && LibC.geteuid() != 0)
             Unsupported.Reject("cannot give a task mounts: swarmnet does not run as root on this node");
         volumes.Require(task); // throws if a volume that should have the task's data is missing
@@ -69,16 +69,21 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector insp
     }
 
     /// <summary>The owner may change only if no user has data in the volume or is about to write some.</summary>
-    private bool CanChangeOwner(MountPlan plan, Func<string, bool> isInUse) =>
-        !Directory.EnumerateFileSystemEntries(plan.Source).Any()
-        && (FileCalls.Stat(plan.Source, followsLink: false)?.User == 0 || !(isInUse(plan.Volume) || IsReserved(plan)));
+    private bool CanChangeOwner(MountPlan plan, Func<string, bool> isInUse)
+    {
+        if (Directory.EnumerateFileSystemEntries(plan.Source).Any())
+            return false;
+        if (FileCalls.Stat(plan.Source, followsLink: false)?.User == 0)
+            return true; // a task that runs as root can still write to it afterwards
+        return !isInUse(plan.Volume) && !IsReserved(plan);
+    }
 
     /// <summary>Whether a created container will write to the volume, as in a pod that has not started yet.</summary>
     private bool IsReserved(MountPlan plan) => inspector.All().Any(other =>
         other.Sandbox.Mounts.Any(mount => mount.Source == plan.Source && !mount.ReadOnly)
         && inspector.Observe(other).State == ContainerState.Created);
 
-    private MountPlan Plan(RuntimeTask task, Mount mount, int index)
+    private MountPlan PlanMount(RuntimeTask task, Mount mount, int index)
     {
         if (ProblemOf(mount) is { } problem)
             throw new RuntimeException(RuntimeFailure.Rejected, $"mount at {mount.Target}: {problem}")
@@ -92,7 +97,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector insp
         if (mount.Type == MountType.Bind)
             return plan;
         if (mount.Source.Length == 0) // an anonymous volume, which is kept in the task's directory
-            return plan with { Source = Path.Combine(inspector.At(task.TaskId.Value).Path, $"volume.{index}") };
+            return plan with { Source = $"{inspector.DirectoryOf(task.TaskId.Value).Path}/volume.{index}" };
         return plan with
         {
             Source = volumes.DataOf(mount.Source),
@@ -111,10 +116,9 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector insp
     private static string? ProblemOf(Mount mount) => mount switch
     {
         { Type: MountType.Tmpfs } => NeedsDocker("tmpfs mounts"),
-        { Volume.Driver: { Name: not ("" or "local") } or { Options.IsEmpty: false } } and { Type: MountType.Volume } =>
+        { Type: MountType.Volume, Volume.Driver: { } driver } when !IsPlainLocal(driver) =>
             NeedsDocker("volume drivers or driver options"),
-        { Bind: { Propagation: not ("" or "rprivate" or "rslave") } or { NonRecursive: true } }
-            or { Bind: { ReadOnlyForceRecursive: true } or { CreateMountpoint: true } } => NeedsDocker("bind options"),
+        { Bind: { } bind } when HasUnsupportedOptions(bind) => NeedsDocker("bind options"),
         _ when LacksSource(mount) => $"there is no directory {mount.Source} on this host",
         _ when !mount.Target.StartsWith('/') || $"{mount.Target}{mount.Volume?.Subpath}".Contains('\0') =>
             "the target must be an absolute path",
@@ -125,6 +129,12 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector insp
         _ => null,
     };
 
+    private static bool IsPlainLocal(DriverConfig driver) => driver.Name is "" or "local" && driver.Options.IsEmpty;
+
+    private static bool HasUnsupportedOptions(BindOptions bind) =>
+        bind.Propagation is not ("" or "rprivate" or "rslave")
+        || bind.NonRecursive || bind.ReadOnlyForceRecursive || bind.CreateMountpoint;
+
     private static bool IsSystemPath(string path) =>
         SystemDirectories.Contains(path) || MountSources.IsWithin(path, "/proc") || MountSources.IsWithin(path, "/sys");
 
@@ -132,7 +142,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector insp
         mount.Type == MountType.Bind && !(mount.Source.StartsWith('/') && Directory.Exists(mount.Source));
 
     private IEnumerable<MountPlan> MountsOf(SharedSource source) =>
-        inspector.Plan(source.TaskId.Value)?.Sandbox.Mounts
+        inspector.FindPlan(source.TaskId.Value)?.Sandbox.Mounts
             .Select(mount => mount with { ReadOnly = mount.ReadOnly || source.Dependency.ReadOnly })
         ?? throw RuntimeException.WaitingFor(source.Dependency);
 

@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// Runs each container of a pod as a process task with an id of its own. As in Kubernetes, a pause process owns the
 /// pod's network. Nothing else has to be joined, because all process tasks have the host's IPC and PID namespaces.
 /// </summary>
-internal sealed class PodProcesses(ProcessInspector states)
+internal sealed class PodProcesses(ProcessInspector inspector)
 {
     private const int HashBytes = 8;
 
@@ -42,12 +42,12 @@ internal sealed class PodProcesses(ProcessInspector states)
 
     /// <returns>the host ports of the pause process, which the others listen on; null for any other task</returns>
     internal ImmutableArray<PortConfig>? PortsOf(RuntimeTask task) =>
-        task.Pod is { IsPause: false } role ? states.Plan(role.PauseId)?.Ports : null;
+        task.Pod is { IsPause: false } role ? inspector.FindPlan(role.PauseId)?.Ports : null;
 
     /// <summary>Makes a process that has ended startable again. Its log continues.</summary>
     internal void Reset(string containerId)
     {
-        var directory = states.At(containerId);
+        var directory = inspector.DirectoryOf(containerId);
         try
         {
             // In this order, so that an interrupted reset does not look like a lost exit code.
@@ -56,7 +56,7 @@ internal sealed class PodProcesses(ProcessInspector states)
         }
         catch (IOException e)
         {
-            throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot restart {containerId}: {e.Message}", e);
+            throw RuntimeException.Unavailable($"cannot restart {containerId}: {e.Message}", e);
         }
     }
 

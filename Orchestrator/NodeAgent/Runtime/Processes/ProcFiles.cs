@@ -43,17 +43,7 @@ internal static class ProcFiles
     }
 
     /// <returns>null if the link cannot be read</returns>
-    internal static string? LinkTarget(string path)
-    {
-        try
-        {
-            return new FileInfo(path).LinkTarget;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
-    }
+    internal static string? LinkTarget(string path) => FileErrors.OrElse(() => new FileInfo(path).LinkTarget, null);
 
     internal static IEnumerable<ProcEntry> All()
     {
@@ -72,15 +62,5 @@ internal static class ProcFiles
     }
 
     /// <returns>empty when it cannot be read: the process has ended</returns>
-    internal static string TryRead(string path)
-    {
-        try
-        {
-            return File.ReadAllText(path);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return "";
-        }
-    }
+    internal static string TryRead(string path) => FileErrors.OrElse(() => File.ReadAllText(path), "");
 }

@@ -39,11 +39,19 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
             return e.ExitCode;
         }
 
-        var process = new CommandProcess(ProcFiles.Read(pid) ?? new ProcEntry(pid, 0, pid, 'R'));
+        return await RelayAsync(pid, streams, request.Stdin, ct);
+    }
+
+    /// <summary>Relays input, output, signals and resizes until the command exits. Stops the command if the client
+    /// disconnects or the task ends.</summary>
+    private async Task<int> RelayAsync(int pid, CommandStreams streams, bool hasInput, CancellationToken ct)
+    {
+        // If /proc has no entry, the stand-in still identifies the command's session, whose ID is the PID.
+        var process = new CommandProcess(ProcFiles.Read(pid) ?? new ProcEntry(pid, Parent: 0, Session: pid, 'R'));
         var exit = DedicatedThread.RunAsync(() => ShimProcess.AwaitExit(pid));
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var token = lifetime.Token;
-        _ = DedicatedThread.RunAsync(() => CopyInputToCommand(streams, request.Stdin, token));
+        _ = DedicatedThread.RunAsync(() => CopyInputToCommand(streams, hasInput, token));
         var watchers = Task.WhenAll(
             ApplySignalsAndResizesAsync(streams, process, token), StopWithTaskAsync(process, token));
         try
@@ -65,8 +73,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
 
     private static HostAccount FindAccount(string user) => LibC.geteuid() == 0
         ? new HostAccounts().Find(user, [])
-        : throw new RuntimeException(
-            RuntimeFailure.Rejected, $"cannot switch to user {user}: swarmnet does not run as root on this node");
+        : throw RuntimeException.Rejected($"cannot switch to user {user}: swarmnet does not run as root on this node");
 
     private int Start(ExecStreamRequest request, HostAccount? account, CommandStreams streams)
     {
@@ -121,6 +128,8 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         }
     }
 
+    /// <summary>Copies until all outputs have ended. Background processes may keep them open, so after the command's
+    /// exit and <see cref="OutputGrace"/>, it copies only what is already in the pipes.</summary>
     private void CopyOutputToClient(CommandStreams streams, Task exit, CancellationToken ct)
     {
         using var client = new ChannelStream(channel, _ => { }, ct);
@@ -134,19 +143,26 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
             exitedAt ??= exit.IsCompleted ? time.GetTimestamp() : null;
             var isGraceOver = exitedAt is { } at && time.GetElapsedTime(at) > OutputGrace;
             var ready = Posix.poll(outputs, (nuint)outputs.Length, isGraceOver ? 0 : PollMilliseconds);
-            if (isGraceOver && (ready == 0 || bytesAfterExit > MaxBytesAfterExit)) // the command's output is drained
+            if (isGraceOver && (ready == 0 || bytesAfterExit > MaxBytesAfterExit))
                 return;
             for (var i = 0; ready > 0 && i < outputs.Length; i++)
             {
-                if (outputs[i].Returned == 0)
-                    continue;
-                var count = (int)Posix.read(outputs[i].Fd, buffer, buffer.Length);
-                if (count > 0)
-                    client.Send(new(i == 0 ? TaskFrameKind.Data : TaskFrameKind.Stderr, buffer.AsMemory(0, count)));
-                else if (count == 0 || Errno.Last != Errno.EINTR)
-                    outputs[i].Fd = -1; // a terminal reports its end as an error
-                bytesAfterExit += exitedAt is null ? 0 : count;
+                var count = CopyIfReady(ref outputs[i], i == 0 ? TaskFrameKind.Data : TaskFrameKind.Stderr);
+                if (exitedAt is not null)
+                    bytesAfterExit += count;
             }
+        }
+
+        int CopyIfReady(ref PollFd output, TaskFrameKind kind)
+        {
+            if (output.Returned == 0)
+                return 0;
+            var count = (int)Posix.read(output.Fd, buffer, buffer.Length);
+            if (count > 0)
+                client.Send(new(kind, buffer.AsMemory(0, count)));
+            else if (count == 0 || Errno.Last != Errno.EINTR)
+                output.Fd = -1; // it has ended; a terminal reports its end as an error
+            return count;
         }
     }
 

@@ -7,7 +7,7 @@ internal sealed class ProcessInspector(ProcessRuntimeOptions options)
 {
     private readonly long _daemonStart = ProcFiles.Read(Environment.ProcessId)?.StartTicks ?? 0;
 
-    internal TaskDirectory At(string containerId)
+    internal TaskDirectory DirectoryOf(string containerId)
     {
         // IDs become paths, so only ID characters are allowed.
         if (containerId.Length is 0 or > 128 || !containerId.All(char.IsAsciiLetterOrDigit))
@@ -16,10 +16,12 @@ internal sealed class ProcessInspector(ProcessRuntimeOptions options)
     }
 
     /// <returns>null when there is no such task, or it is another cluster's</returns>
-    internal ProcessPlan? Plan(string containerId) =>
-        ProcessPlan.Load(At(containerId).SpecFile) is { } plan && plan.ClusterId == options.ClusterId ? plan : null;
+    internal ProcessPlan? FindPlan(string containerId) =>
+        ProcessPlan.Load(DirectoryOf(containerId).SpecFile) is { } plan && plan.ClusterId == options.ClusterId
+            ? plan
+            : null;
 
-    internal ProcessPlan Require(string containerId) => Plan(containerId)
+    internal ProcessPlan RequirePlan(string containerId) => FindPlan(containerId)
         ?? throw new RuntimeException(RuntimeFailure.NotFound, $"there is no task {containerId} on this node");
 
     internal IEnumerable<ProcessPlan> All(string prefix = "")
@@ -27,13 +29,18 @@ internal sealed class ProcessInspector(ProcessRuntimeOptions options)
         if (!Directory.Exists(options.Root))
             yield break;
         foreach (var path in Directory.EnumerateDirectories(options.Root, $"{prefix}*"))
-            if (Path.GetFileName(path) is var name && name.All(char.IsAsciiLetterOrDigit) && Plan(name) is { } plan)
+        {
+            var name = Path.GetFileName(path);
+            if (name.All(char.IsAsciiLetterOrDigit) && FindPlan(name) is { } plan)
                 yield return plan;
+        }
     }
+
+    internal RunRecord? FindRun(string containerId) => RunRecord.Load(DirectoryOf(containerId).RunFile);
 
     internal ContainerObservation Observe(ProcessPlan plan)
     {
-        var directory = At(plan.TaskId.Value);
+        var directory = DirectoryOf(plan.TaskId.Value);
         var observed = new ContainerObservation(plan.TaskId.Value, plan.Owner, ContainerState.Created)
         {
             NameInPod = plan.NameInPod, Ports = plan.Ports,

@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// <param name="hasEnded">checked before the final read, so that no output written before the exit is missed</param>
 internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEnded, TimeProvider time)
 {
-    /// <summary>A follower polls, at one system call each time: inotify allows only 128 instances per user.</summary>
+    /// <summary>With <c>--follow</c>. Polling is cheap, and inotify allows only 128 instances per user.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private static readonly byte[] GapText = [.. "lines are missing: the log was rotated before they were read\n"u8];
@@ -16,7 +16,7 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
     {
         var task = new TaskId(directory.TaskId);
         var skip = options.Tail < 0 ? 0 : await CountAsync(options, ct) - options.Tail;
-        var lines = new LineFilter(first => Matches(first, options) && --skip < 0);
+        var lines = new LineFilter(options, skip);
         await using var cursor = new LogCursor(directory);
         while (true)
         {
@@ -38,42 +38,49 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
     private async Task<long> CountAsync(LogOptions options, CancellationToken ct)
     {
         await using var cursor = new LogCursor(directory);
-        var count = 0L;
-        var lines = new LineFilter(first =>
-        {
-            count += Matches(first, options) ? 1 : 0;
-            return false;
-        });
+        var lines = new LineFilter(options, skip: long.MaxValue);
         while (await cursor.NextAsync(ct) is { } bytes)
             if (ProcessLogLine.Parse(default, bytes.Span) is { } part)
                 lines.Apply(part);
-        return count;
+        return lines.MatchCount;
+    }
+}
+
+/// <summary>Long lines are stored in parts. All parts share the first one's filter result and timestamp.</summary>
+/// <param name="skip">how many of the matching lines to drop, for <c>--tail</c></param>
+internal sealed class LineFilter(LogOptions options, long skip)
+{
+    private readonly LineStart?[] _open = new LineStart?[(int)LogStream.System + 1];
+
+    /// <summary>The lines so far that match the options, including the skipped ones.</summary>
+    internal long MatchCount { get; private set; }
+
+    /// <returns>null if the part's line is filtered out</returns>
+    internal LogLine? Apply(LogLine part)
+    {
+        ref var open = ref _open[(int)part.Stream];
+        var line = open ?? BeginLine(part);
+        open = part.Text.Span is [.., (byte)'\n'] ? null : line;
+        return line.IsKept ? part with { Timestamp = line.Timestamp } : null;
     }
 
-    private static bool Matches(LogLine line, LogOptions options) =>
+    private LineStart BeginLine(LogLine first)
+    {
+        if (!Matches(first))
+            return new LineStart(first.Timestamp, IsKept: false);
+        MatchCount++;
+        return new LineStart(first.Timestamp, IsKept: MatchCount > skip);
+    }
+
+    private bool Matches(LogLine line) =>
         !(line.Timestamp < options.Since) && line.Stream switch
         {
             LogStream.Stdout => options.Stdout,
             LogStream.Stderr => options.Stderr,
             LogStream.System => true,
         };
-}
 
-/// <summary>Long lines are stored in parts. All parts share the first one's filter result and timestamp.</summary>
-internal sealed class LineFilter(Func<LogLine, bool> matches)
-{
-    private readonly LineStart?[] _open = new LineStart?[(int)LogStream.System + 1];
-
-    /// <returns>null if the part's line is filtered out</returns>
-    internal LogLine? Apply(LogLine part)
-    {
-        ref var open = ref _open[(int)part.Stream];
-        var line = open ?? new LineStart(part.Timestamp, matches(part));
-        open = part.Text.Span is [.., (byte)'\n'] ? null : line;
-        return line.Matches ? part with { Timestamp = line.Timestamp } : null;
-    }
-
-    private readonly record struct LineStart(DateTimeOffset Timestamp, bool Matches);
+    private readonly record struct LineStart(DateTimeOffset Timestamp, bool IsKept);
 }
 
 /// <summary>Iterates over the lines of the numbered log files. Can be polled again after reaching the end.</summary>
@@ -84,8 +91,10 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
     private int _number;
     private int _begin;
     private int _end;
-    private bool _hasStarted;
     private bool _hasGap;
+
+    /// <summary>A file was opened, or none existed. Files that were deleted before that are not a gap.</summary>
+    private bool _hasStarted;
 
     /// <summary>Whether files were deleted unread since the first read, or since the previous call.</summary>
     internal bool TakeGap() => Interlocked.Exchange(ref _hasGap, false);

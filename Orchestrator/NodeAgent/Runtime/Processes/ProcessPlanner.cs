@@ -180,13 +180,12 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     private static string FormatLimit(long value) => value < 0 ? "unlimited" : value.ToString();
 
     private static string RequireTool(string name, string feature) =>
-        ProgramPath.Find(name, ProgramPath.Default, "/") ?? throw new RuntimeException(
-            RuntimeFailure.Rejected,
+        ProgramPath.Find(name, ProgramPath.Default, "/") ?? throw RuntimeException.Rejected(
             $"the process runtime needs {name} (package util-linux) on this host to give a task {feature}");
 
     private static int StopSignal(string name) =>
         SignalNames.Parse(name.Length == 0 ? "SIGTERM" : name)
-        ?? throw new RuntimeException(RuntimeFailure.Rejected, $"unknown signal {name}");
+        ?? throw RuntimeException.Rejected($"unknown signal {name}");
 
     private static ImmutableArray<string> HealthTest(HealthCheck? health, SandboxPlan sandbox)
     {

@@ -1,13 +1,14 @@
 using System.ComponentModel;
-using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.NodeAgent.Runtime.Docker;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
 /// The runtime for hosts without Docker: each task is a process group under a supervisor (<see cref="Shim"/>), started
-/// from a plan, like an OCI config. All state is in the task directories, so this object can be recreated at any time.
+/// from a <see cref="ProcessPlan"/>, which is like an OCI config and is stored in the file <c>spec</c>. All state is in
+/// the task directories, so this object can be recreated at any time.
 /// </summary>
 public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
 {
@@ -23,7 +24,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     private readonly HealthMonitor _health;
     private readonly ShimLauncher _launcher;
     private readonly Lazy<CgroupHost> _cgroups = new(() => CgroupHost.Detect());
-    private readonly TaskLocks _locks = new();
+    private readonly KeyedLock _locks = new();
     private readonly SemaphoreSlim _planning = new(1);
     private int _warned;
 
@@ -56,43 +57,37 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         await _mounts.ApplyGroupToExistingAsync(task, ct);
 
         // Serialized, so that two tasks cannot be assigned the same port.
-        await _planning.WaitAsync(ct);
+        using var planning = await _planning.AcquireAsync(ct);
         try
         {
-            if (_inspector.Plan(id) is null)
+            if (_inspector.FindPlan(id) is null)
                 CreateTask(task, original);
             return id;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new RuntimeException(RuntimeFailure.Unavailable,
-                $"cannot save the state of task {id}: {e.Message}", e);
-        }
-        finally
-        {
-            _planning.Release();
+            throw RuntimeException.Unavailable($"cannot save the state of task {id}: {e.Message}", e);
         }
     }
 
     public async Task StartAsync(string containerId, CancellationToken ct)
     {
         using var taskLock = await _locks.EnterAsync(containerId, ct);
-        var plan = _inspector.Require(containerId);
+        var plan = _inspector.RequirePlan(containerId);
         var observed = _inspector.Observe(plan);
         if (observed.State == ContainerState.Created)
         {
             _sandboxes.RequireOwner(plan.Sandbox);
             _volumes.Verify(plan.Sandbox.Mounts);
-            var shimError = await _launcher.LaunchAsync(_inspector.At(containerId), plan, ct);
+            var shimError = await _launcher.LaunchAsync(_inspector.DirectoryOf(containerId), plan, ct);
             observed = _inspector.Observe(plan);
             if (observed.State == ContainerState.Created)
-                throw new RuntimeException(RuntimeFailure.Unavailable,
-                    $"the supervisor of the task did not start: {shimError}");
+                throw RuntimeException.Unavailable($"the supervisor of the task did not start: {shimError}");
             LogStarted(containerId, observed.Pid);
         }
 
         if (observed is { State: ContainerState.Exited, StartedAt: null, Error.Length: > 0 })
-            throw new RuntimeException(RuntimeFailure.Rejected, observed.Error);
+            throw RuntimeException.Rejected(observed.Error);
         _health.Track(plan, observed);
     }
 
@@ -100,7 +95,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     {
         using (await _locks.EnterAsync(containerId, ct))
         {
-            var plan = _inspector.Require(containerId);
+            var plan = _inspector.RequirePlan(containerId);
             if (_inspector.Observe(plan).State == ContainerState.Exited)
             {
                 await _health.RemoveAsync(containerId);
@@ -116,20 +111,20 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     {
         // Wait for a start in progress, but do not hold the lock during the grace period.
         (await _locks.EnterAsync(containerId, ct)).Dispose();
-        if (_inspector.Plan(containerId) is { } plan)
+        if (_inspector.FindPlan(containerId) is { } plan)
             await _stopper.StopAsync(plan, grace, ct);
     }
 
     public async Task RemoveAsync(string containerId, CancellationToken ct)
     {
         using var taskLock = await _locks.EnterAsync(containerId, ct);
-        if (_inspector.Plan(containerId) is not { } plan)
+        if (_inspector.FindPlan(containerId) is not { } plan)
             return;
         await _health.RemoveAsync(containerId);
         await _stopper.StopAsync(plan with { StopSignal = LibC.SIGKILL }, TimeSpan.Zero, ct);
         TaskStopper.KillLeftovers(plan);
         await _stopper.WaitForShimAsync(plan, ct);
-        var directory = _inspector.At(containerId);
+        var directory = _inspector.DirectoryOf(containerId);
         try
         {
             // Delete the spec first, so that an interrupted removal leaves nothing that looks like a task.
@@ -139,14 +134,14 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         }
         catch (IOException e)
         {
-            throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot remove {directory.Path}: {e.Message}", e);
+            throw RuntimeException.Unavailable($"cannot remove {directory.Path}: {e.Message}", e);
         }
     }
 
     public async Task<ExecResult> ExecuteAsync(
         string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
     {
-        var plan = _inspector.Require(containerId);
+        var plan = _inspector.RequirePlan(containerId);
         var observed = _inspector.Observe(plan);
         if (observed.State != ContainerState.Running)
             throw new RuntimeException(RuntimeFailure.NotFound, $"task {containerId} is not running");
@@ -156,12 +151,12 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {
-            throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot run {command[0]}: {e.Message}", e);
+            throw RuntimeException.Unavailable($"cannot run {command[0]}: {e.Message}", e);
         }
     }
 
     public Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct) =>
-        Task.FromResult(_inspector.Plan(containerId) is { } plan ? Observe(plan) : null);
+        Task.FromResult(_inspector.FindPlan(containerId) is { } plan ? Observe(plan) : null);
 
     public Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct) =>
         Task.FromResult<IReadOnlyList<ContainerObservation>>([.. _inspector.All().Select(Observe)]);
@@ -171,26 +166,22 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         Task.FromResult<IReadOnlyList<ContainerObservation>>(
             [.. _inspector.All(task.Value).Where(plan => plan.Owner == task).Select(Observe)]);
 
-    public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
-    {
-        var sweep = new TaskSweep(_inspector, Observe);
-        await foreach (var change in _feed.WatchAsync(_options.SweepPeriod, sweep.FindChanged, ct))
-            yield return change;
-    }
+    public IAsyncEnumerable<RuntimeEvent> WatchAsync(CancellationToken ct) =>
+        _feed.WatchAsync(_options.SweepPeriod, new TaskSweep(_inspector, Observe).FindChanged, ct);
 
     public IAsyncEnumerable<LogLine> LogsAsync(ContainerObservation container, LogOptions options, CancellationToken ct)
     {
-        var directory = _inspector.At(container.ContainerId);
+        var directory = _inspector.DirectoryOf(container.ContainerId);
         return new ProcessLogReader(directory, HasEnded, _time).ReadAsync(options, ct);
 
-        bool HasEnded() => _inspector.Plan(container.ContainerId) is not { } plan
+        bool HasEnded() => _inspector.FindPlan(container.ContainerId) is not { } plan
             || _inspector.Observe(plan).State == ContainerState.Exited;
     }
 
     public Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct)
     {
-        var plan = _inspector.Require(containerId);
-        return Task.FromResult(TaskUsage.Read(plan, RunRecord.Load(_inspector.At(containerId).RunFile)));
+        var plan = _inspector.RequirePlan(containerId);
+        return Task.FromResult(TaskUsage.Read(plan, _inspector.FindRun(containerId)));
     }
 
     /// <summary>This runtime has no network objects, only per-task namespaces.</summary>
@@ -206,8 +197,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct) => Task.FromResult(
         GuardIo(() => volume.Matches(_volumes.Create(volume.EngineName, volume.Id))
             ? _volumes.DataOf(volume.EngineName)
-            : throw new RuntimeException(
-                RuntimeFailure.Rejected, $"another volume named {volume.EngineName} exists on this node")));
+            : throw RuntimeException.Rejected($"another volume named {volume.EngineName} exists on this node")));
 
     public Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct) =>
         Task.FromResult(GuardIo(() => UserOf(volume.EngineName)?.Owner.Value));
@@ -219,14 +209,14 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             if (volume.Matches(_volumes.Find(volume.EngineName)))
             {
                 if (IsInUse(volume.EngineName))
-                    throw new RuntimeException(RuntimeFailure.Pending, "a task that uses the volume is still stopping");
+                    throw RuntimeException.Pending("a task that uses the volume is still stopping");
                 _volumes.Detach(volume.EngineName);
             }
             await Task.Run(_volumes.DeleteDetached, ct).WaitAsync(ct);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new RuntimeException(RuntimeFailure.Rejected, $"cannot delete the volume's files: {e.Message}", e);
+            throw RuntimeException.Rejected($"cannot delete the volume's files: {e.Message}", e);
         }
     }
 
@@ -240,6 +230,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     }
 
     /// <summary>Saves the plan last, because a task exists once it has one.</summary>
+    /// <param name="original">the task before <see cref="PodProcesses.AsTask"/> gave it a container's own ID</param>
     private void CreateTask(RuntimeTask task, RuntimeTask original)
     {
         var unenforced = string.Join(", ", _cgroups.Value.Unenforced(task.Limits));
@@ -250,13 +241,14 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         var planner = new ProcessPlanner(_options, _cgroups.Value, new HostAccounts());
         var plan = PodProcesses.WithPodIdentity(planner.Plan(task, sandbox, ports), original);
         var account = planner.Account(task.Container);
+
+        // The plan is valid, so create its files, and give the task's user access to its secrets and configs.
         task.Files?.SetOwner(account?.User ?? LibC.geteuid(), account?.Group ?? 0);
         task.Files?.AllowExecution();
         task.Uploaded?.AllowExecution();
         task.Privileges.ServiceAccount?.SetOwner(account?.User ?? LibC.geteuid());
-        var directory = _inspector.At(task.TaskId.Value);
-        Directory.CreateDirectory(
-            directory.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        var directory = _inspector.DirectoryOf(task.TaskId.Value);
+        Directory.CreateDirectory(directory.Path, DurableFile.OwnerOnlyDirectory);
         Directory.CreateDirectory(TaskDirectory.MarkerDirectory(_options.Root));
         if (!sandbox.Hosts.IsEmpty)
             WriteHosts(directory, sandbox);
@@ -281,7 +273,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot access the volumes: {e.Message}", e);
+            throw RuntimeException.Unavailable($"cannot access the volumes: {e.Message}", e);
         }
     }
 

@@ -9,8 +9,7 @@ public sealed record ProcessRuntimeOptions(string DataDir, ClusterId ClusterId, 
 
     /// <summary>Arguments: the task, a process or thread ID in its network namespace, and its attachments.</summary>
     public Func<TaskId, int, ImmutableArray<string>, CancellationToken, Task> JoinNetworks { get; init; } =
-        (_, _, _, _) => throw new RuntimeException(RuntimeFailure.Rejected,
-            "this node cannot attach tasks to networks");
+        (_, _, _, _) => throw RuntimeException.Rejected("this node cannot attach tasks to networks");
 
     internal string Root => Path.Combine(DataDir, "processes");
 

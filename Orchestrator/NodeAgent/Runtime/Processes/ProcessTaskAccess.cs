@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Implements <c>exec</c> and <c>cp</c> for tasks that run as host processes. Each request starts a helper
 /// process, and connects the client to its standard input and output.</summary>
-internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessInspector directories) : ITaskAccess
+internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessInspector inspector) : ITaskAccess
 {
     public Task ExecAsync(string containerId, ExecStreamRequest request, Stream client, CancellationToken ct) =>
         RunHelperAsync(containerId, AccessRequests.Write(request), client, ct);
@@ -16,12 +16,12 @@ internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessIn
         RunHelperAsync(containerId, AccessRequests.Write(request), client, ct);
 
     public Task<int> FindProcessAsync(string containerId, CancellationToken ct) =>
-        Task.FromResult(AccessHelper.RequireRunning(directories.At(containerId)).Pid);
+        Task.FromResult(AccessHelper.RequireRunning(inspector.DirectoryOf(containerId)).Pid);
 
     private async Task RunHelperAsync(string containerId, byte[] request, Stream client, CancellationToken ct)
     {
-        directories.Require(containerId);
-        using var helper = Start(directories.At(containerId));
+        inspector.RequirePlan(containerId);
+        using var helper = Start(inspector.DirectoryOf(containerId));
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var stderr = helper.Errors.ReadToEndAsync(lifetime.Token);
         var input = SendAsync(request, client, helper.Input, lifetime.Token);
@@ -65,7 +65,7 @@ internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessIn
         }
         catch (Win32Exception e)
         {
-            throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot start {options.SelfPath}: {e.Message}", e);
+            throw RuntimeException.Unavailable($"cannot start {options.SelfPath}: {e.Message}", e);
         }
     }
 }

@@ -12,10 +12,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
     private const string IdFile = "id";
     private const string RemovedPrefix = ".removed-";
 
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-
-    private const UnixFileMode DataMode = OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.GroupExecute
-        | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+    private const UnixFileMode DataMode = (UnixFileMode)0b111_101_101; // rwxr-xr-x
 
     private readonly Lock _lock = new();
     private readonly Signal _changed = new(time);
@@ -23,8 +20,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
     /// <exception cref="RuntimeException">Rejected: the name is invalid</exception>
     internal string DataOf(string name) => IsValidName(name)
         ? Path.Combine(root, name, Data)
-        : throw new RuntimeException(
-            RuntimeFailure.Rejected,
+        : throw RuntimeException.Rejected(
             $"invalid volume name {name}: use at most {MaxNameLength} letters, digits, \"_\", \".\" and \"-\", and "
             + "start with a letter or digit");
 
@@ -40,13 +36,9 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
         };
     }
 
-    internal ImmutableArray<EngineVolume> List() => !Directory.Exists(root) ? [] : VolumeIdentityFile.TrimToSizeLimit(
-    [
-        .. Directory.EnumerateDirectories(root).Select(path => Path.GetFileName(path)).Where(VolumeInventory.CanList)
-            .Select(Find).OfType<EngineVolume>()
-            .OrderBy(volume => volume.Id.Length == 0).ThenBy(volume => volume.Name, StringComparer.Ordinal)
-            .Take(VolumeInventory.MaxVolumes),
-    ]);
+    internal ImmutableArray<EngineVolume> List() => !Directory.Exists(root) ? [] : VolumeIdentityFile.ToInventory(
+        Directory.EnumerateDirectories(root).Select(path => Path.GetFileName(path)).Where(VolumeInventory.CanList)
+            .Select(Find).OfType<EngineVolume>());
 
     /// <exception cref="RuntimeException">Pending: a volume with the task's data is missing</exception>
     internal void Require(RuntimeTask task)
@@ -57,8 +49,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
             if (volume.Matches(found))
                 continue;
             _changed.Set();
-            throw new RuntimeException(
-                RuntimeFailure.Pending, EngineVolumes.MissingMessage(volume, task.NodeId, found));
+            throw RuntimeException.Pending(EngineVolumes.MissingMessage(volume, task.NodeId, found));
         }
     }
 
@@ -79,10 +70,10 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
         {
             if (Find(name) is { } found)
                 return found;
-            Directory.CreateDirectory(root, OwnerOnly);
+            Directory.CreateDirectory(root, DurableFile.OwnerOnlyDirectory);
             DurableFile.FlushDirectory(Path.GetDirectoryName(root)!);
             // A volume exists once its data directory does. Create that last, so that a crash leaves no partial volume.
-            Directory.CreateDirectory(path, OwnerOnly);
+            Directory.CreateDirectory(path, DurableFile.OwnerOnlyDirectory);
             DurableFile.Replace(Path.Combine(path, IdFile), Encoding.UTF8.GetBytes(id));
             CreateData(DataOf(name));
             DurableFile.FlushDirectory(path);

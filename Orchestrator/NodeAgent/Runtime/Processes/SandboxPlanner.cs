@@ -15,7 +15,7 @@ internal sealed class SandboxPlanner(ProcessInspector inspector)
         return task.NodeNetwork switch
         {
             NodeNetworks.None => PlanIsolated(task),
-            NodeNetworks.Bridge => throw Rejection(
+            NodeNetworks.Bridge => throw RuntimeException.Rejected(
                 "the bridge network requires Docker, but this node runs tasks as plain processes: use "
                 + "an overlay network"),
             _ => SandboxPlan.Host,
@@ -27,15 +27,15 @@ internal sealed class SandboxPlanner(ProcessInspector inspector)
     {
         if (sandbox.Kind != SandboxKind.Shared)
             return;
-        if (inspector.Plan(sandbox.Owner) is not { } owner || inspector.Observe(owner).State != ContainerState.Running)
-            throw new RuntimeException(
-                RuntimeFailure.Pending,
+        var owner = inspector.FindPlan(sandbox.Owner);
+        if (owner is null || inspector.Observe(owner).State != ContainerState.Running)
+            throw RuntimeException.Pending(
                 $"waiting for task {sandbox.Owner} to run on this node: this task shares its network");
     }
 
     private SandboxPlan PlanShared(SharedSource shared)
     {
-        var owner = inspector.Plan(shared.TaskId.Value) ?? throw RuntimeException.WaitingFor(shared.Dependency);
+        var owner = inspector.FindPlan(shared.TaskId.Value) ?? throw RuntimeException.WaitingFor(shared.Dependency);
         return owner.Sandbox.Kind switch
         {
             SandboxKind.Host => SandboxPlan.Host,
@@ -46,8 +46,8 @@ internal sealed class SandboxPlanner(ProcessInspector inspector)
 
     private static SandboxPlan PlanAttached(RuntimeTask task)
     {
-        if (task.Networks.FirstOrDefault(network => network.EngineDriver.Length > 0) is { } unsupported)
-            throw Rejection(
+        if (task.Networks.FirstOrDefault(network => !network.IsOverlay) is { } unsupported)
+            throw RuntimeException.Rejected(
                 $"network {unsupported.Name} uses the Docker driver {unsupported.EngineDriver}, but this node runs "
                 + "tasks as plain processes: start Docker on this node, or constrain the service to nodes with Docker");
         RequireRoot("networks");
@@ -77,8 +77,7 @@ internal sealed class SandboxPlanner(ProcessInspector inspector)
     private static void RequireRoot(string feature)
     {
         if (LibC.geteuid() != 0)
-            throw Rejection($"cannot give a task {feature}: swarmnet does not run as root on this node");
+            throw RuntimeException.Rejected(
+                $"cannot give a task {feature}: swarmnet does not run as root on this node");
     }
-
-    private static RuntimeException Rejection(string message) => new(RuntimeFailure.Rejected, message);
 }

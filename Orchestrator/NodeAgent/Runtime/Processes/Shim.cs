@@ -21,7 +21,9 @@ public static class Shim
 
     private const int NoSuchFile = 2;
 
-    /// <summary>Runs the task that the directory describes, once; a second shim for it does nothing.</summary>
+    /// <summary>Runs the task that the directory describes, once; a second shim for it does nothing. After
+    /// writing a run or exit record, it touches the task's marker file, which the daemon watches for changes.</summary>
+    /// <returns>1 if no outcome was recorded; otherwise 0, even if the program could not be started</returns>
     public static int Run(string directory) => Run(TaskDirectory.At(directory), TimeProvider.System);
 
     private static int Run(TaskDirectory directory, TimeProvider time)
@@ -48,7 +50,7 @@ public static class Shim
         catch (Win32Exception e)
         {
             cgroup.Remove();
-            return Fail(directory, plan, e, time);
+            return SaveFailure(directory, plan, e, time);
         }
 
         Watch(directory, cgroup, pump, time);
@@ -124,7 +126,7 @@ public static class Shim
         }
     }
 
-    private static int Fail(TaskDirectory directory, ProcessPlan plan, Win32Exception error, TimeProvider time)
+    private static int SaveFailure(TaskDirectory directory, ProcessPlan plan, Win32Exception error, TimeProvider time)
     {
         new ExitRecord(error.NativeErrorCode == NoSuchFile ? NotFound : NotExecutable)
         {
@@ -147,9 +149,9 @@ public static class Shim
                 return null;
             }
 
-            // If another shim holds the lock, wait: the daemon needs the outcome of that start.
             if (lockFile is not null)
                 return lockFile;
+            // Another shim holds the lock. Wait, because the daemon needs the outcome of that start.
             ShimProcess.Sleep(milliseconds: 10);
         }
     }

@@ -3,6 +3,9 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
+/// <summary>Starts a task's shim, which messages call its supervisor. For a task on overlay networks, the shim prints
+/// the ID of a thread in the task's new network namespace. The daemon attaches that namespace to the networks, and
+/// confirms with one byte. For other tasks the shim prints nothing.</summary>
 internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider time)
 {
     private const int MaxErrorLength = 4096;
@@ -32,10 +35,10 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
         {
             // The shim closes stdout and stderr once the task runs. It writes nothing more unless it crashes.
             var errorText = ReadAsync(process.Errors, linked.Token);
-            if (await process.Output.ReadLineAsync(linked.Token) is { } thread)
+            if (await process.Output.ReadLineAsync(linked.Token) is { } threadId)
             {
                 timeout.CancelAfter(Timeout.InfiniteTimeSpan);
-                await options.JoinNetworks(plan.Owner, int.Parse(thread), plan.Sandbox.Attachments, ct);
+                await options.JoinNetworks(plan.Owner, int.Parse(threadId), plan.Sandbox.Attachments, ct);
                 timeout.CancelAfter(StartTimeout);
                 // The shim waits for this byte, and exits if its input is closed without it.
                 await process.Input.WriteAsync(Confirmation, linked.Token);

@@ -1,11 +1,14 @@
 using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.NodeAgent.Runtime.Usage;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// The cgroups of one task, each as <c>controller:directory</c> (no controller in v2), used by its supervisor (the
-/// shim). Missing or unwritable groups are skipped; the daemon logged a warning when it accepted the task.
+/// The cgroups of one task, used by its shim (the process that supervises it). Missing or unwritable groups are
+/// skipped; the daemon logged a warning when it accepted the task. Limits and counters have other file names in cgroup
+/// v1 and v2, so both are tried: <c>memory.max</c> in v2, for example, and then <c>memory.limit_in_bytes</c> in v1.
 /// </summary>
+/// <param name="groups">each as <c>controller:directory</c>; the controller is empty in v2, which is "unified"</param>
 internal sealed class TaskCgroup(ImmutableArray<string> groups)
 {
     private const long CpuPeriod = 100_000;
@@ -14,17 +17,8 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
     internal void Create(ResourceLimits limits)
     {
         foreach (var group in groups)
-        {
-            try
-            {
-                Directory.CreateDirectory(PathOf(group));
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                continue;
-            }
-            Limit(PathOf(group), limits);
-        }
+            if (FileErrors.Try(() => Directory.CreateDirectory(PathOf(group))))
+                Limit(PathOf(group), limits);
     }
 
     /// <summary>
@@ -37,7 +31,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
         var originals = CurrentGroups();
         foreach (var group in groups)
             Enter(group);
-        LimitProcesses(limits, unified => unified ? Directory.GetFileSystemEntries("/proc/self/task").Length : 1);
+        LimitProcesses(limits, isShimInside: true);
         try
         {
             return spawn();
@@ -46,7 +40,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
         {
             foreach (var original in originals)
                 Enter(original);
-            LimitProcesses(limits, _ => 0);
+            LimitProcesses(limits, isShimInside: false);
         }
     }
 
@@ -69,16 +63,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
     internal void Remove()
     {
         foreach (var group in groups)
-        {
-            try
-            {
-                Directory.Delete(PathOf(group));
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                continue;
-            }
-        }
+            FileErrors.Try(() => Directory.Delete(PathOf(group)));
     }
 
     /// <returns>null if the cgroups do not report it</returns>
@@ -101,32 +86,27 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
         return null;
     }
 
-    /// <summary>The task's processes, excluding its supervisor; null if there is no cgroup.</summary>
+    /// <summary>The task's processes, excluding its shim; null if there is no cgroup.</summary>
     internal List<ProcEntry>? Processes() => groups.IsEmpty || !File.Exists($"{PathOf(groups[0])}/cgroup.procs")
         ? null
         : [.. Pids(groups[0]).Select(ProcFiles.Read).OfType<ProcEntry>()];
 
-    internal static bool TryWrite(string file, string text)
+    internal static bool TryWrite(string file, string text) => FileErrors.Try(() =>
     {
-        try
-        {
-            using var stream = new FileStream(file, FileMode.Open, FileAccess.Write, FileShare.ReadWrite, 0);
-            stream.Write(System.Text.Encoding.ASCII.GetBytes(text));
-            return true;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return false;
-        }
-    }
+        using var stream = new FileStream(file, FileMode.Open, FileAccess.Write, FileShare.ReadWrite, 0);
+        stream.Write(System.Text.Encoding.ASCII.GetBytes(text));
+    });
 
-    private void LimitProcesses(ResourceLimits limits, Func<bool, int> shimThreads)
+    private void LimitProcesses(ResourceLimits limits, bool isShimInside)
     {
         if (limits.Pids <= 0)
             return;
         foreach (var group in groups)
-            TryWrite($"{PathOf(group)}/pids.max", (limits.Pids + shimThreads(IsUnified(group))).ToString());
+            TryWrite($"{PathOf(group)}/pids.max", (limits.Pids + (isShimInside ? ShimThreadsIn(group) : 0)).ToString());
     }
+
+    private static int ShimThreadsIn(string group) =>
+        IsUnified(group) ? Directory.GetFileSystemEntries("/proc/self/task").Length : 1;
 
     private static void Limit(string path, ResourceLimits limits)
     {
@@ -185,7 +165,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
     }
 
     /// <summary>Excludes this process: in cgroup v1, a thread that .NET starts during <see cref="SpawnInside"/> stays
-    /// in the group, and the supervisor would kill itself before it has saved the exit code.</summary>
+    /// in the group, and the shim would kill itself before it has saved the exit code.</summary>
     private static IEnumerable<int> Pids(string group)
     {
         foreach (var line in ProcFiles.TryRead($"{PathOf(group)}/cgroup.procs").Split('\n'))
@@ -206,14 +186,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
         .Sum(field => long.Parse(field.AsSpan(name.Length)));
 
     /// <returns>null when the file has no such line</returns>
-    internal static long? Counter(string file, string name)
-    {
-        foreach (var line in ProcFiles.TryRead(file).Split('\n'))
-            if (line.StartsWith(name, StringComparison.Ordinal)
-                && long.TryParse(line.AsSpan(name.Length), out var value))
-                return value;
-        return null;
-    }
+    internal static long? Counter(string file, string name) => KernelFiles.Field(ProcFiles.TryRead(file), name);
 
     private static bool IsUnified(string group) => group[0] == ':';
 

@@ -1,9 +1,9 @@
 using System.ComponentModel;
 using System.Runtime.ExceptionServices;
-using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Orchestrator.Core.Primitives.Linux;
+using static Orchestrator.NodeAgent.Runtime.Processes.SystemCalls;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
@@ -36,18 +36,19 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             ? [(plan.ResolverFile, ResolverPath), (directory.HostsFile, HostsPath)]
             : [(directory.HostsFile, HostsPath)];
 
-    /// <summary>Mounts resolv.conf and hosts again. The mounts are lost when the host's files are replaced.</summary>
+    /// <summary>Mounts resolv.conf and hosts again for a running task. The mounts are lost when the host's files are
+    /// replaced. The daemon calls this, not the shim.</summary>
     internal void RestoreFiles(int pid)
     {
         if (plan.Kind == SandboxKind.Shared)
-            Owner()?.RestoreFiles(pid);
+            OwnerNamespaces()?.RestoreFiles(pid);
         if (plan.Kind is not (SandboxKind.Attached or SandboxKind.Isolated)) // no network namespace of its own
             return;
         var mounted = ProcFiles.TryRead($"/proc/{pid}/mountinfo").Split('\n').Select(line => line.Split(' '))
             .Where(fields => fields.Length > 3).Select(fields => fields[3]).ToList();
-        // An empty mount list means that the process has exited.
-        var lost =
-            DnsFiles.RemoveAll(file => mounted.Count == 0 || mounted.Exists(root => IsMountOf(root, file.Source)));
+        if (mounted.Count == 0)
+            return; // the process has exited
+        var lost = DnsFiles.RemoveAll(file => mounted.Exists(root => IsMountOf(root, file.Source)));
         if (lost.IsEmpty)
             return;
         using var mounts = OpenTrustedMounts(pid);
@@ -59,7 +60,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             Enter(mounts, LibC.CLONE_NEWNS);
             foreach (var (source, target) in lost)
                 if (File.Exists(source) && File.Exists(target))
-                    Bind(source, target);
+                    Mount(source, target, LibC.MS_BIND, $"mount {source} at {target}");
         });
 
         // mountinfo gives the path relative to the root of its file system, which may be mounted anywhere.
@@ -132,11 +133,11 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     {
         Check(LibC.unshare(LibC.CLONE_NEWNS), "create a mount namespace");
         // Host mounts and unmounts propagate to the task, so it keeps none busy. Nothing propagates back.
-        Check(LibC.mount("none", "/", null, LibC.MS_REC | LibC.MS_SLAVE, null), "isolate the task's mounts");
+        Mount("none", "/", LibC.MS_REC | LibC.MS_SLAVE, "isolate the task's mounts");
     }
 
     /// <summary>The namespaces of the task whose network this task shares; null if its spec is gone.</summary>
-    private TaskNamespaces? Owner()
+    private TaskNamespaces? OwnerNamespaces()
     {
         var ownerDirectory = TaskDirectory.SiblingOf(directory, plan.Owner);
         return ProcessPlan.Load(ownerDirectory.SpecFile) is { } owner
@@ -155,7 +156,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
                 File.WriteAllBytes(Path.Combine(ResolvedDirectory, name), []);
         }
         foreach (var (source, target) in DnsFiles)
-            Bind(source, target);
+            Mount(source, target, LibC.MS_BIND, $"mount {source} at {target}");
     }
 
     /// <summary>Sends the daemon this thread's ID, and waits until it confirms that the networks are attached. The task
@@ -173,21 +174,21 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
 
     private bool TryEnterOwnerNetwork()
     {
-        var owner = RunRecord.Load(TaskDirectory.SiblingOf(directory, plan.Owner).RunFile);
-        if (owner is not { IsTaskAlive: true })
+        var ownerRun = RunRecord.Load(TaskDirectory.SiblingOf(directory, plan.Owner).RunFile);
+        if (ownerRun is not { IsTaskAlive: true })
         {
             WriteLine(StandardError, "the task whose network this task shares has just ended");
             return false;
         }
-        if (Owner() is { } ns && (HasMounts || ns.HasMounts))
+        if (OwnerNamespaces() is { } owner && (HasMounts || owner.HasMounts))
         {
             // Only the network namespace is shared, so that each task sees only its own volumes.
-            Enter($"/proc/{owner.Pid}/ns/net", LibC.CLONE_NEWNET);
+            Enter($"/proc/{ownerRun.Pid}/ns/net", LibC.CLONE_NEWNET);
             IsolateMounts();
-            ns.MountDnsFiles();
+            owner.MountDnsFiles();
         }
         else
-            EnterProcess(owner.Pid);
+            EnterProcess(ownerRun.Pid);
         return true;
     }
 
@@ -252,21 +253,10 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         LibC.mount("none", path, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV | LibC.MS_NOEXEC, "mode=755"),
         $"hide {path}");
 
-    private static void Bind(string source, string target) =>
-        Check(LibC.mount(source, target, null, LibC.MS_BIND, null), $"mount {source} at {target}");
-
     /// <summary>Avoids the Console class, which would use more memory than everything else here.</summary>
     private static void WriteLine(int fd, string line)
     {
         var bytes = Encoding.UTF8.GetBytes(line + "\n");
         _ = Posix.write(fd, bytes, bytes.Length);
-    }
-
-    internal static void Check(int result, string action)
-    {
-        if (result >= 0)
-            return;
-        var error = Errno.Last;
-        throw new Win32Exception(error, $"cannot {action}: {Marshal.GetPInvokeErrorMessage(error)}");
     }
 }

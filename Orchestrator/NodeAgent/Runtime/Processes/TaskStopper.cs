@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Stops process tasks, even if their shim (the supervising parent, as in containerd) was killed.</summary>
-internal sealed class TaskStopper(ProcessInspector states, TimeProvider time)
+internal sealed class TaskStopper(ProcessInspector inspector, TimeProvider time)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
@@ -23,13 +23,13 @@ internal sealed class TaskStopper(ProcessInspector states, TimeProvider time)
             return;
         Kill(plan);
         if (!await EndsWithinAsync(() => IsRunning(plan), KillTimeout, ct))
-            throw new RuntimeException(
-                RuntimeFailure.Unavailable, $"cannot stop task {plan.TaskId}: one of its processes cannot be killed");
+            throw RuntimeException.Unavailable(
+                $"cannot stop task {plan.TaskId}: one of its processes cannot be killed");
     }
 
     /// <summary>Call this before deleting the task's files: the shim writes one more after the task ends.</summary>
     internal Task WaitForShimAsync(ProcessPlan plan, CancellationToken ct) =>
-        RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is { } run
+        inspector.FindRun(plan.TaskId.Value) is { } run
             ? EndsWithinAsync(() => run.IsShimAlive, ShimExitTimeout, ct)
             : Task.CompletedTask;
 
@@ -37,7 +37,7 @@ internal sealed class TaskStopper(ProcessInspector states, TimeProvider time)
     internal void Kill(ProcessPlan plan)
     {
         Signal(plan, LibC.SIGKILL);
-        if (RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is { IsShimAlive: false })
+        if (inspector.FindRun(plan.TaskId.Value) is { IsShimAlive: false })
             KillLeftovers(plan);
     }
 
@@ -55,14 +55,13 @@ internal sealed class TaskStopper(ProcessInspector states, TimeProvider time)
     private void Signal(ProcessPlan plan, int signal)
     {
         // Check right before signalling, because the pid may have been reused by another process.
-        if (RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is not { IsTaskAlive: true } run)
+        if (inspector.FindRun(plan.TaskId.Value) is not { IsTaskAlive: true } run)
             return;
         if (LibC.kill(-run.Pid, signal) != 0 && Errno.Last != Errno.ESRCH)
-            throw new RuntimeException(
-                RuntimeFailure.Unavailable, $"cannot signal task {plan.TaskId}: {Errno.Message}");
+            throw RuntimeException.Unavailable($"cannot signal task {plan.TaskId}: {Errno.Message}");
     }
 
-    private bool IsRunning(ProcessPlan plan) => states.Observe(plan).State == ContainerState.Running;
+    private bool IsRunning(ProcessPlan plan) => inspector.Observe(plan).State == ContainerState.Running;
 
     private async Task<bool> EndsWithinAsync(Func<bool> isRunning, TimeSpan timeout, CancellationToken ct)
     {

@@ -4,7 +4,7 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Periodically inspects all tasks: finds unreported changes, and kills tasks whose shim was killed.</summary>
 /// <remarks>It also restores the resolver and hosts mounts of tasks with their own network.</remarks>
-internal sealed class TaskSweep(ProcessInspector states, Func<ProcessPlan, ContainerObservation> observe)
+internal sealed class TaskSweep(ProcessInspector inspector, Func<ProcessPlan, ContainerObservation> observe)
 {
     private Dictionary<string, ContainerObservation> _last = new(StringComparer.Ordinal);
 
@@ -12,7 +12,7 @@ internal sealed class TaskSweep(ProcessInspector states, Func<ProcessPlan, Conta
     internal IEnumerable<string> FindChanged()
     {
         var now = new Dictionary<string, ContainerObservation>(StringComparer.Ordinal);
-        foreach (var plan in states.All())
+        foreach (var plan in inspector.All())
         {
             var observed = observe(plan);
             if (observed is { State: ContainerState.Running, Error.Length: > 0 })
@@ -38,7 +38,7 @@ internal sealed class TaskSweep(ProcessInspector states, Func<ProcessPlan, Conta
     {
         try
         {
-            new TaskNamespaces(plan.Sandbox, states.At(plan.TaskId.Value)).RestoreFiles(pid);
+            new TaskNamespaces(plan.Sandbox, inspector.DirectoryOf(plan.TaskId.Value)).RestoreFiles(pid);
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {

@@ -40,7 +40,7 @@ internal static class Unsupported
     }
 
     [DoesNotReturn]
-    internal static void Reject(string message) => throw new RuntimeException(RuntimeFailure.Rejected, message);
+    internal static void Reject(string message) => throw RuntimeException.Rejected(message);
 
     private static void RejectIf(bool requested, string feature)
     {

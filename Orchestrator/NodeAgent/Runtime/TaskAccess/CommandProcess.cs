@@ -4,6 +4,8 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 namespace Orchestrator.NodeAgent.Runtime.TaskAccess;
 
 /// <summary>The process of a command in a task, which leads its own session and process group.</summary>
+/// <remarks>Stopping it avoids orphans where possible. The container's PID 1 inherits them, and PostgreSQL as PID 1
+/// treats a killed child as a crashed backend, and drops all connections.</remarks>
 internal sealed class CommandProcess(ProcEntry leader)
 {
     /// <summary>Each round kills the processes that were forked during the previous one.</summary>
@@ -46,12 +48,28 @@ internal sealed class CommandProcess(ProcEntry leader)
         }
     }
 
-    /// <summary>Sends SIGHUP to the session and its descendants, and SIGKILL after a grace period.</summary>
+    /// <summary>Asks the session and its descendants to exit, and kills them after a grace period.</summary>
     public async Task StopAsync(TimeProvider time)
     {
         var members = ScanMembers([]);
+        HangUp(members);
+        for (var start = time.GetTimestamp(); members.Exists(IsAlive) && time.GetElapsedTime(start) < Grace;)
+            await Task.Delay(PollInterval, time);
+        for (var round = 0; round < MaxKillRounds; round++)
+        {
+            members = ScanMembers(members);
+            if (members.Count == 0)
+                return;
+            foreach (var member in members)
+                _ = LibC.kill(member.Pid, LibC.SIGKILL);
+        }
+    }
+
+    /// <summary>First sends SIGINT to the shells that then reap their children, and then SIGHUP to the rest.</summary>
+    private void HangUp(List<ProcEntry> members)
+    {
         var shells = members.FindAll(ReapsAfterInterrupt);
-        foreach (var member in shells.Union(members))
+        foreach (var member in shells.Concat(members.Except(shells)))
         {
             _ = LibC.kill(member.Pid, shells.Contains(member) ? LibC.SIGINT : LibC.SIGHUP);
             _ = LibC.kill(member.Pid, LibC.SIGCONT);
@@ -60,17 +78,12 @@ internal sealed class CommandProcess(ProcEntry leader)
         foreach (var child in ScanMembers(members).ExceptBy(members.Select(entry => entry.Pid), entry => entry.Pid))
             if (shells.Exists(shell => shell.Pid == child.Parent))
                 _ = LibC.kill(child.Pid, LibC.SIGHUP);
-        for (var start = time.GetTimestamp(); members.Exists(IsAlive) && time.GetElapsedTime(start) < Grace;)
-            await Task.Delay(PollInterval, time);
-        for (var round = 0; round < MaxKillRounds && (members = ScanMembers(members)).Count > 0; round++)
-            foreach (var member in members)
-                _ = LibC.kill(member.Pid, LibC.SIGKILL);
     }
 
     /// <summary>
     /// Whether the process is a shell that should get SIGINT: <c>sh -c</c> of dash and BusyBox then reaps its children
     /// and exits. Bash, or a script with a trap, would continue with its next command. After SIGHUP, a shell leaves its
-    /// children to PID 1. PostgreSQL as PID 1 treats a killed child as a crashed backend, and drops all connections.
+    /// children to PID 1.
     /// </summary>
     private static bool ReapsAfterInterrupt(ProcEntry process)
     {

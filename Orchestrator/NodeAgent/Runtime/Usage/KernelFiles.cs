@@ -47,17 +47,8 @@ internal sealed class KernelFiles(string root = "")
     public string? LinkTarget(string path) => ProcFiles.LinkTarget(root + path);
 
     /// <returns>the names of the subdirectories; none if the directory cannot be read</returns>
-    public string[] List(string path)
-    {
-        try
-        {
-            return [.. Directory.EnumerateDirectories(root + path).Select(entry => Path.GetFileName(entry))];
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return [];
-        }
-    }
+    public string[] List(string path) => FileErrors.OrElse<string[]>(
+        () => [.. Directory.EnumerateDirectories(root + path).Select(entry => Path.GetFileName(entry))], []);
 
     /// <summary>A column of the first line that starts with the prefix, counted from zero after the prefix.</summary>
     public static long? Field(ReadOnlySpan<char> text, string prefix, int column = 0)
