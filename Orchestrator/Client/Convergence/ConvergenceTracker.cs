@@ -37,7 +37,7 @@ internal sealed class ConvergenceTracker(bool isRollback)
             return JobState(service);
         return service.UpdateState switch
         {
-            "paused" when service.IsCanary && AwaitsReplicas && !ProgressEvaluator.HasAllReplicas(service) =>
+            "paused" when service.IsCanary && AwaitsReplicas && !HasAllReplicas(service) =>
                 new RolloutState(RolloutPhase.Waiting),
             "paused" when service.IsCanary => new RolloutState(RolloutPhase.Converged, service.UpdateMessage),
             "paused" => new RolloutState(RolloutPhase.Paused, $"the update is paused: {service.UpdateMessage}"),
@@ -51,6 +51,22 @@ internal sealed class ConvergenceTracker(bool isRollback)
                 new RolloutState(RolloutPhase.Waiting),
             _ => Verify(progress, now),
         };
+    }
+
+    /// <summary>For a canary update: whether every replica has started, and every replaced task has stopped.</summary>
+    private static bool HasAllReplicas(ServiceSnapshot service)
+    {
+        var tasks = service.Tasks.Concat(service.Outdated).Where(service.IsStateKnown).ToList();
+        var filledSlots = tasks.Where(task => task.ShouldRun || service.HasEndedForGood(task))
+            .DistinctBy(task => task.Slot).Count();
+        var runningSlots = tasks.Where(task => task.ShouldRun).DistinctBy(task => task.Slot).Count();
+        // If every replica is a canary, one extra slot may keep an old task as the baseline to compare them with.
+        var maxSurge = service.Desired > 0 && service.Tasks.Count(task => task.ShouldRun) >= service.Desired ? 1 : 0;
+        return filledSlots >= service.Desired && runningSlots <= service.Desired + maxSurge
+            && tasks.TrueForAll(HasConverged);
+
+        bool HasConverged(ObservedTask task) =>
+            task.ShouldRun ? task.State == "running" || task.HasFinished : !service.IsUnfinishedOnLiveNode(task);
     }
 
     /// <summary>For a job, the managers report the outcome of the run.</summary>

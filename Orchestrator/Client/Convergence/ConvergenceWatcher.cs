@@ -7,12 +7,12 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(200);
 
-    private ServiceProgress? _lastProgress;
+    private ObservedService? _last;
 
     /// <inheritdoc cref="ConvergenceTracker.AwaitsReplicas"/>
     public bool AwaitsReplicas { get; init; }
 
-    public ServiceSnapshot? LastSeen { get; private set; }
+    public ServiceSnapshot? LastSeen => _last?.State;
 
     /// <param name="service">id or name</param>
     /// <param name="timeout">null waits indefinitely</param>
@@ -42,19 +42,20 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
 
         async Task<bool> PollAsync(CancellationToken token)
         {
-            LastSeen = await observer.ReadAsync(service, token);
-            _lastProgress = ProgressEvaluator.Evaluate(LastSeen);
-            var rollout = tracker.Evaluate(LastSeen, _lastProgress, cli.Now);
-            printer?.Show(LastSeen, _lastProgress, rollout);
-            await failures.ReportAsync([new ObservedService(LastSeen, _lastProgress, rollout)], token);
-            if (rollout.Kind is RolloutPhase.Paused or RolloutPhase.RolledBack or RolloutPhase.Ended)
-                throw Failed(LastSeen, rollout, _lastProgress);
-            return rollout.Kind == RolloutPhase.Converged;
+            var snapshot = await observer.ReadAsync(service, token);
+            var progress = ProgressEvaluator.Evaluate(snapshot);
+            _last = new ObservedService(snapshot, progress, tracker.Evaluate(snapshot, progress, cli.Now));
+            printer?.Show(snapshot, progress, _last.Rollout);
+            await failures.ReportAsync([_last], token);
+            if (_last.HasFailed)
+                throw Failed(_last);
+            return _last.IsConverged;
         }
     }
 
-    public static CliException Failed(ServiceSnapshot service, RolloutState rollout, ServiceProgress progress)
+    public static CliException Failed(ObservedService observed)
     {
+        var (service, progress, rollout) = observed;
         var message = rollout.Kind == RolloutPhase.RolledBack
             ? $"service {service.Name} was rolled back: {rollout.Message}"
             : $"service {service.Name}: {rollout.Message}";
@@ -72,11 +73,11 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
     {
         var name = LastSeen?.Name ?? service;
         var time = DurationSyntax.Format(timeout.Ticks * TimeSpan.NanosecondsPerTick);
-        var count = _lastProgress is { } progress ? $": {progress.Done} of {progress.Total} tasks converged" : "";
+        var count = _last?.Progress is { } progress ? $": {progress.Done} of {progress.Total} tasks converged" : "";
         return new CliException(
             ExitCode.NotConverged,
             $"service {name} has not converged within {time}{count}",
-            _lastProgress is null ? null : Reasons(_lastProgress),
+            _last is null ? null : Reasons(_last.Progress),
             $"The operation continues in the background. See: swarmnet service ps {name}");
     }
 

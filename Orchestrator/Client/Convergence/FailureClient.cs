@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Convergence;
@@ -9,15 +10,10 @@ internal static class FailureClient
     public static async Task<IReadOnlyList<TaskFailureDto>> ListFailuresAsync(
         this ApiClient api, IEnumerable<string> services, CancellationToken ct)
     {
-        try
-        {
-            var path = ApiQuery.With("/swarmnet/v1/failures", ("services", string.Join(',', services)));
-            return (await api.GetAsync(path, () => FailureJson.Wire.FailuresDto, ct)).Tasks;
-        }
-        catch (CliException e) when (!e.IsTransient)
-        {
-            return [];
-        }
+        var path = ApiQuery.With("/swarmnet/v1/failures", ("services", string.Join(',', services)));
+        var failures = await OptionalCall.TryAsync(
+            () => api.GetAsync(path, () => FailureJson.Wire.FailuresDto, ct), e => !e.IsTransient);
+        return failures?.Tasks ?? [];
     }
 
     public static async Task<LastOutputDto> GetLastOutputAsync(this ApiClient api, string task, CancellationToken ct)

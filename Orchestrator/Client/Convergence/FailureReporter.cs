@@ -16,7 +16,7 @@ internal sealed class FailureReporter(Invocation cli, ProgressPrinter? printer)
     public async Task ReportAsync(IEnumerable<ObservedService> services, CancellationToken ct)
     {
         var suspects = services.Where(MayBeFailing).OrderByDescending(service => service.HasFailed)
-            .ThenByDescending(service => service.State.Tasks.Any(HasEnded)).Take(MaxServices).ToList();
+            .ThenByDescending(service => service.State.Tasks.Any(task => task.HasExited)).Take(MaxServices).ToList();
         if (suspects.Count == 0)
             return;
         var failures = await cli.Api.ListFailuresAsync(suspects.Select(service => service.State.Name), ct);
@@ -39,9 +39,7 @@ internal sealed class FailureReporter(Invocation cli, ProgressPrinter? printer)
     private static bool MayBeFailing(ObservedService service) => service.HasFailed
         || (service.Rollout.Kind == RolloutPhase.Waiting
             && (service.State.WaitsForJob || service.State.UpdateState == "rollback_started"
-                || service.State.Tasks.Any(task => task.Reason.Length > 0 || HasEnded(task))));
-
-    private static bool HasEnded(ObservedTask task) => task.State is "failed" or "rejected" or "complete";
+                || service.State.Tasks.Any(task => task.Reason.Length > 0 || task.HasExited)));
 
     /// <summary>Digits in the output are ignored: timestamps and process ids differ in every attempt.</summary>
     private static string CauseOf(FailureReport report) => $"{report.Failure.Service}\n{report.Failure.Err}\n"

@@ -65,8 +65,8 @@ internal static class ProgressLines
 
     private static string Bar(string state)
     {
-        var steps = ProgressEvaluator.Rank("running");
-        var filled = Math.Clamp(ProgressEvaluator.Rank(state), 0, steps) * BarWidth / steps;
+        var steps = ObservedTask.Rank("running");
+        var filled = Math.Clamp(ObservedTask.Rank(state), 0, steps) * BarWidth / steps;
         return $"[{new string('=', filled)}{(filled > 0 ? ">" : " ")}{new string(' ', BarWidth - filled)}]";
     }
 

@@ -34,7 +34,8 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
         return [.. services.Select(service => Observe(service, [.. current[service.Id]], outdated[service.Id]))];
     }
 
-    private async Task<TaskLists> ReadTasksAsync(KeyValuePair<string, string> filter, CancellationToken ct)
+    private async Task<(IReadOnlyList<TaskDto> Current, IReadOnlyList<TaskDto> Outdated)> ReadTasksAsync(
+        KeyValuePair<string, string> filter, CancellationToken ct)
     {
         // Read the outdated tasks first. In the other order, both a task and its replacement could be missed.
         var outdated = await cli.Api.ListTasksAsync([filter, new("_up-to-date", "false"), .. ActiveFilters], ct);
@@ -43,7 +44,7 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
         if (_polls % PollsBetweenNodeLists == 0)
             _nodes = await cli.Api.ListNodesAsync(null, ct);
         _polls++;
-        return new TaskLists(current, [.. outdated.ExceptBy(current.Select(task => task.Id), task => task.Id)]);
+        return (current, [.. outdated.ExceptBy(current.Select(task => task.Id), task => task.Id)]);
     }
 
     /// <summary>Shows new task warnings. A node may find image problems that the managers could not see.</summary>
@@ -95,6 +96,4 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
             Reason = SanitizedText.Of(task.Status.Err ?? ""),
             CreatedAt = task.CreatedAt,
         };
-
-    private readonly record struct TaskLists(IReadOnlyList<TaskDto> Current, IReadOnlyList<TaskDto> Outdated);
 }

@@ -8,14 +8,6 @@ internal enum ServiceKind
     GlobalJob,
 }
 
-internal sealed record ObservedTask(int Slot, string NodeId, string State, string DesiredState)
-{
-    /// <summary>Why the task is not running; "" if there is no error.</summary>
-    public string Reason { get; init; } = "";
-
-    public DateTimeOffset CreatedAt { get; init; }
-}
-
 /// <param name="Desired">the desired number of running tasks, or of completions for a job; unused if global</param>
 internal sealed record ServiceSnapshot(string Name, ServiceKind Kind, int Desired)
 {
@@ -37,8 +29,10 @@ internal sealed record ServiceSnapshot(string Name, ServiceKind Kind, int Desire
     /// <summary>The time of a job's first run; null if the job has already run or is not scheduled.</summary>
     public DateTimeOffset? FirstRunAt { get; init; }
 
+    /// <summary>The tasks with the current spec, including those that have ended.</summary>
     public IReadOnlyList<ObservedTask> Tasks { get; init; } = [];
 
+    /// <summary>The tasks with another spec.</summary>
     public IReadOnlyList<ObservedTask> Outdated { get; init; } = [];
 
     /// <summary>Names of the nodes that are not down, by id.</summary>
@@ -53,4 +47,15 @@ internal sealed record ServiceSnapshot(string Name, ServiceKind Kind, int Desire
     public bool IsJob => Kind is ServiceKind.ReplicatedJob or ServiceKind.GlobalJob;
 
     public bool IsGlobal => Kind is ServiceKind.Global or ServiceKind.GlobalJob;
+
+    /// <summary>False for a task on a down node, which gets replaced, unless it is a finished replica.</summary>
+    public bool IsStateKnown(ObservedTask task) =>
+        task.NodeId.Length == 0 || Nodes.ContainsKey(task.NodeId) || (!IsGlobal && task.HasFinished);
+
+    public bool IsUnfinishedOnLiveNode(ObservedTask task) => Nodes.ContainsKey(task.NodeId) && task.IsUnfinished;
+
+    /// <summary>Whether the task has exited and is not restarted. False while an outdated task should run in its slot,
+    /// as during a rollback. The exited task is then from before the update, and the slot will get a new one.</summary>
+    public bool HasEndedForGood(ObservedTask task) => task.DesiredState == "shutdown" && task.HasExited
+        && !Outdated.Any(other => other.Slot == task.Slot && other.ShouldRun);
 }

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Transport;
@@ -5,8 +6,7 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Convergence;
 
 /// <summary>Watches a stack until it converges or fails, the timeout expires, or the user interrupts.</summary>
-/// <param name="label">a label filter that selects the stack's services</param>
-internal sealed class StackWatcher(Invocation cli, string stack, KeyValuePair<string, string> label)
+internal sealed class StackWatcher(Invocation cli, string stack)
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
@@ -54,7 +54,7 @@ internal sealed class StackWatcher(Invocation cli, string stack, KeyValuePair<st
         {
             // Read the status first, so that the services read afterwards explain its outcome.
             _leaderStatus = Revision is { } number ? await ReadStatusAsync(number, token) : null;
-            var observed = (await observer.ReadAllAsync(label, token))
+            var observed = (await observer.ReadAllAsync(StackNames.Filter(stack), token))
                 .ToDictionary(service => service.Name, StringComparer.Ordinal);
             var removedName = trackers.Keys.FirstOrDefault(name => !observed.ContainsKey(name));
             if (_leaderStatus?.State == DeploymentStatusDto.Superseded)
@@ -65,26 +65,28 @@ internal sealed class StackWatcher(Invocation cli, string stack, KeyValuePair<st
                 .Select(pair => Evaluate(observed[pair.Key], pair.Value))];
             printer?.Show(_last);
             await failures.ReportAsync(_last, token);
-            if (_leaderStatus is null)
-                return _last.Any(service => service.HasFailed) ? throw Failed() : _last.All(item => item.IsConverged);
-            if (_leaderStatus.State == DeploymentStatusDto.Failed)
-                throw Failed();
-            ServiceUpdateCalls.Warn(cli, _leaderStatus.Warnings);
-            return _leaderStatus.State != DeploymentStatusDto.Running;
+            return _leaderStatus is null ? IsDoneByOwnEvaluation() : IsDoneByLeader(_leaderStatus);
         }
     }
 
-    private async Task<DeploymentStatusDto> ReadStatusAsync(ulong number, CancellationToken ct)
+    private bool IsDoneByOwnEvaluation()
     {
-        try
-        {
-            return await cli.Api.GetDeploymentAsync(stack, number, ct);
-        }
-        catch (CliException e) when (e.Status == 404)
-        {
-            throw new CliException(ExitCode.NotFound, $"stack {stack} was removed during the deployment");
-        }
+        if (_last.Any(service => service.HasFailed))
+            throw Failed();
+        return _last.All(service => service.IsConverged);
     }
+
+    private bool IsDoneByLeader(DeploymentStatusDto status)
+    {
+        if (status.State == DeploymentStatusDto.Failed)
+            throw Failed();
+        ServiceUpdateCalls.Warn(cli, status.Warnings);
+        return status.State != DeploymentStatusDto.Running;
+    }
+
+    private async Task<DeploymentStatusDto> ReadStatusAsync(ulong number, CancellationToken ct) =>
+        await OptionalCall.TryAsync(() => cli.Api.GetDeploymentAsync(stack, number, ct), e => e.Status == 404)
+        ?? throw new CliException(ExitCode.NotFound, $"stack {stack} was removed during the deployment");
 
     private CliException Superseded(string? removed) => new(
         removed is null ? ExitCode.NotConverged : ExitCode.NotFound,
@@ -104,11 +106,7 @@ internal sealed class StackWatcher(Invocation cli, string stack, KeyValuePair<st
     /// <summary>A failed service ends the wait: the others continue, but may wait for it forever.</summary>
     private CliException Failed()
     {
-        CliException[] failed =
-        [
-            .. _last.Where(service => service.HasFailed)
-                .Select(service => ConvergenceWatcher.Failed(service.State, service.Rollout, service.Progress)),
-        ];
+        var failed = _last.Where(service => service.HasFailed).Select(ConvergenceWatcher.Failed).ToArray();
         var undo = $"Undo the whole deployment: swarmnet stack rollback {stack}";
         if (failed.Length == 0)
             return new CliException(

@@ -10,27 +10,18 @@ internal static class AllowFromFlag
 {
     private static ServiceOption Option => NetworkPolicyOptions.AllowFrom;
 
-    public static ListFlag Create() => new OrderedFlag<string>(Option.Flag[2..], Option.Help)
+    public static ListFlag Create() => OptionListFlags.FlagOf(Option) with
     {
-        Section = OptionFlags.SectionOf(Option),
-        Value = Option.Type.Name,
         RemoveHelp = "an allowed service; removing the last one leaves none, and removing none allows all",
-        Parse = text => OptionTypes.SplitItems(Option.Type.Normalize(text), allowsCommas: false),
         Key = item => item.ToLowerInvariant(),
-        Split = text => OptionTypes.SplitItems(text, allowsCommas: false),
         Matches = (text, item) =>
             text.Equals(text.Contains(':') ? item : item.Split(':')[0], StringComparison.OrdinalIgnoreCase),
-        Get = Read,
         Set = Write,
     };
 
-    private static string[]? Read(ServiceSpecDto spec) => spec.Labels?.GetValueOrDefault(Option.Label) is { } text
-        ? OptionTypes.SplitItems(text, allowsCommas: false)
-        : null;
-
     private static void Write(ServiceSpecDto spec, IReadOnlyList<string>? items)
     {
-        var wasNone = Read(spec) is [CallerName.None];
+        var wasNone = OptionListFlags.Read(spec, Option) is [CallerName.None];
         spec.Labels = OptionFlags.With(spec.Labels, Option, items switch
         {
             null or [] => wasNone ? "" : CallerName.None,

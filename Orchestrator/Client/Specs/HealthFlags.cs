@@ -6,13 +6,10 @@ internal static class HealthFlags
 {
     private const string None = "NONE";
 
-    private static readonly string[] SettingFlags =
-    [
-        "--health-cmd", "--health-interval", "--health-retries", "--health-start-interval", "--health-start-period",
-        "--health-timeout",
-    ];
-
     public static IEnumerable<Option> Options() =>
+        [.. Settings(), Flag.Switch("--no-healthcheck", "Disable the image's health check")];
+
+    private static IEnumerable<Option> Settings() =>
     [
         Flag.Text("--health-cmd", "Command of the health check", "command"),
         Flag.Text("--health-interval", "Time between health checks", "duration"),
@@ -20,12 +17,11 @@ internal static class HealthFlags
         Flag.Text("--health-start-interval", "Time between health checks during the start period", "duration"),
         Flag.Text("--health-start-period", "Startup time during which health check failures are ignored", "duration"),
         Flag.Text("--health-timeout", "Timeout of each health check", "duration"),
-        Flag.Switch("--no-healthcheck", "Disable the image's health check"),
     ];
 
     public static void Apply(Invocation cli, ServiceSpecDto spec)
     {
-        var given = SettingFlags.Where(cli.Has).ToList();
+        var given = Settings().Select(option => option.Name).Where(cli.Has).ToList();
         if (cli.IsOn("--no-healthcheck"))
         {
             if (given.Count > 0)
@@ -35,7 +31,7 @@ internal static class HealthFlags
         }
         if (given.Count == 0)
             return;
-        var health = spec.Health();
+        var health = spec.Container().Healthcheck ??= new HealthcheckDto();
         if (health.Test is [None])
             health.Test = null;
         if (cli.Text("--health-cmd") is { } command)

@@ -8,7 +8,7 @@ internal static class OptionListFlags
     public static IEnumerable<ListFlag> All() =>
         ServiceOptions.All.Where(option => option.Type.ItemKey is not null).Select(FlagOf);
 
-    private static ListFlag FlagOf(ServiceOption option) => new OrderedFlag<string>(option.Flag[2..], option.Help)
+    public static OrderedFlag<string> FlagOf(ServiceOption option) => new(option.Flag[2..], option.Help)
     {
         Section = OptionFlags.SectionOf(option),
         Value = option.Type.Name,
@@ -17,10 +17,13 @@ internal static class OptionListFlags
         Key = option.Type.ItemKey!,
         Split = text => OptionTypes.SplitItems(text, option.Type.AllowsCommas),
         Matches = (text, item) => option.Type.ItemKey!(text) == option.Type.ItemKey!(item),
-        Get = spec => spec.Labels?.GetValueOrDefault(option.Label) is { } text
-            ? OptionTypes.SplitItems(text, option.Type.AllowsCommas)
-            : null,
+        Get = spec => Read(spec, option),
         Set = (spec, items) => spec.Labels =
             OptionFlags.With(spec.Labels, option, string.Join(option.Type.AllowsCommas ? '\n' : ',', items ?? [])),
     };
+
+    public static string[]? Read(ServiceSpecDto spec, ServiceOption option) =>
+        spec.Labels?.GetValueOrDefault(option.Label) is { } text
+            ? OptionTypes.SplitItems(text, option.Type.AllowsCommas)
+            : null;
 }

@@ -25,6 +25,7 @@ internal sealed record PodContainerFields(string Name, string? Before, Invocatio
 
     public static PodContainerFields Parse(Invocation cli, string text)
     {
+        // The fields become the flags of a command that never runs: "env=A=1" is parsed as "--env=A=1".
         var command = new CliCommand("service create", "", (_, _) => Task.FromResult(ExitCode.Ok))
         {
             Flags = SpecBuilder.CreateOptions(),
@@ -74,7 +75,7 @@ internal sealed record PodContainerFields(string Name, string? Before, Invocatio
     }
 
     private static string ScratchMount(string text) => text.Split(':') is [var source, var target, .. var rest]
-        && rest is [] or ["ro"] && !text.Contains(',', StringComparison.Ordinal)
+        && rest is ([] or ["ro"]) && !text.Contains(',', StringComparison.Ordinal)
             ? $"type=scratch,source={source},target={target},readonly={rest is ["ro"]}"
             : throw new FormatException($"scratch={text}: expected NAME:PATH or NAME:PATH:ro");
 }

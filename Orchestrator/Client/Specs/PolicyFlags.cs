@@ -50,10 +50,9 @@ internal static class PolicyFlags
 
     private static void ApplyRestart(Invocation cli, ServiceSpecDto spec)
     {
-        string[] flags = ["--restart-condition", "--restart-delay", "--restart-max-attempts", "--restart-window"];
-        if (!flags.Any(cli.Has))
+        if (!RestartOptions().Any(option => cli.Has(option.Name)))
             return;
-        var policy = spec.Restart();
+        var policy = spec.Task().RestartPolicy ??= new RestartPolicyDto();
         policy.Condition = cli.Choice("--restart-condition", "none", "on-failure", "any") ?? policy.Condition;
         policy.Delay = cli.Parse("--restart-delay", DurationSyntax.ParseNanoseconds) ?? policy.Delay;
         policy.MaxAttempts = cli.Count("--restart-max-attempts") ?? policy.MaxAttempts;

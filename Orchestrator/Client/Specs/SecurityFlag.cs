@@ -7,13 +7,16 @@ internal sealed record SecurityFlag() : ListFlag(
     "security-opt",
     "Security option: no-new-privileges, seccomp=unconfined|FILE, apparmor=unconfined|NAME, label=type:TYPE")
 {
-    protected override void Add(Invocation cli, string flag, ServiceSpecDto spec) => Edit(cli, flag, spec,
-        (options, text) => cli.Read(flag, text, option => options.Add(option, path => ReadText(cli, path))
-            ? option
-            : throw new FormatException($"expected {SecurityOptions.Syntax}")));
+    protected override void Add(Invocation cli, string flag, ServiceSpecDto spec) =>
+        Edit(cli, flag, spec, (options, text) => cli.Read(flag, text, _ => With(options, text, cli)));
 
     protected override void Remove(Invocation cli, string flag, ServiceSpecDto spec) => Edit(cli, flag, spec,
         (options, text) => WarnIfMissing(cli, flag, options.Remove(text) ? [] : [text]));
+
+    private static SecurityOptions With(SecurityOptions options, string text, Invocation cli) =>
+        options.Add(text, path => ReadText(cli, path))
+            ? options
+            : throw new FormatException($"expected {SecurityOptions.Syntax}");
 
     private static void Edit(Invocation cli, string flag, ServiceSpecDto spec, Action<SecurityOptions, string> edit)
     {

@@ -16,12 +16,6 @@ internal static class SpecParts
 
     public static PlacementDto Placement(this ServiceSpecDto spec) => spec.Task().Placement ??= new PlacementDto();
 
-    public static RestartPolicyDto Restart(this ServiceSpecDto spec) =>
-        spec.Task().RestartPolicy ??= new RestartPolicyDto();
-
-    public static HealthcheckDto Health(this ServiceSpecDto spec) =>
-        spec.Container().Healthcheck ??= new HealthcheckDto();
-
     public static DnsConfigDto Dns(this ServiceSpecDto spec) => spec.Container().DnsConfig ??= new DnsConfigDto();
 
     public static EndpointSpecDto Endpoint(this ServiceSpecDto spec) => spec.EndpointSpec ??= new EndpointSpecDto();

@@ -49,7 +49,7 @@ public static class StackPlanner
 
     private static StackPlan Plan(Section root, ComposeInput input, ProjectSources project)
     {
-        root.Text("version");
+        root.Text("version"); // these two have no effect, but a key that is not read is reported as unknown
         root.Text("name");
         root.Ignore("models", "run the model as a service instead");
         var profiles = (project.Variables.Find(ProfilesVariable) ?? "").Split(',', StringSplitOptions.TrimEntries);
@@ -57,13 +57,14 @@ public static class StackPlanner
         if (!input.Profiles.IsEmpty && !input.Profiles.Contains("*") && profiles.Except([.. input.Profiles, ""]).Any())
             root.Problems.Warning(root.Location, $"the profiles of {ProfilesVariable} are enabled too, although Docker "
                 + "Compose would ignore them beside --profile");
-        var stack = new Stack(root, input.Name, project, services)
+        var stack = new Stack(root, new StackNaming(input.Name), project, services)
         {
             Builds = input.Builds, IsBuildDeployed = input.IsBuildDeployed,
         };
         root.ReportUnknownKeys();
+        var enabled = services.Enabled;
         ImmutableArray<PlannedService> planned =
-            [.. ServiceOrder.Sort(services).Select(key => ServicePlanner.Plan(key, services.Enabled[key], stack))];
+            [.. ServiceOrder.Sort(enabled).Select(key => ServicePlanner.Plan(key, enabled[key], stack))];
         SingleHostAssumptions.Warn(planned, stack.Networks.Used, root.Problems);
         var folder = Path.GetDirectoryName(Path.GetFullPath(input.Files[0], input.Folder)) ?? "/";
         return new StackPlan
@@ -110,12 +111,13 @@ public static class StackPlanner
                 problems);
         }
 
-        public YamlMap Read() => ProjectReader.Read(Files, Project.Sources, Problems, Project.Variables);
+        public YamlMap Read() =>
+            new ProjectReader(Project.Sources, Problems, includeChain: [], Project.Variables).Read(Files);
 
         /// <summary>Layers the variables: the environment, the project name, then the env files or .env.</summary>
-        /// <param name="project">the location of the project folder</param>
+        /// <param name="origin">the location of the project folder</param>
         private static ProjectVariables ReadVariables(
-            ComposeInput input, SourceFiles sources, SourceLocation project, ProblemList problems, bool noInterpolate)
+            ComposeInput input, SourceFiles sources, SourceLocation origin, ProblemList problems, bool noInterpolate)
         {
             var builtIn = new Dictionary<string, string?> { [NameVariable] = input.Name is "" ? null : input.Name };
             var listed = input.EnvironmentFiles.IsEmpty
@@ -125,12 +127,12 @@ public static class StackPlanner
             var readsDefault = envFiles.IsEmpty
                 && input.Variable("COMPOSE_DISABLE_ENV_FILE") is not ("1" or "t" or "T" or "true" or "True" or "TRUE");
             var variables = new ProjectVariables(input.Variable, builtIn) { AreLiteral = noInterpolate }
-                .WithFiles(envFiles, project, sources, problems, areRequired: true);
-            var projectFolder = project.Source.Folder;
+                .WithFiles(envFiles, origin, sources, problems, areRequired: true);
+            var projectFolder = origin.Source.Folder;
             string[] folders = input.IsSelectedByVariable ? [input.Folder, projectFolder] : [projectFolder];
             foreach (var folder in readsDefault ? folders.Distinct() : [])
                 variables = variables.WithFiles(
-                    [Path.Join(folder, ProjectVariables.DefaultFile)], project, sources, problems);
+                    [Path.Join(folder, ProjectVariables.DefaultFile)], origin, sources, problems);
             return variables;
         }
     }

@@ -115,7 +115,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             await WaitForTasksAsync(global, ct);
         foreach (var stack in running.GroupBy(service => StackNames.Of(service.Spec.Labels)))
             if (stack.Key is { } name)
-                await new StackWatcher(Cli, name, StackNames.Filter(name)).WatchAsync(
+                await new StackWatcher(Cli, name).WatchAsync(
                     stack.Select(service => service.Name), ImmutableHashSet<string>.Empty,
                     ProgressPrinter.For(Cli.Context), import.Timeout, ct);
             else

@@ -11,58 +11,84 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Decides which built images get a private name, which other namespaces can neither run nor replace. In the
 /// namespace <c>blue</c>, <c>shop/web:2</c> becomes <c>swarmnet-ns_blue_shop__web:2</c>. Built images are pushed to the
 /// cluster's nodes, not to a registry.</summary>
-internal static class BuildNames
+/// <remarks>The plain name is the one in the Compose file. A service without <c>image</c> has the generated name
+/// <c>STACK_SERVICE:latest</c>.</remarks>
+internal sealed class BuildNames(
+    Invocation cli, StackPlan plan, IdentityDto caller, IEnumerable<ServiceDto> deployedServices)
 {
-    /// <returns>the private name of each such image, keyed by the image's name in the Compose file</returns>
+    private readonly HashSet<string> _deployedRepositories =
+        [.. deployedServices.SelectMany(service => ImagesOf(service.Spec)).Select(PrivateImages.RepositoryOf)];
+
+    private readonly HashSet<string> _generatedNames =
+        new(plan.Services.Select(service => $"{service.Spec.Name}:latest"), StringComparer.OrdinalIgnoreCase);
+
+    /// <returns>the private names, keyed by the plain ones</returns>
     public static async Task<Dictionary<string, string>> ChooseAsync(
         Invocation cli, StackPlan plan, CancellationToken ct)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
         var builtNow = plan.Services.Select(service => service.Build?.Image).OfType<string>().ToHashSet();
-        var pushedTags = await PrivateTagsAsync(cli, ct);
-        if ((builtNow.Count == 0 && pushedTags.Count == 0) || await IdentityAsync(cli, ct) is not { } caller)
+        var builtEarlier = await PrivateTagsAsync(cli, ct);
+        if (builtNow.Count == 0 && builtEarlier.Count == 0)
             return names;
-        var stored = await cli.Api.ListServicesAsync(StackNames.FilterJson(plan.Name), withStatus: false, ct);
-        var deployedRepos = stored.SelectMany(service => ImagesOf(service.Spec)).Select(PrivateImages.RepositoryOf)
-            .ToHashSet();
-        var defaultNames = plan.Services.Select(service => $"{service.Spec.Name}:latest")
-            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        if (await IdentityAsync(cli, ct) is not { } caller)
+            return names;
+
+        var rules = new BuildNames(cli, plan, caller, await cli.Api.ListStackServicesAsync(plan.Name, ct));
         foreach (var image in plan.Services.SelectMany(service => ImagesOf(service.Spec)).Distinct())
         {
             var privateName = PrivateImages.NameOf(caller.Namespace, image);
-            var isAvailable = builtNow.Contains(image) || pushedTags.Contains(privateName);
-            if (!isAvailable || !(IsDeployed(privateName) || BecomesPrivate(image))) // a deployed private name is kept
-                continue;
-            var mayBeInRegistry = !builtNow.Contains(image) && !defaultNames.Contains(ImageName.NamesOf(image)[^1])
-                && privateName != ImageName.NamesOf(image)[^1];
-            if (mayBeInRegistry && await TakesFromRegistryAsync(cli, image, ct))
-                continue;
-            if (mayBeInRegistry && !plan.BuildableImages.Contains(image))
-                cli.Error.WriteLine($"Warning: {image} is the image that a deployment built. To take the tag from its "
-                    + $"registry, add {ImageFlags.Resolve} {ImageFlags.Always}");
-            names[image] = privateName;
+            var isPrivate = builtNow.Contains(image)
+                ? rules.IsDeployed(privateName) || rules.BuildsPrivately(image)
+                : builtEarlier.Contains(privateName) && await rules.UsesEarlierBuildAsync(image, privateName, ct);
+            if (isPrivate)
+                names[image] = privateName;
         }
         return names;
-
-        bool IsDeployed(string image) => deployedRepos.Contains(PrivateImages.RepositoryOf(image));
-
-        bool BecomesPrivate(string image)
-        {
-            var nameAndTag = ImageName.NamesOf(image)[^1];
-            var buildsPrivately = BuildsPrivately(caller, hasDefaultName: defaultNames.Contains(nameAndTag));
-            if (builtNow.Contains(image))
-                return buildsPrivately;
-            // An earlier push may be another stack's build. Use it only if the Compose file has a build section for the
-            // image, and the stack does not run the original name. In the default namespace, only a deployer uses it.
-            var mayUseEarlierPush = buildsPrivately || caller.Namespace != TargetNamespaces.Default;
-            return mayUseEarlierPush && plan.BuildableImages.Contains(image) && !IsDeployed(image);
-        }
     }
 
-    private static async Task<bool> TakesFromRegistryAsync(Invocation cli, string image, CancellationToken ct)
+    /// <summary>Whether the stack already runs this image, with any tag.</summary>
+    private bool IsDeployed(string image) => _deployedRepositories.Contains(PrivateImages.RepositoryOf(image));
+
+    /// <summary>A deployer always builds privately. An administrator builds privately only outside the default
+    /// namespace, and only an image with a generated name. An administrator's other builds keep their plain names,
+    /// because scripts and other stacks refer to them.</summary>
+    private bool BuildsPrivately(string image)
     {
-        if (!ImageFlags.IsAlwaysStated(cli))
+        if (!caller.Permissions.Contains("create built-image"))
             return false;
+        var isDeployer = !caller.Permissions.Contains("create image"); // an administrator has both permissions
+        return isDeployer || (HasGeneratedName(image) && caller.Namespace != TargetNamespaces.Default);
+    }
+
+    /// <summary>For an image that is not built now, but whose private name exists in the cluster.</summary>
+    private async Task<bool> UsesEarlierBuildAsync(string image, string privateName, CancellationToken ct)
+    {
+        if (!IsDeployed(privateName) && !MayAdoptEarlierBuild(image))
+            return false;
+        // No registry has an image with a generated name, or with a name that is already private in the file.
+        if (HasGeneratedName(image) || NameAndTag(image) == privateName)
+            return true;
+        if (ImageFlags.IsAlwaysStated(cli) && await IsInRegistryAsync(image, ct))
+            return false;
+        if (!plan.BuildableImages.Contains(image))
+            cli.Error.WriteLine($"Warning: {image} is the image that a deployment built. To take the tag from its "
+                + $"registry, add {ImageFlags.Resolve} {ImageFlags.Always}");
+        return true;
+    }
+
+    /// <summary>An earlier build that the stack does not run may be another stack's. It is used only if the Compose
+    /// file has a build section for the image, and the stack does not run the plain name. In the default namespace,
+    /// only a deployer uses it.</summary>
+    private bool MayAdoptEarlierBuild(string image)
+    {
+        if (!plan.BuildableImages.Contains(image) || IsDeployed(image))
+            return false;
+        return caller.Namespace != TargetNamespaces.Default || BuildsPrivately(image);
+    }
+
+    private async Task<bool> IsInRegistryAsync(string image, CancellationToken ct)
+    {
         var auth = cli.IsOn(ImageFlags.WithAuth) ? await ImagePinning.CredentialsAsync(cli, image, ct) : null;
         try
         {
@@ -76,16 +102,10 @@ internal static class BuildNames
         }
     }
 
-    /// <summary>A deployer always builds privately. An administrator builds privately only outside the default
-    /// namespace, and only an image with the default name (<c>STACK_SERVICE:latest</c>). An administrator's other
-    /// builds keep their original names, because scripts and other stacks refer to them.</summary>
-    private static bool BuildsPrivately(IdentityDto caller, bool hasDefaultName)
-    {
-        if (!caller.Permissions.Contains("create built-image"))
-            return false;
-        var isDeployer = !caller.Permissions.Contains("create image"); // an administrator has both permissions
-        return isDeployer || (hasDefaultName && caller.Namespace != TargetNamespaces.Default);
-    }
+    private bool HasGeneratedName(string image) => _generatedNames.Contains(NameAndTag(image));
+
+    /// <summary><c>web</c> becomes <c>web:latest</c>. An image with a digest becomes <c>name@digest</c>.</summary>
+    public static string NameAndTag(string image) => ImageName.NamesOf(image)[^1];
 
     private static IEnumerable<string> ImagesOf(ServiceSpecDto spec) =>
         spec.TaskTemplate.Containers().Select(container => container.Image).OfType<string>();

@@ -12,6 +12,7 @@ internal static class CheckoutSources
 {
     public static StackPlan KeepOldSources(Invocation cli, StackPlan plan, List<BoundPathDto> oldPaths)
     {
+        // A service with volume failover is bound to no node, because every node is expected to have its files.
         var specs = plan.Services.Select(service => service.Spec)
             .Where(spec => !ServiceOptions.VolumeFailover.Read(spec.Labels)).ToList();
         foreach (var (newSource, name) in plan.ProjectPaths)
@@ -46,12 +47,14 @@ internal static class CheckoutSources
     /// <c>mv /srv/shop /opt/shop</c> the old source is gone, and after <c>cp</c> the new checkout has data.</summary>
     private static bool HasProjectMoved(Invocation cli, string folder, BoundPathDto old, string name, string newSource)
     {
+        // This host can judge only paths on its own node. A path that is bound to no node may be on this one.
         var isOnManager = StackPaths.IsBoundToManager(old);
-        var isOldSourceGone = isOnManager && !cli.Context.PathExists(old.Source);
-        var hasNoNode = old.Node.Length == 0;
-        var isOnThisHost = (isOnManager || hasNoNode) && StackPaths.IsOnDaemonHost(cli, folder);
-        var oldPathInNewCheckout = new Checkout(name, newSource).SourceOf(old.Name);
-        return isOnThisHost && (isOldSourceGone || HasData(cli, newSource) || HasData(cli, oldPathInNewCheckout));
+        var isOnOtherNode = !isOnManager && old.Node.Length > 0;
+        if (isOnOtherNode || !StackPaths.IsOnDaemonHost(cli, folder))
+            return false;
+        if (isOnManager && !cli.Context.PathExists(old.Source))
+            return true;
+        return HasData(cli, newSource) || HasData(cli, new Checkout(name, newSource).SourceOf(old.Name));
     }
 
     /// <summary>Finds a deployed path that reveals where the old checkout is. It prefers a path with the same name,
@@ -69,19 +72,11 @@ internal static class CheckoutSources
     }
 
     /// <summary>Placeholder files, which only keep an empty folder in version control, do not count as data.</summary>
-    private static bool HasData(Invocation cli, string path)
-    {
-        try
-        {
-            return cli.Context.ListFolder(path) is { } names
-                ? !names.All(LocalTree.IsPlaceholder)
-                : cli.Context.PathExists(path);
-        }
-        catch (Exception e) when (e is UnauthorizedAccessException or IOException)
-        {
-            return true; // a database makes its folder private
-        }
-    }
+    private static bool HasData(Invocation cli, string path) => OptionalRead.Try(
+        () => cli.Context.ListFolder(path) is { } names
+            ? !names.All(LocalTree.IsPlaceholder)
+            : cli.Context.PathExists(path),
+        ifUnreadable: true); // a database makes its folder private
 
     /// <summary>A project folder, located by one of its paths: if ./a is /srv/shop/a, ./b is /srv/shop/b.</summary>
     private readonly record struct Checkout(string KnownName, string KnownSource)

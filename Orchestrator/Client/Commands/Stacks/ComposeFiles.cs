@@ -39,7 +39,7 @@ internal static class ComposeFiles
         var input = InputOf(cli, files, stack) with { Profiles = [.. cli.List(Profiles)], Builds = builds };
         try
         {
-            var plan = await DeployedBuilds.PlanAsync(cli, input, ct);
+            var plan = await new DeployedBuilds(cli, input).PlanAsync(ct);
             Warn(cli, plan.Warnings);
             return plan;
         }
@@ -94,7 +94,7 @@ internal static class ComposeFiles
     private static ComposeInput WithDefaultFiles(InputFiles files, ComposeInput input)
     {
         var selected = StackPlanner.FilesOfVariable(input);
-        if (selected.Length > 0 && !Array.Exists(DefaultNames, name => IsPresent(files, files.FullPath(name))))
+        if (selected.Length > 0 && !Array.Exists(DefaultNames, name => IsPresent(files, name)))
             return input with { Files = [.. selected], IsSelectedByVariable = true };
         var standard = FindDefault(files);
         if (selected.Length > 0 && !selected.Select(files.FullPath).SequenceEqual([files.FullPath(standard)]))
@@ -106,31 +106,22 @@ internal static class ComposeFiles
 
     private static string FindDefault(InputFiles files)
     {
-        var found = Array.Find(DefaultNames, name => IsPresent(files, files.FullPath(name)))
+        var found = Array.Find(DefaultNames, name => IsPresent(files, name))
             ?? throw CliException.Usage(
                 "no Compose file found", $"in {files.Context.Folder}: {string.Join(", ", DefaultNames)}",
                 $"Specify a file with {Files} FILE, or - for standard input");
-        if (found == DefaultNames[2] && IsPresent(files, files.FullPath(DefaultNames[3])))
+        if (found == DefaultNames[2] && IsPresent(files, DefaultNames[3]))
             files.Context.Error.WriteLine($"{found}: warning: this file is read, although Docker Compose would read "
                 + $"{DefaultNames[3]}. Select one with -c");
         // Not merged, because an override file often has settings for development.
         foreach (var name in DefaultNames.Select(name => name.Replace(".", ".override.", StringComparison.Ordinal)))
-            if (IsPresent(files, files.FullPath(name)))
+            if (IsPresent(files, name))
                 files.Context.Error.WriteLine($"{name}: warning: this file is not read, although Docker Compose would "
                     + $"merge it. To merge it, add -c {found} -c {name}; to leave it out, add -c {found}");
         return found;
     }
 
     /// <summary>An unreadable file counts as existing. The error is reported when the file is loaded.</summary>
-    private static bool IsPresent(InputFiles files, string path)
-    {
-        try
-        {
-            return files.Read(path) is not null;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return true;
-        }
-    }
+    private static bool IsPresent(InputFiles files, string name) =>
+        OptionalRead.Try(() => files.Read(files.FullPath(name)) is not null, ifUnreadable: true);
 }

@@ -32,15 +32,10 @@ internal static class DeletedMounts
 
     private static string[] LinesOf(Invocation cli, string process)
     {
-        try
-        {
-            var table = Encoding.UTF8.GetString(cli.Context.ReadFile($"/proc/{process}/mountinfo"));
-            return table.Contains(Suffix, StringComparison.Ordinal) ? table.Split('\n') : [];
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return []; // the process has ended, or is hidden
-        }
+        // The file is unreadable if the process has ended, or is hidden.
+        var content = OptionalRead.Try(() => cli.Context.ReadFile($"/proc/{process}/mountinfo"), ifUnreadable: []);
+        var table = Encoding.UTF8.GetString(content);
+        return table.Contains(Suffix, StringComparison.Ordinal) ? table.Split('\n') : [];
     }
 
     private static string Unescape(string path) => path.Replace(@"\040", " ", StringComparison.Ordinal);

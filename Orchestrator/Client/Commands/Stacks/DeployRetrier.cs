@@ -2,7 +2,8 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Sends a deployment or rollback to the leader, with retries. Identical requests share one outcome.</summary>
+/// <summary>Sends a deployment or rollback to the leader, with retries. A repeated request is safe, because the
+/// managers give identical deployments one outcome.</summary>
 /// <param name="timeout">the timeout of the whole command; null for none</param>
 internal sealed class DeployRetrier(Invocation cli, TimeSpan? timeout)
 {
@@ -12,7 +13,8 @@ internal sealed class DeployRetrier(Invocation cli, TimeSpan? timeout)
 
     private TimeSpan _waited;
 
-    public TimeSpan? TimeLeft => timeout > _waited || timeout is null ? timeout - _waited : TimeSpan.Zero;
+    /// <summary>Never negative; null without a timeout.</summary>
+    public TimeSpan? TimeLeft => timeout < _waited ? TimeSpan.Zero : timeout - _waited;
 
     /// <summary>Repeats the attempt if a concurrent deployment has made its plan outdated.</summary>
     /// <param name="attempt">reads the stack, and submits the differences</param>
@@ -46,6 +48,7 @@ internal sealed class DeployRetrier(Invocation cli, TimeSpan? timeout)
             ? lastError
             : new CliException(ExitCode.NotConverged, $"nothing was changed within the timeout: {lastError.Message}");
 
+        // Returns true to end the polling, with a result or a fatal error.
         async Task<bool> TryAsync()
         {
             try
@@ -63,7 +66,7 @@ internal sealed class DeployRetrier(Invocation cli, TimeSpan? timeout)
                 ({ Status: null } or { Code: ErrorCodes.NoLeader or ErrorCodes.Unavailable }))
             {
                 lastError = e;
-                throw; // the poller retries
+                throw; // the poller reports the outage, and retries
             }
             catch (CliException e)
             {

@@ -11,65 +11,87 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// When a deployment skips the build, a service with a <c>build</c> section keeps the image of the stack's last
 /// successful deployment. Its tag is not trusted: it may now refer to a failed build, or to another stack's build.
 /// </summary>
-internal static class DeployedBuilds
+/// <remarks>A service with <c>build</c> but no <c>image</c> has the generated name <c>STACK_SERVICE:latest</c>. Without
+/// a build, the planner accepts that name only if an image was deployed under it.</remarks>
+internal sealed class DeployedBuilds(Invocation cli, ComposeInput input)
 {
+    private readonly HashSet<string> _generatedNames = new(StringComparer.Ordinal);
+
     /// <summary>Contacts the cluster only if a service has <c>build</c>, so file errors are found offline.</summary>
     /// <exception cref="ComposeException">the files have errors</exception>
-    public static async Task<StackPlan> PlanAsync(Invocation cli, ComposeInput input, CancellationToken ct)
+    public async Task<StackPlan> PlanAsync(CancellationToken ct)
     {
-        // 1. Plan offline, and collect the image names that are generated for services with "build" but no "image".
-        var generatedNames = new HashSet<string>(StringComparer.Ordinal);
-        StackPlan? plan = null;
+        StackPlan plan;
         try
         {
-            plan = StackPlanner.Plan(input with { IsBuildDeployed = CollectAndReturnFalse });
+            plan = StackPlanner.Plan(input with { IsBuildDeployed = RecordAsNotDeployed });
         }
-        catch (ComposeException) when (generatedNames.Count > 0)
+        catch (ComposeException) when (_generatedNames.Count > 0)
         {
-            // Such a service is valid only if its image was deployed before, so step 3 plans again.
+            return await PlanWithDeployedImagesAsync(ct);
         }
-        if (plan is { BuildableImages.Count: 0 })
-            return plan;
-        // 2. Fetch the deployed images. If step 3 needs them, it reports a clearer error than a failed request does.
-        var resolvesAlways = ImageFlags.IsAlwaysStated(cli);
-        var deployed = await ListDeployedAsync(cli, input.Name, onlyWarnsOnError: plan is null, ct);
-        var reusable = deployed.Where(IsReusable).ToLookup(image => WithTag(image.Name));
-        // 3. Plan again if step 1 failed, and pin each container that has "build" to its deployed image.
-        plan ??= StackPlanner.Plan(input with { IsBuildDeployed = image => reusable.Contains(WithTag(image)) });
-        foreach (var spec in plan.Services.Select(service => service.Spec))
-            foreach (var container in spec.TaskTemplate.Containers())
-                if (container.Image is { } name && plan.BuildableImages.Contains(name)
-                    && PreferOwnImage(reusable[WithTag(name)], spec) is { } deployedImage)
-                {
-                    PinImage(cli, spec, container, deployedImage);
-                    if (!generatedNames.Contains(WithTag(name)))
-                        cli.Error.WriteLine($"Warning: service {spec.Name} keeps the image that a deployment built. To "
-                            + $"deploy what {name} refers to now, add {ImageFlags.Resolve} {ImageFlags.Always}");
-                }
+        if (plan.BuildableImages.Count > 0)
+            PinImages(plan, await ListReusableAsync(ct));
         return plan;
-
-        bool CollectAndReturnFalse(string generatedName)
-        {
-            generatedNames.Add(WithTag(generatedName));
-            return false;
-        }
-
-        // An image with a generated name is always reused. An explicit "image" is reused if a deployment has built it,
-        // except with --resolve-image always: a registry or "image push" may then supply it.
-        bool IsReusable(DeployedImageDto image) =>
-            (image.Built && !resolvesAlways) || generatedNames.Contains(WithTag(image.Name));
     }
 
-    /// <summary>Normalizes to <c>name:tag</c>. A service's label has the name as written, maybe untagged.</summary>
-    private static string WithTag(string image) =>
-        ImageName.TryParse(image, out _) ? ImageName.NamesOf(ImagePinning.StripDigest(image))[^1] : image;
+    /// <summary>The planner calls this for each generated name. Any such name fails the offline plan.</summary>
+    private bool RecordAsNotDeployed(string generatedName)
+    {
+        _generatedNames.Add(WithTag(generatedName));
+        return false;
+    }
 
-    /// <summary>Several services may share an image name. Each prefers the image that it was deployed with.</summary>
-    private static DeployedImageDto? PreferOwnImage(IEnumerable<DeployedImageDto> images, ServiceSpecDto spec) =>
-        images.FirstOrDefault(image => image.Service == spec.Name) ?? images.FirstOrDefault();
+    private async Task<StackPlan> PlanWithDeployedImagesAsync(CancellationToken ct)
+    {
+        List<DeployedImageDto> reusable = [];
+        try
+        {
+            reusable = await ListReusableAsync(ct);
+        }
+        catch (CliException e)
+        {
+            // Only a warning, because the planner then reports each service without an image, which is more helpful.
+            cli.Error.WriteLine($"Warning: the deployed images are unknown: {e.Message}");
+        }
+        var names = reusable.Select(image => WithTag(image.Name)).ToHashSet();
+        var plan = StackPlanner.Plan(input with { IsBuildDeployed = name => names.Contains(WithTag(name)) });
+        PinImages(plan, reusable);
+        return plan;
+    }
 
-    private static void PinImage(
-        Invocation cli, ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto deployedImage)
+    /// <summary>An image with a generated name is always reused. An explicit <c>image</c> is reused if a deployment has
+    /// built it, except with <c>--resolve-image always</c>: a registry or <c>image push</c> then supplies it.</summary>
+    private async Task<List<DeployedImageDto>> ListReusableAsync(CancellationToken ct)
+    {
+        var resolvesAlways = ImageFlags.IsAlwaysStated(cli);
+        var deployed = await OptionalCall.TryAsync(
+            () => cli.Api.ListDeployedImagesAsync(input.Name, ct), PathClient.IsUnsupported);
+        // Before version 0.5, only the present images are known.
+        deployed ??= [.. (await cli.Api.ListStackServicesAsync(input.Name, ct)).Select(ImageOf)];
+        return [.. deployed.Where(image => IsGenerated(image.Name) || (image.Built && !resolvesAlways))];
+    }
+
+    private void PinImages(StackPlan plan, List<DeployedImageDto> reusable)
+    {
+        var byName = reusable.ToLookup(image => WithTag(image.Name));
+        foreach (var spec in plan.Services.Select(service => service.Spec))
+            foreach (var container in spec.TaskTemplate.Containers())
+            {
+                if (container.Image is not { } name || !plan.BuildableImages.Contains(name))
+                    continue;
+                var candidates = byName[WithTag(name)].ToList();
+                if (candidates.Count == 0)
+                    continue;
+                // Several services may share an image name. Each prefers the image that it was deployed with.
+                PinImage(spec, container, candidates.Find(image => image.Service == spec.Name) ?? candidates[0]);
+                if (!IsGenerated(name))
+                    cli.Error.WriteLine($"Warning: service {spec.Name} keeps the image that a deployment built. To "
+                        + $"deploy what {name} refers to now, add {ImageFlags.Resolve} {ImageFlags.Always}");
+            }
+    }
+
+    private void PinImage(ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto deployedImage)
     {
         container.Image = deployedImage.Image;
         if (container != spec.TaskTemplate!.ContainerSpec)
@@ -86,28 +108,11 @@ internal static class DeployedBuilds
             + $"deploy your present source, add {StackBuild.FlagName}");
     }
 
-    private static async Task<IReadOnlyList<DeployedImageDto>> ListDeployedAsync(
-        Invocation cli, string stack, bool onlyWarnsOnError, CancellationToken ct)
-    {
-        try
-        {
-            try
-            {
-                return await cli.Api.ListDeployedImagesAsync(stack, ct);
-            }
-            catch (CliException e) when (PathClient.IsUnsupported(e))
-            {
-                // Before version 0.5, only the present images are known.
-                var services = await cli.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
-                return [.. services.Select(ImageOf)];
-            }
-        }
-        catch (CliException e) when (onlyWarnsOnError)
-        {
-            cli.Error.WriteLine($"Warning: the deployed images are unknown: {e.Message}");
-            return [];
-        }
-    }
+    private bool IsGenerated(string image) => _generatedNames.Contains(WithTag(image));
+
+    /// <summary>Normalizes to <c>name:tag</c>. A service's label has the name as written, maybe untagged.</summary>
+    private static string WithTag(string image) =>
+        ImageName.TryParse(image, out _) ? BuildNames.NameAndTag(ImagePinning.StripDigest(image)) : image;
 
     private static DeployedImageDto ImageOf(ServiceDto service) => new()
     {

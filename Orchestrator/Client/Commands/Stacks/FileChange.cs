@@ -2,9 +2,15 @@ using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>The change to a secret or config. <c>Desired</c> is null if external, <c>Current</c> if new.</summary>
-internal sealed record FileChange(string Name, TaskFileSpecDto? Desired, TaskFileDto? Current, FileChangeKind Kind)
+/// <summary>The change to a secret or config.</summary>
+/// <param name="Current">null if the object is new</param>
+internal sealed record FileChange(PlannedFile Planned, TaskFileDto? Current, FileChangeKind Kind)
 {
+    public string Name => Planned.Name;
+
+    /// <summary>Null if the object is external.</summary>
+    public TaskFileSpecDto? Desired => Planned.Request;
+
     public static ImmutableArray<FileChange> Diff(
         ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing,
         Func<TaskFileDto, TaskFileSpecDto, bool> hasSameData)
@@ -12,7 +18,7 @@ internal sealed record FileChange(string Name, TaskFileSpecDto? Desired, TaskFil
         var byName = existing.ToDictionary(item => item.Spec.Name ?? "", StringComparer.Ordinal);
         return [.. from item in planned
                    let current = byName.GetValueOrDefault(item.Name)
-                   select new FileChange(item.Name, item.Request, current, KindOf(item.Request, current, hasSameData))];
+                   select new FileChange(item, current, KindOf(item.Request, current, hasSameData))];
     }
 
     private static FileChangeKind KindOf(
@@ -36,7 +42,7 @@ internal enum FileChangeKind
     None,
     Create,
 
-    /// <summary>The content differs: a new version is created under the same name.</summary>
+    /// <summary>The content differs: a rotation creates a new version under the same name.</summary>
     Replace,
 
     Label,

@@ -1,10 +1,11 @@
 using Orchestrator.Client.Commands.Secrets;
-using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Builds the API requests that deploy a namespace's secrets or configs. "File" means either kind.</summary>
+/// <remarks>Changed content is rotated: it becomes a new version under the same name. Each request can be sent in two
+/// ways. In a batch, a manager executes its action and body. Otherwise the client calls its send function.</remarks>
 internal sealed class FileRequests(NamespaceDeploy ns, ArgumentKind kind, ImmutableArray<FileChange> files)
 {
     private readonly Dictionary<string, string> _ids = new(FileIds.Existing(files), StringComparer.Ordinal);
@@ -12,8 +13,7 @@ internal sealed class FileRequests(NamespaceDeploy ns, ArgumentKind kind, Immuta
     /// <summary>The IDs by name, updated as requests are sent.</summary>
     public IReadOnlyDictionary<string, string> Ids => _ids;
 
-    public IEnumerable<StackRequest> Writes(ImmutableArray<PlannedFile> planned) => files.Zip(planned)
-        .Where(pair => pair.First.Kind != FileChangeKind.None).Select(pair => Write(pair.First, pair.Second.Location));
+    public IEnumerable<StackRequest> Writes() => files.Where(file => file.Kind != FileChangeKind.None).Select(Write);
 
     public StackRequest Removal(TaskFileDto file) =>
         new(ns.Cli, $"remove {kind.Name}", file.Spec.Name!, ct => RemoveAsync(file, ct))
@@ -21,41 +21,62 @@ internal sealed class FileRequests(NamespaceDeploy ns, ArgumentKind kind, Immuta
             Subject = StackNames.OriginOf(file.Spec.Labels) ?? file.Spec.Name!,
             Phase = DeploymentPhases.Finish, OutputLines = [$"Removing {kind.Name} {file.Spec.Name}"],
             Query = new Dictionary<string, string> { ["retain"] = "1" }, // keeps a copy for a stack rollback
-            // A batch does not call RemoveAsync. ConflictsWith lists the services whose current specs use the file.
+            // In a batch, the error lists the services whose current specs use the file. Those make it a real conflict.
             Tolerates = error => IsStillNeeded(error) && error.ConflictsWith.Count == 0,
         };
 
     public static void WarnNotRemoved(Invocation cli, string file, string? reason) =>
         cli.Error.WriteLine($"Warning: kept {file}: {reason}. Run the command again later to remove it.");
 
-    private StackRequest Write(FileChange file, SourceLocation location)
+    private StackRequest Write(FileChange file) => file.Kind switch
     {
-        var desired = file.Desired!;
+        FileChangeKind.Create => Creation(file),
+        FileChangeKind.Label => Request(
+            "update", file, file.Desired!, ct => ns.Cli.Api.UpdateFileAsync(kind, file.Current!, file.Desired!, ct)),
+        _ => Rotation(file),
+    };
+
+    private StackRequest Creation(FileChange file) => Request("create", file, file.Desired!,
+        async ct => _ids[file.Name] = (await ns.Cli.Api.CreateFileAsync(kind, file.Desired!, ct)).Id);
+
+    private StackRequest Rotation(FileChange file)
+    {
         // A new version inherits omitted fields, so templating must be turned off explicitly.
-        if (file.Kind == FileChangeKind.Replace)
-            desired = desired with { Templating = desired.Templating ?? new DriverDto { Name = "" } };
-        var verb =
-            file.Kind switch { FileChangeKind.Create => "create", FileChangeKind.Label => "update", _ => "rotate" };
-        return new(ns.Cli, $"{verb} {kind.Name}", file.Name, ct => SendAsync(file, desired, ct))
-        {
-            Subject = $"{kind.Name} {file.Name}", Location = location, Body = desired,
-            OutputLines = [$"{(file.Kind == FileChangeKind.Create ? "Creating" : "Updating")} {kind.Name} {file.Name}"],
-            Query = Deferred(file) is { } names ? new Dictionary<string, string> { ["deferred"] = names } : null,
-            MapError = error => error.ExitCode == ExitCode.Failed ? Explain(file, error) : error,
-        };
+        var spec = file.Desired! with { Templating = file.Desired.Templating ?? new DriverDto { Name = "" } };
+        var deferred = DeferredServices(file);
+        var query = deferred is null ? null : new Dictionary<string, string> { ["deferred"] = deferred };
+        return Request("rotate", file, spec, SendAsync, query);
+
+        async Task SendAsync(CancellationToken ct) =>
+            _ids[file.Name] = (await ns.Cli.Api.CreateFileVersionAsync(kind, file.Current!.Id, spec, deferred, ct)).Id;
     }
+
+    private StackRequest Request(
+        string verb, FileChange file, TaskFileSpecDto body, Func<CancellationToken, Task> send,
+        Dictionary<string, string>? query = null) => new(ns.Cli, $"{verb} {kind.Name}", file.Name, send)
+        {
+            Subject = $"{kind.Name} {file.Name}", Location = file.Planned.Location, Body = body, Query = query,
+            OutputLines = [$"{(file.Kind == FileChangeKind.Create ? "Creating" : "Updating")} {kind.Name} {file.Name}"],
+            MapError = error => error.ExitCode == ExitCode.Failed ? WithSpecificExitCode(file, error) : error,
+        };
 
     /// <summary>The services that a rotation skips, because they wait for a job and are updated after it.</summary>
-    private string? Deferred(FileChange file)
+    /// <returns>their names, separated by commas; null if there are none</returns>
+    private string? DeferredServices(FileChange file)
     {
-        if (file.Kind != FileChangeKind.Replace)
-            return null;
-        var names = ns.Changes.Services.Where(change => change.Current is { Spec: var spec } && change.AwaitedJobs.Any()
-            && (kind == SecretOrConfigClient.Secret ? spec.SecretNames() : spec.ConfigNames()).Contains(file.Name));
-        return string.Join(',', names.Select(change => change.Name)) is { Length: > 0 } list ? list : null;
+        var names = ns.Changes.Services
+            .Where(change => change.Current is { } current && change.AwaitedJobs.Any() && Uses(current.Spec, file))
+            .Select(change => change.Name);
+        return string.Join(',', names) is { Length: > 0 } list ? list : null;
     }
 
-    private CliException Explain(FileChange file, CliException error)
+    private bool Uses(ServiceSpecDto service, FileChange file) =>
+        (kind == SecretOrConfigClient.Secret ? service.SecretNames() : service.ConfigNames()).Contains(file.Name);
+
+    /// <summary>Infers the cause of a general failure from the kind of file. For a secret with a driver, the assumed
+    /// cause is a plugin that is not enabled. For a certificate, it is a deployed domain that the new one omits.
+    /// </summary>
+    private CliException WithSpecificExitCode(FileChange file, CliException error)
     {
         if (file.Desired!.Driver is not null)
             return new(ExitCode.NotFound, error.Message);
@@ -65,17 +86,6 @@ internal sealed class FileRequests(NamespaceDeploy ns, ArgumentKind kind, Immuta
             ? new(ExitCode.Conflict, error.Message, null,
                 "To change domains together with their certificate, give the secret a new name.")
             : error;
-    }
-
-    private async Task SendAsync(FileChange file, TaskFileSpecDto spec, CancellationToken ct)
-    {
-        var api = ns.Cli.Api;
-        if (file.Kind == FileChangeKind.Create)
-            _ids[file.Name] = (await api.CreateFileAsync(kind, spec, ct)).Id;
-        else if (file.Kind == FileChangeKind.Replace)
-            _ids[file.Name] = (await api.CreateFileVersionAsync(kind, file.Current!.Id, spec, Deferred(file), ct)).Id;
-        else
-            await api.UpdateFileAsync(kind, file.Current!, spec, ct);
     }
 
     private async Task RemoveAsync(TaskFileDto file, CancellationToken ct)
@@ -90,6 +100,7 @@ internal sealed class FileRequests(NamespaceDeploy ns, ArgumentKind kind, Immuta
         }
     }
 
-    /// <summary>An in-use error is tolerated if there are services: a failed update rolls back to the file.</summary>
+    /// <summary>If the stack has services, their earlier specs may still refer to the file, so that a failed update
+    /// can be rolled back. The managers then reject the removal, and the file is kept.</summary>
     private bool IsStillNeeded(CliException error) => error.Code == ErrorCodes.InUse && !ns.Changes.Services.IsEmpty;
 }

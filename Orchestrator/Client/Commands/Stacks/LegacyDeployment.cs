@@ -49,7 +49,10 @@ internal static class LegacyDeployment
         do
         {
             pendingBefore = pending.Count;
-            foreach (var request in pending.ToList().Where(request => !request.Prerequisites.Any(pending.Contains)))
+            foreach (var request in pending.ToList())
+            {
+                if (request.Prerequisites.Any(pending.Contains))
+                    continue;
                 try
                 {
                     await send(request);
@@ -60,10 +63,11 @@ internal static class LegacyDeployment
                 {
                     conflict = e;
                 }
+            }
         }
         while (pending.Count < pendingBefore);
         if (throwOnConflict && pending.Count > 0)
-            throw conflict!;
+            throw conflict!; // only a conflict leaves requests pending
     }
 
     private static async Task<IReadOnlyList<string>> AdmissionWarningsAsync(
@@ -115,8 +119,7 @@ internal static class LegacyDeployment
     private static ServiceSpecDto WithExistingObjects(ServiceSpecDto desired, StackChanges changes)
     {
         var newNetworks = changes.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
-        var (secretIds, configIds) = (FileIds.Existing(changes.Secrets), FileIds.Existing(changes.Configs));
-        var spec = FileIds.Fill(desired, secretIds, configIds);
+        var spec = FileIds.Fill(desired, FileIds.Existing(changes.Secrets), FileIds.Existing(changes.Configs));
         spec.TaskTemplate!.Networks =
             [.. (spec.TaskTemplate.Networks ?? []).Where(network => !newNetworks.Contains(network.Target))];
         return spec;
@@ -148,11 +151,12 @@ internal static class LegacyDeployment
         ServiceChangeDto diff, ImmutableArray<SpecChangeDto> omitted, ServiceSpecDto desired)
     {
         var isJob = desired.Mode is { ReplicatedJob: not null } or { GlobalJob: not null };
+        var addsObject = omitted.Any(item => item.Before is null); // as opposed to new content for an existing one
         return diff with
         {
             Changes = [.. diff.Changes, .. omitted],
             Replaced = isJob ? 0 : diff.Tasks,
-            RunsAgain = isJob && (diff.RunsAgain || omitted.Any(item => item.Before is null)), // null: a new object
+            RunsAgain = isJob && (diff.RunsAgain || addsObject),
         };
     }
 }

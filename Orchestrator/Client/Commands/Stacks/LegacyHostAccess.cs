@@ -1,5 +1,4 @@
 using Orchestrator.Client.Commands.Access;
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Transport;
@@ -23,7 +22,7 @@ internal static class LegacyHostAccess
     {
         if (plan.Services.All(service => Requested(service.Spec).Length == 0))
             return plan;
-        var stored = (await cli.Api.ListServicesAsync(StackNames.FilterJson(plan.Name), withStatus: false, ct))
+        var stored = (await cli.Api.ListStackServicesAsync(plan.Name, ct))
             .ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
         var services = plan.Services.ToBuilder();
         foreach (var (index, service) in plan.Services.Index())

@@ -12,20 +12,8 @@ internal static partial class ManifestFiles
     private const int MaxDepth = 16;
 
     /// <summary>Whether a stack's files are manifests. An unreadable file is reported when it is read.</summary>
-    public static bool AreManifests(InputFiles files) => files.Named.Where(name => name.Length > 0).Any(name =>
-    {
-        var path = files.FullPath(name);
-        try
-        {
-            return (name != InputFiles.StandardInput && files.Context.ListFolder(path) is not null)
-                || (files.Read(path) is { } content && (ManifestReader.IsManifest(content)
-                    || (files.Named is [InputFiles.StandardInput] && IsBlank(content))));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return false;
-        }
-    });
+    public static bool AreManifests(InputFiles files) =>
+        files.Named.Any(name => OptionalRead.Try(() => HasManifests(files, name), ifUnreadable: false));
 
     /// <returns>at least one object</returns>
     /// <exception cref="CliException">a file is missing, too large or invalid</exception>
@@ -51,6 +39,18 @@ internal static partial class ManifestFiles
         var plan = ComposeFiles.Read(cli, () => ManifestPlanner.Plan(input), areManifests: true);
         ComposeFiles.Warn(cli, plan.Warnings);
         return plan;
+    }
+
+    private static bool HasManifests(InputFiles files, string name)
+    {
+        if (name.Length == 0)
+            return false;
+        var path = files.FullPath(name);
+        if (name != InputFiles.StandardInput && files.Context.ListFolder(path) is not null)
+            return true; // only manifests are read from folders
+        if (files.Read(path) is not { } content)
+            return false;
+        return ManifestReader.IsManifest(content) || (files.Named is [InputFiles.StandardInput] && IsBlank(content));
     }
 
     private static List<ManifestFile> Contents(InputFiles files, bool isRecursive)
@@ -84,30 +84,30 @@ internal static partial class ManifestFiles
                 "Download the file first, or use a pipe: curl -fsSL URL | swarmnet apply -f -");
         var path = files.FullPath(name);
         return name != InputFiles.StandardInput && List(files, path) is { } entries
-            ? InFolder(files, path, entries, isRecursive ? MaxDepth : null)
+            ? InFolder(files, path, entries, isRecursive, depth: 0)
             : [path];
     }
 
-    /// <param name="depth">levels that may follow; null: subfolders are skipped</param>
     private static IEnumerable<string> InFolder(
-        InputFiles files, string folder, IReadOnlyList<string> entries, int? depth)
+        InputFiles files, string folder, IReadOnlyList<string> entries, bool isRecursive, int depth)
     {
         var shown = Path.GetRelativePath(files.Context.Folder, folder);
         if (entries.Any(name => name is "kustomization.yaml" or "kustomization.yml" or "Kustomization"))
             throw NotRendered("a Kustomize folder", shown, $"kustomize build {shown}");
         if (entries.Contains("Chart.yaml"))
             throw NotRendered("a Helm chart", shown, $"helm template RELEASE {shown}");
-        if (depth < 0)
+        if (depth > MaxDepth)
             throw CliException.Usage($"folders are nested more than {MaxDepth} levels deep", $"at {shown}");
         foreach (var name in entries.Where(name => !name.StartsWith('.')).Order(StringComparer.Ordinal))
         {
             var path = Path.Join(folder, name);
             var isManifest = Path.GetExtension(name).ToLowerInvariant() is ".yaml" or ".yml" or ".json";
-            if ((isManifest || depth is not null) && List(files, path) is { } below)
-                foreach (var file in depth is null ? [] : InFolder(files, path, below, depth - 1))
-                    yield return file;
-            else if (isManifest)
+            var subfolder = isManifest || isRecursive ? List(files, path) : null; // null unless it is a folder
+            if (subfolder is null && isManifest)
                 yield return path;
+            if (subfolder is not null && isRecursive)
+                foreach (var file in InFolder(files, path, subfolder, isRecursive, depth + 1))
+                    yield return file;
         }
     }
 

@@ -55,11 +55,8 @@ internal sealed class ManifestStack
             await attempt.SendAsync(retrier, waits: !_cli.IsOn("--detach"), ct);
             return (plannedTargets, plannedNamespaces, attempt);
         });
-        foreach (var unchanged in namespaces.All(ns => ns.IsEmpty) ? namespaces : [])
-            StackImages.RequireResolved(unchanged.Changes);
-        // A service without changes is still applied if it has registry credentials, which cannot be compared.
-        if (namespaces.All(ns => ns.IsEmpty && !ns.Changes.Services.Any(change => change.NeedsApply)))
-            _cli.Error.WriteLine(StackDeploy.UpToDate);
+        if (namespaces.All(ns => ns.IsEmpty))
+            StackDeploy.ReportNoChanges(_cli, namespaces.Select(ns => ns.Changes));
         await _cli.Out.FlushAsync(ct);
         foreach (var ns in namespaces.Where(ns => !ns.Changes.Services.IsEmpty && ns.Name != targets.Current))
             _cli.Error.WriteLine(targets.In(ns.Name).Hints.Apply( // adds the global flags to the suggested command

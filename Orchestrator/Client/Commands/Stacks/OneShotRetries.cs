@@ -3,11 +3,13 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Like Compose, a deployment repeats a failed job that blocks other services, such as a migration.</summary>
+/// <summary>Decides when a deployment runs an unchanged one-shot again. A one-shot, such as a database migration, is a
+/// service whose completion other services (its dependents) wait for. A new run is forced by raising the
+/// <c>ForceUpdate</c> counter in the desired spec.</summary>
 internal static class OneShotRetries
 {
-    /// <summary>Forces a new run by changing the desired specs.</summary>
-    public static async Task AddAsync(Invocation cli, StackChanges changes, CancellationToken ct)
+    /// <summary>Repeats each one-shot whose last run failed, as Docker Compose does.</summary>
+    public static async Task RepeatFailedAsync(Invocation cli, StackChanges changes, CancellationToken ct)
     {
         var awaited = changes.Services.SelectMany(change => change.AwaitedJobs).ToHashSet(StringComparer.Ordinal);
         foreach (var change in changes.Services.Where(change => awaited.Contains(change.Name)))
@@ -15,36 +17,54 @@ internal static class OneShotRetries
                 change.Desired.TaskTemplate!.ForceUpdate++;
     }
 
-    /// <summary>Repeats an unchanged migration whose earlier run proves nothing: its files may have changed, or the
-    /// data may have been restored after a rollback.</summary>
+    /// <summary>Repeats each one-shot whose input may have changed since its last run, unlike its spec.</summary>
     /// <param name="changes">with their images resolved</param>
-    public static void AddForNewInputs(StackChanges changes)
+    public static void RepeatForNewInputs(StackChanges changes)
     {
-        var dependents = changes.Services.SelectMany(change => change.AwaitedJobs, (change, job) => (change, job))
-            .ToLookup(pair => pair.job, pair => pair.change);
-        foreach (var change in changes.Services.Where(change => dependents.Contains(change.Name)))
+        var dependents = changes.Services.SelectMany(change => change.AwaitedJobs, (change, name) => (change, name))
+            .ToLookup(pair => pair.name, pair => pair.change);
+        foreach (var oneShot in changes.Services.Where(change => dependents.Contains(change.Name)))
         {
-            if (change.Current?.Spec.TaskTemplate is not { } stored || HasNewImage(change))
-                continue;
-            var readsProject = change.Desired.Mounts()
-                .Any(mount => changes.ProjectPaths.ContainsKey(mount.Source ?? ""));
-            var isNeeded = dependents[change.Name].Where(HasNewImage)
-                .Any(dependent => readsProject || WasRolledBack(dependent) || ImageOf(dependent) == ImageOf(change));
-            if (isNeeded || HasNewConfig(change, changes) || HasNewDatabase(change, changes))
-                change.Desired.TaskTemplate!.ForceUpdate = stored.ForceUpdate + 1;
+            if (oneShot.Current?.Spec.TaskTemplate is not { } stored || HasNewImage(oneShot))
+                continue; // a new one-shot, or one with a new image, runs anyway
+            if (dependents[oneShot.Name].Any(dependent => NewImageNeedsRun(dependent, oneShot, changes))
+                || HasNewConfig(oneShot, changes) || HasNewDatabase(oneShot, changes))
+                oneShot.Desired.TaskTemplate!.ForceUpdate = stored.ForceUpdate + 1;
         }
     }
 
-    /// <summary>A new version of a config repeats no one-shot by itself, but may be the migration's SQL.</summary>
-    private static bool HasNewConfig(ServiceChange job, StackChanges changes) =>
-        job.Current!.JobStatus?.NextExecution is null
-        && (job.Desired.TaskTemplate!.ContainerSpec!.Configs ?? []).Any(used =>
-            changes.Configs.Any(config => config.Kind != FileChangeKind.None && config.Name == used.ConfigName));
+    /// <summary>Whether the dependent gets a new image, for which the one-shot's last run may not suffice.</summary>
+    private static bool NewImageNeedsRun(ServiceChange dependent, ServiceChange oneShot, StackChanges changes)
+    {
+        if (!HasNewImage(dependent))
+            return false;
+        // The project's files may have changed together with the image.
+        if (oneShot.Desired.Mounts().Any(mount => changes.ProjectPaths.ContainsKey(mount.Source ?? "")))
+            return true;
+        // After a rollback, the user may have restored the data from before the one-shot's run.
+        if (WasRolledBackByUser(dependent))
+            return true;
+        // The one-shot already has the image that the dependent gets only now.
+        return ImageOf(dependent) == ImageOf(oneShot);
+    }
+
+    /// <summary>A new version of a config repeats no one-shot by itself, but may be a migration's SQL.</summary>
+    private static bool HasNewConfig(ServiceChange oneShot, StackChanges changes)
+    {
+        if (IsScheduled(oneShot.Current!))
+            return false;
+        var changed = changes.Configs.Where(config => config.Kind != FileChangeKind.None).Select(config => config.Name);
+        return (oneShot.Desired.TaskTemplate!.ContainerSpec!.Configs ?? [])
+            .Any(config => changed.Contains(config.ConfigName));
+    }
 
     /// <summary>A dependency that is created again, or gets another volume, may start empty.</summary>
-    private static bool HasNewDatabase(ServiceChange job, StackChanges changes) =>
-        ServiceOptions.DependsOn.Read(job.Desired.Labels).Any(dependency => changes.Services.Any(other =>
-            other.Name == dependency.Service && VolumesOf(other.Desired).Except(VolumesOf(other.Current?.Spec)).Any()));
+    private static bool HasNewDatabase(ServiceChange oneShot, StackChanges changes) =>
+        ServiceOptions.DependsOn.Read(oneShot.Desired.Labels).Any(
+            dependency => changes.Services.Any(other => other.Name == dependency.Service && HasNewVolume(other)));
+
+    private static bool HasNewVolume(ServiceChange change) =>
+        VolumesOf(change.Desired).Except(VolumesOf(change.Current?.Spec)).Any();
 
     private static IEnumerable<string?> VolumesOf(ServiceSpecDto? spec) =>
         (spec?.Mounts() ?? []).Where(mount => mount.Type == "volume").Select(mount => mount.Source);
@@ -56,14 +76,17 @@ internal static class OneShotRetries
     private static bool HasNewImage(ServiceChange change) => change.Current is { } stored
         && stored.Spec.TaskTemplate?.ContainerSpec?.Image != change.Desired.TaskTemplate!.ContainerSpec!.Image;
 
-    // An automatic rollback is left out: it follows a failed update, and nobody restores data for it.
-    private static bool WasRolledBack(ServiceChange change) =>
+    /// <summary>A cron job, which runs at the times of its schedule.</summary>
+    private static bool IsScheduled(ServiceDto service) => service.JobStatus?.NextExecution is not null;
+
+    /// <summary>The automatic rollback of a failed update clears PreviousSpec. Nobody restores data for it.</summary>
+    private static bool WasRolledBackByUser(ServiceChange change) =>
         change.Current is { UpdateStatus.State: "rollback_started" or "rollback_completed", PreviousSpec: not null };
 
     private static async Task<bool> HasFailedAsync(Invocation cli, ServiceDto service, CancellationToken ct)
     {
         if (service.JobStatus is { } job)
-            return job is { NextExecution: null, Runs: [.., { Outcome: "failed" }] };
+            return !IsScheduled(service) && job.Runs is [.., { Outcome: "failed" }];
         // A custom role can deploy without reading tasks.
         var tasks = await OptionalCall.TryAsync(
             () => cli.Api.ListTasksAsync([new("service", service.Id), new("_up-to-date", "true")], ct),

@@ -37,12 +37,14 @@ internal static class RenamedData
     /// <summary>Orphans, as in Docker Compose, are deployed services that the files do not enable.</summary>
     /// <remarks>Omits the orphans that this deployment prunes.</remarks>
     private static ILookup<(string Source, string Target), ServiceSpecDto> OrphansByMount(
-        StackPlan plan, StackState state, StackChanges changes) => (
-        from service in changes.WithPruning(plan with { DisabledServices = [] }, state).Removed
-            .ExceptBy(changes.Removed.Select(pruned => pruned.Id), candidate => candidate.Id)
-        where IsLongRunning(service.Spec)
-        from mount in DataMountsOf(service.Spec)
-        select (mount, service.Spec)).ToLookup(pair => pair.mount, pair => pair.Spec);
+        StackPlan plan, StackState state, StackChanges changes)
+    {
+        // Pruning would remove every orphan if it did not spare the services of disabled profiles.
+        var orphans = changes.WithPruning(plan with { DisabledServices = [] }, state).Removed;
+        return orphans.ExceptBy(changes.Removed.Select(pruned => pruned.Id), orphan => orphan.Id)
+            .Select(orphan => orphan.Spec).Where(IsLongRunning)
+            .SelectMany(DataMountsOf, (spec, mount) => (spec, mount)).ToLookup(pair => pair.mount, pair => pair.spec);
+    }
 
     private static IEnumerable<string> AbandonedVolumeWarnings(ServiceChange change) =>
         from old in change.Current?.Spec.Mounts() ?? []
@@ -65,6 +67,7 @@ internal static class RenamedData
             && !mount.Target!.StartsWith("/etc/", StringComparison.Ordinal)
         select (mount.Source!.TrimEnd('/'), mount.Target!.TrimEnd('/'));
 
+    /// <summary>The settings that a mere rename leaves unchanged.</summary>
     private static IEnumerable<string> ProgramOf(ServiceSpecDto spec)
     {
         var container = spec.TaskTemplate!.ContainerSpec!;

@@ -5,6 +5,8 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Builds the images of a stack with the local Docker engine, and pushes them to the nodes.</summary>
+/// <remarks>Each build gets two local tags: the image's name in the Compose file, which stays, and a temporary one. In
+/// the cluster, its tag is the name in the file, or the private name that <see cref="BuildNames"/> chooses.</remarks>
 /// <param name="builds">false skips building: services then only keep the images of earlier builds</param>
 internal sealed class StackBuild(Invocation cli, bool builds) : IDisposable
 {
@@ -23,18 +25,19 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IDisposable
     /// <summary>Builds each image once, and writes the image references into the plan. Pushes nothing.</summary>
     public async Task PrepareAsync(StackPlan plan, CancellationToken ct)
     {
-        var names = await BuildNames.ChooseAsync(cli, plan, ct);
+        var privateNames = await BuildNames.ChooseAsync(cli, plan, ct);
         foreach (var container in plan.Services.SelectMany(service => service.Spec.TaskTemplate.Containers()))
-            container.Image = names.GetValueOrDefault(container.Image ?? "") ?? container.Image;
+            container.Image = privateNames.GetValueOrDefault(container.Image ?? "") ?? container.Image;
         if (builds)
-            await BuildAsync(plan, names, ct);
+            await BuildAllAsync(plan, privateNames, ct);
     }
 
     /// <summary>Points the cluster's tags to the new images, so call it only after validating the deployment.</summary>
     public async Task PushAsync(CancellationToken ct)
     {
-        var pushes = _built.Where(pair => _pushed.Add(pair.Key)).Select(pair =>
+        var pushes = _built.Where(pair => !_pushed.Contains(pair.Key)).Select(pair =>
             new ImagePush(cli, pair.Value.Archive, pair.Key, pair.Value.Images[0].Value) { IsBuild = true }).ToList();
+        _pushed.UnionWith(_built.Keys); // a deployment that is planned again does not push again
         // Check the other images before pushing the first, so that no tag changes if the manager rejects one.
         foreach (var push in pushes.Skip(1))
             await push.CheckAsync(ct);
@@ -50,7 +53,7 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IDisposable
 
     private static ImageConfig ConfigOf(ImageSource source) => source.Images[0].Value.Config;
 
-    private async Task BuildAsync(StackPlan plan, Dictionary<string, string> names, CancellationToken ct)
+    private async Task BuildAllAsync(StackPlan plan, Dictionary<string, string> privateNames, CancellationToken ct)
     {
         var services = plan.Services.Where(service => service.Build is not null)
             .DistinctBy(service => service.Build!.Image).ToList();
@@ -62,7 +65,7 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IDisposable
         await ImageCommands.RequireSupportAsync(cli, ct);
         foreach (var service in services)
         {
-            var tag = names.GetValueOrDefault(service.Build!.Image, service.Build.Image);
+            var tag = privateNames.GetValueOrDefault(service.Build!.Image, service.Build.Image);
             if (!_built.TryGetValue(tag, out var source))
                 _built[tag] = source = await BuildAsync(service.Key, service.Build, ct);
             PinToDigestAndPlatform(plan, tag, ConfigOf(source));
@@ -91,7 +94,7 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IDisposable
     private async Task<string> RunBuildAsync(string service, PlannedBuild build, CancellationToken ct)
     {
         foreach (var other in build.Bases.Where(other => !_inEngine.Contains(other.Image)))
-            await UntagAsync(await RunBuildAsync(service, other, ct));
+            await UntagAsync(await RunBuildAsync(service, other, ct)); // the base keeps its name from the Compose file
         var tag = $"swarmnet-build:{IdSource.Secure.Next()}";
         await using var output = cli.Context.OpenErrorOutput();
         await RunAsync([]);

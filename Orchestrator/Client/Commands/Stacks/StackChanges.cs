@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>The diff between a deployed stack and its desired state, the <see cref="StackPlan"/>. The lists of secrets,
-/// configs, services and Kubernetes Services also include the objects that do not change.</summary>
+/// configs, services and service names also include the objects that do not change.</summary>
 internal sealed record StackChanges
 {
     /// <summary>The networks to create. Existing networks cannot be changed.</summary>
@@ -17,7 +17,7 @@ internal sealed record StackChanges
 
     public ImmutableArray<ServiceChange> Services { get; init; } = [];
 
-    /// <summary>The Kubernetes Services.</summary>
+    /// <summary>The service names: DNS names for groups of services, like Kubernetes Services.</summary>
     public ImmutableArray<ServiceNameChange> Names { get; init; } = [];
 
     /// <summary>Only the backup policies that change.</summary>
@@ -31,7 +31,7 @@ internal sealed record StackChanges
     /// <summary>The services to remove.</summary>
     public ImmutableArray<ServiceDto> Removed { get; init; } = [];
 
-    /// <summary>The Kubernetes Services to remove.</summary>
+    /// <summary>The service names to remove.</summary>
     public ImmutableArray<ServiceNameDto> RemovedNames { get; init; } = [];
 
     /// <summary>Only secrets and configs that came from Kubernetes manifests are removed.</summary>
@@ -72,9 +72,8 @@ internal sealed record StackChanges
             .Select(item => item.IsShared ? NamespaceNetworks.WithLabel(item.Request!) : item.Request!);
         var serviceChanges = plan.Services.Select(service =>
             ServiceChange.Of(service, existing.GetValueOrDefault(service.Spec.Name ?? ""), plan.IsFromManifests));
-        var (desiredKubeServices, currentKubeServices) = (plan.ServiceNames, state.Names);
-        var kubeServiceChanges = desiredKubeServices.Select(desired => new ServiceNameChange(
-            desired.Spec, currentKubeServices.FirstOrDefault(current => current.Spec.Name == desired.Spec.Name)));
+        var nameChanges = plan.ServiceNames.Select(desired => new ServiceNameChange(
+            desired.Spec, state.Names.FirstOrDefault(current => current.Spec.Name == desired.Spec.Name)));
         var backupChanges = plan.Backups.Select(backup =>
             new BackupPolicyChange(backup.Policy, policies.GetValueOrDefault(backup.Policy.Volume), backup.Location));
         var changes = new StackChanges
@@ -85,7 +84,7 @@ internal sealed record StackChanges
             Configs = FileChange.Diff(plan.Configs, state.Configs, (current, desired) =>
                 (current.Spec.Data ?? default).Span.SequenceEqual((desired.Data ?? default).Span)),
             Services = [.. serviceChanges],
-            Names = [.. kubeServiceChanges],
+            Names = [.. nameChanges],
             Backups = [.. backupChanges.Where(change => change.IsChange)],
             UndeclaredBackups = UndeclaredPolicies(plan, state),
             Folder = plan.Folder,
@@ -102,14 +101,11 @@ internal sealed record StackChanges
         // As in Docker Compose, the services of a disabled profile are not orphans.
         var services = plan.Services.Select(service => service.Spec.Name).Concat(plan.DisabledServices)
             .ToHashSet(StringComparer.Ordinal);
-        var (desiredKubeServices, currentKubeServices) = (plan.ServiceNames, state.Names);
-        var keptKubeNames = desiredKubeServices.Select(service => service.Spec.Name).ToHashSet(StringComparer.Ordinal);
-        var orphanKubeServices =
-            currentKubeServices.Where(old => IsInStack(old.Spec.Labels) && !keptKubeNames.Contains(old.Spec.Name));
+        var names = plan.ServiceNames.Select(name => name.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return this with
         {
             Removed = [.. state.Services.Where(old => IsInStack(old.Spec.Labels) && !services.Contains(old.Spec.Name))],
-            RemovedNames = [.. orphanKubeServices],
+            RemovedNames = [.. state.Names.Where(old => IsInStack(old.Spec.Labels) && !names.Contains(old.Spec.Name))],
             RemovedSecrets = PrunedSecretsOrConfigs(plan.Secrets, state.Secrets),
             RemovedConfigs = PrunedSecretsOrConfigs(plan.Configs, state.Configs),
             RemovedBackups = UndeclaredPolicies(plan, state),
@@ -159,7 +155,7 @@ internal sealed record StackChanges
             .SetEquals(second ?? ImmutableDictionary<string, string>.Empty);
 }
 
-/// <summary>The change to a Kubernetes Service, or "service name". <c>Current</c> is null for a new one.</summary>
+/// <summary>The change to a service name. <c>Current</c> is null for a new one.</summary>
 internal sealed record ServiceNameChange(ServiceNameSpecDto Desired, ServiceNameDto? Current)
 {
     public bool IsChange => Current is null || !ServiceNameRules.AreSame(Desired, Current.Spec);

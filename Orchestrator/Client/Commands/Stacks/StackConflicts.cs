@@ -12,8 +12,8 @@ internal static class StackConflicts
         .. NetworkConflicts(plan, state),
         .. MissingExternals("secret", plan, plan.Secrets, state.Secrets),
         .. MissingExternals("config", plan, plan.Configs, state.Configs),
-        .. NotOwned("secret", plan, plan.Secrets, changes.Secrets),
-        .. NotOwned("config", plan, plan.Configs, changes.Configs),
+        .. NotOwned("secret", plan, changes.Secrets),
+        .. NotOwned("config", plan, changes.Configs),
         .. CaseMismatches("secret", plan.Secrets, state.Secrets),
         .. CaseMismatches("config", plan.Configs, state.Configs),
         .. ServiceConflicts(plan, state),
@@ -105,11 +105,10 @@ internal static class StackConflicts
     /// <summary>Reports a secret or config that would be replaced, but does not belong to the stack. Replacing it would
     /// change the services of other owners, and removing the stack would then delete it.</summary>
     private static IEnumerable<ComposeProblem> NotOwned(
-        string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, ImmutableArray<FileChange> changes) =>
-        from pair in planned.Zip(changes, (file, change) => (file, change))
-        where pair.change is { Kind: FileChangeKind.Replace, Current: { } current }
-            && StackNames.Of(current.Spec.Labels) != plan.Name
-        select Error(pair.file.Location, $"{kind} {pair.file.Name} already exists with different content and does not "
+        string kind, StackPlan plan, ImmutableArray<FileChange> changes) =>
+        from file in changes
+        where file.Kind == FileChangeKind.Replace && StackNames.Of(file.Current!.Spec.Labels) != plan.Name
+        select Error(file.Planned.Location, $"{kind} {file.Name} already exists with different content and does not "
             + $"belong to this stack: {RenameHint(plan)}");
 
     /// <summary>Names are case-insensitive on the managers, and a secret or config cannot be renamed.</summary>

@@ -1,13 +1,13 @@
+using System.CommandLine;
 using Orchestrator.Client.Commands.Gateway;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Specs;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
 internal static class StackDeploy
 {
-    public const string UpToDate = "The stack is up to date.";
-
     private const string Prune = "--prune";
     private const string DryRun = "--dry-run";
 
@@ -24,8 +24,7 @@ internal static class StackDeploy
         NameArgument = StackNames.Kind,
         Flags =
         [
-            ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, ComposeFiles.ProfileFlag, PruneFlag,
-            .. StackImages.Flags(),
+            .. SharedFlags(),
             .. ConvergenceOptions.Flags(),
             Flag.Switch(StackBuild.FlagName, "Build images with the local Docker and push them to the nodes first"),
             Flag.Switch(DryRun, "Show the changes without applying them; exit code 7 if there are changes"),
@@ -37,17 +36,16 @@ internal static class StackDeploy
     {
         Examples = ["swarmnet stack diff shop", "swarmnet stack diff -c compose.yml --prune shop"],
         NameArgument = StackNames.Kind,
-        Flags =
-        [
-            ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, ComposeFiles.ProfileFlag, PruneFlag,
-            .. StackImages.Flags(),
-        ],
+        Flags = SharedFlags(),
     };
 
-    private static System.CommandLine.Option PruneFlag => Flag.Switch(
-        Prune,
-        "Remove the stack's services and backup policies that are not in the files; with manifests, also secrets "
-        + "and configs");
+    private static IEnumerable<Option> SharedFlags() =>
+    [
+        ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, ComposeFiles.ProfileFlag,
+        Flag.Switch(Prune, "Remove the stack's services and backup policies that are not in the files; with manifests, "
+            + "also secrets and configs"),
+        .. StackImages.Flags(),
+    ];
 
     private static Task<int> DiffAsync(Invocation cli, CancellationToken ct) =>
         RunAsync(cli, isDryRun: true, builds: false, ct);
@@ -77,19 +75,17 @@ internal static class StackDeploy
         Invocation cli, InputFiles files, DeployRetrier retrier, bool isDryRun, bool builds, CancellationToken ct)
     {
         using var images = new StackBuild(cli, builds);
-        var (namespaceDeploy, deployment) = await DeployRetrier.WithFreshPlanAsync(PlanAndSendAsync);
-        var changes = namespaceDeploy.Changes;
+        var (ns, deployment) = await DeployRetrier.WithFreshPlanAsync(PlanAndSendAsync);
+        var changes = ns.Changes;
         if (isDryRun)
         {
             StackDiff.Write(cli.Out, changes);
             return changes.IsEmpty ? ExitCode.Ok : ExitCode.Changes;
         }
-        StackImages.RequireResolved(changes);
-        // Even an unchanged service is applied to resume its paused update, or to send registry credentials.
-        if (changes.IsEmpty && !changes.Services.Any(change => change.NeedsApply))
-            cli.Error.WriteLine(UpToDate);
+        if (changes.IsEmpty)
+            ReportNoChanges(cli, [changes]);
         await cli.Out.FlushAsync(ct);
-        var revision = deployment.RevisionIn(namespaceDeploy);
+        var revision = deployment.RevisionIn(ns);
         var (exitCode, isComplete) = await WaitAsync(cli, changes, revision, retrier.TimeLeft, ct);
         if (isComplete)
             await deployment.FinishAsync(ct);
@@ -113,15 +109,25 @@ internal static class StackDeploy
         }
     }
 
+    /// <summary>For a deployment without changes, which may exist only to roll out a tag that has moved.</summary>
+    /// <exception cref="CliException">a registry did not say what a tag refers to now</exception>
+    public static void ReportNoChanges(Invocation cli, IEnumerable<StackChanges> namespaces)
+    {
+        var services = namespaces.SelectMany(changes => changes.Services).ToList();
+        if (services.Find(change => change.KeepsDigest) is { } service)
+            throw new CliException(
+                ExitCode.Failed, $"nothing was deployed, and service {service.Name} may have a newer image", null,
+                $"Try again when its registry responds. To skip this check: {ImageFlags.Resolve} {ImageFlags.Changed}");
+        // A service without changes is still applied if it has registry credentials, which cannot be compared.
+        if (!services.Exists(change => change.NeedsApply))
+            cli.Error.WriteLine("The stack is up to date.");
+    }
+
     /// <returns>the exit code, and whether the deployment has succeeded: false while canaries await promotion</returns>
     public static async Task<(int ExitCode, bool IsComplete)> WaitAsync(
         Invocation cli, StackChanges changes, ulong? revision, TimeSpan? timeout, CancellationToken ct)
     {
-        var stack = cli.Arguments[0];
-        var watcher = new StackWatcher(cli, stack, StackNames.Filter(stack))
-        {
-            IsDeployment = true, Revision = revision,
-        };
+        var watcher = new StackWatcher(cli, cli.Arguments[0]) { IsDeployment = true, Revision = revision };
         var unchanged = changes.Services.Where(change => !change.NeedsApply).Select(change => change.Name);
         var exitCode = cli.IsOn("--detach")
             ? ExitCode.Ok

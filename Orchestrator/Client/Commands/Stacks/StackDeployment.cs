@@ -36,8 +36,8 @@ internal sealed class StackDeployment
     /// <inheritdoc cref="DeploymentDto.BuiltImages"/>
     public IReadOnlyList<string> BuiltImages { get; init; } = [];
 
-    /// <summary>The CLI context for calls that span all namespaces. Prefers an unscoped one, because requests without a
-    /// namespace inherit its namespace. <c>ExistingCli</c> never uses a namespace that is yet to be created.</summary>
+    /// <summary>Sends the batch. A request that names no namespace runs in the namespace of the batch. So if there is
+    /// such a request, the batch must name no namespace either. Otherwise any existing namespace will do.</summary>
     private Invocation Cli =>
         (_namespaces.FirstOrDefault(ns => ns.ExistingCli.Address.Namespace is null) ?? _namespaces[0]).ExistingCli;
 
@@ -103,12 +103,14 @@ internal sealed class StackDeployment
         catch (CliException e) when (isPreview && e.Code == ErrorCodes.Forbidden)
         {
             // A caller who may plan but not write, such as the reviewer of a change, still gets a preview.
-            foreach (var verb in (string[])["create", "update"])
-                if ((await Cli.Api.GetIdentityAsync(null, verb, "service", ct)).Allowed != false)
-                    throw;
+            if (await MayAsync("create") || await MayAsync("update"))
+                throw;
             Cli.Error.WriteLine("Warning: your roles do not allow this deployment, so it was only partly validated.");
             return null;
         }
+
+        async Task<bool> MayAsync(string verb) =>
+            (await Cli.Api.GetIdentityAsync(null, verb, "service", ct)).Allowed != false;
     }
 
     private async Task<bool> TrySubmitBatchAsync(DeployRetrier? retrier, bool waits, CancellationToken ct)
@@ -123,6 +125,15 @@ internal sealed class StackDeployment
             return false;
         }
         _revisions = plan.Revisions ?? _revisions;
+        ReportSubmission(requests, plan, waits);
+        return true;
+
+        Task<DeploymentPlanDto?> SubmitAsync() =>
+            DeploymentBatch.PostAsync(Cli, requests, EmptyDeployment, Source, isSubmission: true, ct);
+    }
+
+    private void ReportSubmission(List<StackRequest> requests, DeploymentPlanDto plan, bool waits)
+    {
         var warnings = new List<string>();
         foreach (var request in plan.Order.Select(index => requests[index]))
         {
@@ -138,10 +149,6 @@ internal sealed class StackDeployment
         }
         ServiceUpdateCalls.Warn(Cli, [.. warnings.Union(plan.Warnings ?? [])]);
         AnnounceDeferred(Cli, requests.Where(request => request.Result!.Deferred).Select(request => request.Name));
-        return true;
-
-        Task<DeploymentPlanDto?> SubmitAsync() =>
-            DeploymentBatch.PostAsync(Cli, requests, EmptyDeployment, Source, isSubmission: true, ct);
     }
 
     public static void AnnounceDeferred(Invocation cli, IEnumerable<string> names)

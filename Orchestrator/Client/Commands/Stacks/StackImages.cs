@@ -30,14 +30,14 @@ internal static class StackImages
         if (login.Auth == RegistryCredentials.None && current is not null)
             login.Auth = null; // keep the stored credentials, which may still work
         var resolveMode = cli.Choice(ImageFlags.Resolve, ImageFlags.Always, ImageFlags.Changed, ImageFlags.Never);
-        var isResolved = await PinAsync(cli, change.Desired, current, resolveMode, login, ct);
+        var keepsDigest = !await PinAsync(cli, change.Desired, current, resolveMode, login, ct);
         foreach (var container in change.Desired.TaskTemplate?.Pod?.Containers ?? []) // sidecars and init containers
         {
             var old = current?.Pod?.Containers?.FirstOrDefault(item => item.Name == container.Name);
             var oldTask = old is null ? null : PodImages.AsService(old).TaskTemplate;
-            isResolved &= await PinAsync(cli, PodImages.AsService(container), oldTask, resolveMode, login, ct);
+            keepsDigest |= !await PinAsync(cli, PodImages.AsService(container), oldTask, resolveMode, login, ct);
         }
-        return change with { RegistryAuth = login.Auth, KeepsDigest = !isResolved };
+        return change with { RegistryAuth = login.Auth, KeepsDigest = keepsDigest };
     }
 
     /// <summary>A tag that was pushed to the nodes, as by another stack's build, hides that of its registry.</summary>
@@ -45,21 +45,11 @@ internal static class StackImages
     {
         var pushed = changes.Services.Select(change => change.Desired.Container().Image ?? "")
             .Where(PushedReference.IsPushed).Select(ImagePinning.StripDigest).Distinct();
-        var built = plan.BuildableImages.Select(image => ImageName.NamesOf(image)[^1]).ToHashSet();
-        foreach (var image in pushed.Where(image => !built.Contains(ImageName.NamesOf(image)[^1])))
-            if (image.StartsWith($"{ImagePinning.RegistryOf(image)}/", StringComparison.Ordinal))
+        var built = plan.BuildableImages.Select(BuildNames.NameAndTag).ToHashSet();
+        foreach (var image in pushed.Where(image => !built.Contains(BuildNames.NameAndTag(image))))
+            if (image.StartsWith($"{ImagePinning.RegistryOf(image)}/", StringComparison.Ordinal)) // names a registry
                 cli.Error.WriteLine($"Warning: {image} is the image that was pushed to the nodes. To take it from its "
                     + $"registry, run swarmnet image untag {image}, and deploy again");
-    }
-
-    /// <summary>A deployment that changes nothing else may exist only to roll out a moved tag.</summary>
-    /// <exception cref="CliException">a registry did not say what a tag refers to now</exception>
-    public static void RequireResolved(StackChanges changes)
-    {
-        if (changes.IsEmpty && changes.Services.FirstOrDefault(change => change.KeepsDigest) is { } service)
-            throw new CliException(
-                ExitCode.Failed, $"nothing was deployed, and service {service.Name} may have a newer image", null,
-                $"Try again when its registry responds. To skip this check: {ImageFlags.Resolve} {ImageFlags.Changed}");
     }
 
     /// <summary>Pins one image. An unchanged tag keeps its stored digest and platforms unless it is resolved.</summary>
@@ -76,15 +66,15 @@ internal static class StackImages
         var isSameTag = old is not null && ImagePinning.StripDigest(old) == ImagePinning.StripDigest(image);
         if (isSameTag && stored?.Placement?.Platforms is { Count: > 0 } platforms)
             spec.Placement().Platforms = platforms;
-        var isResolved = true;
+        var hasSucceeded = true;
         if (isSameTag && resolveMode is ImageFlags.Changed or ImageFlags.Never)
             spec.Container().Image = old;
         else if (resolveMode != ImageFlags.Never && await ImagePinning.CanResolveAsync(cli, spec, ct))
-            isResolved = await ImagePinning.PinAsync(
+            hasSucceeded = await ImagePinning.PinAsync(
                 cli, spec, isExplicit: !isSameTag, auth, isSameTag ? old : null, ct);
         if (declared is not null) // platforms in the file override the stored and the resolved ones
             spec.Placement().Platforms = declared;
-        return isResolved;
+        return hasSucceeded;
     }
 
     /// <summary>A service stores one credential: that of its first image whose registry has one.</summary>

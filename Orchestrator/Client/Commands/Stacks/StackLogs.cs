@@ -1,4 +1,3 @@
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Logs;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -16,7 +15,7 @@ internal static class StackLogs
     private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         var (stack, lines) = (cli.Arguments[0], LogView.Selection(cli));
-        var services = await cli.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
+        var services = await cli.Api.ListStackServicesAsync(stack, ct);
         if (services.Count == 0)
             throw await StackNames.NoStackAsync(cli, stack, ct);
         return await LogView.ShowAsync(cli, new LogTarget(LogScope.Stack, stack), lines, services, ct);

@@ -1,6 +1,7 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Kubernetes;
 using Orchestrator.Client.Syntax;
+using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -17,6 +18,10 @@ internal static class StackNames
     public static KeyValuePair<string, string> Filter(string stack) => new("label", $"{StackLabels.Namespace}={stack}");
 
     public static string FilterJson(string stack) => FilterSyntax.ToJson([Filter(stack)])!;
+
+    public static Task<IReadOnlyList<ServiceDto>> ListStackServicesAsync(
+        this ApiClient api, string stack, CancellationToken ct) =>
+        api.ListServicesAsync(FilterJson(stack), withStatus: false, ct);
 
     /// <summary>null if the service belongs to no stack.</summary>
     public static string? Of(ServiceDto service) => Of(service.Spec.Labels);

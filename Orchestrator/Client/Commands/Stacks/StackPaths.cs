@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks.Paths;
 using Orchestrator.Client.Commands.Tasks;
@@ -8,7 +9,8 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Keeps a stack's services on the nodes that have the data of their relative bind mounts (project paths).
-/// The managers bind each path to a node, as Kubernetes binds a claim to a local PersistentVolume.</summary>
+/// The managers bind each path to a node, as Kubernetes binds a claim to a local PersistentVolume. In method
+/// names, "bind" has this meaning, and does not refer to bind mounts.</summary>
 /// <remarks>A path's name is relative, as in the Compose file: <c>./data</c>. Its source is the absolute path on the
 /// host, which depends on the checkout: <c>/srv/shop/data</c>.</remarks>
 internal static class StackPaths
@@ -33,7 +35,8 @@ internal static class StackPaths
         Invocation cli, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> oldPaths, CancellationToken ct)
     {
         plan = MovedPaths.KeepOldPaths(cli, plan, deployed);
-        var mounts = await PathSelection.ChooseAsync(cli, plan, deployed, oldPaths, ct); // the mounts to convert
+        var mayBind = (await cli.Api.GetIdentityAsync(null, null, null, ct)).Permissions.Contains("use host-mount");
+        var mounts = new PathSelection(cli, plan, deployed, mayBind).MountsToConvert(oldPaths);
         var uploads = new PathUploads(cli, plan, deployed, mounts).Prepare();
         // A path that is too large or unreadable for an upload stays a bind mount if a node has a copy.
         var onNodes = await SyncedPaths.FindAsync(cli, deployed, mounts, [.. uploads.Rejected], ct);
@@ -85,7 +88,7 @@ internal static class StackPaths
         if (failures.Count > 0)
             throw new CliException(
                 ExitCode.NotConverged, $"tasks do not have {files} of their project paths",
-                string.Join('\n', failures), PathUploads.PopulateHint);
+                string.Join('\n', failures), UploadPlanner.PopulateHint);
     }
 
     /// <returns>the request that binds the paths to nodes; null if there is nothing to bind</returns>
@@ -135,7 +138,8 @@ internal static class StackPaths
         return bound.Paths.Where(path => otherSources.Contains(path.Source)).ToList();
     }
 
-    /// <summary>Whether the path's node is the manager that the CLI is connected to.</summary>
+    /// <summary>Whether the path's node is the manager that the CLI is connected to. In a request, Local has another
+    /// meaning: the CLI runs on that manager's host.</summary>
     public static bool IsBoundToManager(BoundPathDto path) => path.Local;
 
     /// <returns>null if binding is forbidden, or a manager is older than version 0.4</returns>

@@ -27,7 +27,7 @@ internal static class StackPreview
             cli.Error.WriteLine($"Warning: service {kept} is neither updated nor pruned, because its profile is not "
                 + $"enabled. To remove it, run: swarmnet service rm {kept}");
         changes = changes with { AbsolutePaths = await AbsolutePaths.FindAsync(cli, changes, ct) };
-        await OneShotRetries.AddAsync(cli, changes, ct); // reruns failed jobs that other services wait for
+        await OneShotRetries.RepeatFailedAsync(cli, changes, ct);
         return new(cli, plan, await CheckAsync(cli, plan, state, changes, ct));
     }
 
@@ -49,7 +49,7 @@ internal static class StackPreview
                 + "then, deploy through an upgraded manager, or with --with-registry-auth.");
         changes = await MapServicesAsync(plan, changes, change => StackImages.ResolveAsync(cli, change, ct));
         StackImages.WarnOfHiddenTags(cli, plan, changes);
-        OneShotRetries.AddForNewInputs(changes);
+        OneShotRetries.RepeatForNewInputs(changes);
         return changes;
     }
 
@@ -75,7 +75,8 @@ internal static class StackPreview
             : changes with { Services = services.ToImmutable() };
     }
 
-    /// <summary>The deployed variables that the files pass through, but that this client lacks.</summary>
+    /// <summary>The deployed variables that the files pass through, but that this client lacks. In the desired spec,
+    /// such a variable is a bare NAME without "=", so the deployed names can be compared with whole entries.</summary>
     private static IEnumerable<string> UnsetVariables(ServiceChange change) =>
         (change.Current?.Spec.TaskTemplate?.ContainerSpec?.Env ?? []).Select(entry => entry.Split('=', 2))
             .Where(pair => pair.Length == 2).Select(pair => pair[0])

@@ -9,6 +9,7 @@ internal sealed class StackRequest(Invocation cli, string action, string name, F
 {
     public Invocation Cli => cli;
 
+    /// <summary>The verb and the kind of object, such as "create secret".</summary>
     public string Action => action;
 
     public string Name { get; } = name;
@@ -32,6 +33,7 @@ internal sealed class StackRequest(Invocation cli, string action, string name, F
 
     public bool IsForced { get; init; }
 
+    /// <summary>Selects the errors of this request that do not fail a batch; null if all do.</summary>
     public Func<CliException, bool>? Tolerates { get; init; }
 
     /// <summary>Adds advice to an error, or gives it the exit code that scripts expect.</summary>

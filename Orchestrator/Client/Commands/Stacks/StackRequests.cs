@@ -33,8 +33,8 @@ internal sealed class StackRequests
         Add(Changes.Networks.Select(CreateNetwork));
         // Create Kubernetes Services before any task changes, because version 0.3 cannot validate them in a dry run.
         AddKubeServices(isNew: true);
-        Add(_secrets.Writes(ns.Plan.Secrets));
-        Add(_configs.Writes(ns.Plan.Configs));
+        Add(_secrets.Writes());
+        Add(_configs.Writes());
         // A pruned service must stop early if another service will write to its volumes.
         var removedEarly = Changes.ReplacedWriters();
         Add(removedEarly.Select(service => RemoveService(service, DeploymentPhases.Change)));

@@ -56,14 +56,14 @@ internal static class StackRollback
     {
         Announce(cli, stack, rollback);
         // The leader defers some removals until the services are ready, so those are printed after the wait.
-        var byDeferred = rollback.Changes.ToLookup(change => change.Deferred && !cli.IsOn("--detach"));
-        foreach (var change in byDeferred[false])
+        var printedLater = rollback.Changes.Where(change => change.Deferred && !cli.IsOn("--detach")).ToList();
+        foreach (var change in rollback.Changes.Where(change => !printedLater.Contains(change)))
             cli.Out.WriteLine(LineOf(change));
         ServiceUpdateCalls.Warn(cli, rollback.Warnings);
         StackDeployment.AnnounceDeferred(cli, rollback.Changes.Where(item => item.Deferred).Select(item => item.Name));
         var exitCode = await WaitAsync(cli, stack, rollback, timeout, ct);
-        foreach (var change in exitCode == ExitCode.Ok ? byDeferred[true] : [])
-            cli.Out.WriteLine(LineOf(change));
+        if (exitCode == ExitCode.Ok)
+            printedLater.ForEach(change => cli.Out.WriteLine(LineOf(change)));
         return exitCode;
     }
 
@@ -101,7 +101,7 @@ internal static class StackRollback
         var newRevision = plan.Deployment; // created by the rollback, whereas plan.Revision is the one being restored
         if (cli.IsOn("--detach"))
             return ExitCode.Ok;
-        var exitCode = await new StackWatcher(cli, stack, StackNames.Filter(stack)) { Revision = newRevision }
+        var exitCode = await new StackWatcher(cli, stack) { Revision = newRevision }
             .WatchAsync(
                 plan.Services, plan.Services.ToHashSet(StringComparer.Ordinal),
                 cli.IsOn("--quiet") ? null : ProgressPrinter.For(cli.Context), timeout, ct);
@@ -132,10 +132,9 @@ internal static class StackRollback
         if (cli.IsOn("--detach") || removals.Count == 0
             || plan.Changes.Any(change => change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Create }))
             return [];
-        var restored = plan.Services.ToHashSet(StringComparer.Ordinal);
-        var byKept = (await cli.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct))
-            .ToLookup(service => restored.Contains(service.Spec.Name!));
-        var names = DeferredRemovals.Choose(removed: byKept[false], keptServices: byKept[true], desired: []);
+        var services = await cli.Api.ListStackServicesAsync(stack, ct);
+        var kept = services.Where(service => plan.Services.Contains(service.Spec.Name)).ToList();
+        var names = DeferredRemovals.Choose(removed: services.Except(kept), kept, desired: []);
         return removals.FindAll(change => names.Contains(change.Name));
     }
 
@@ -156,7 +155,7 @@ internal static class StackRollback
                 await cli.Api.RemoveServiceAsync(change.Name, ct);
             else if (change.Kind == StackChangeDto.BackupPolicy)
                 await cli.Api.RemoveBackupPolicyAsync(change.Name, ct);
-            else
+            else // a rollback never removes secrets, configs or networks
                 await cli.Api.RemoveServiceNameAsync(change.Name, ct);
         }
     }

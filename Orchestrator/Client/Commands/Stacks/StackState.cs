@@ -23,7 +23,7 @@ internal sealed record StackState
 
     public IReadOnlyList<TaskFileDto> Configs { get; init; } = [];
 
-    /// <summary>The Kubernetes Services. Each is a DNS name with ports, which the API calls a service name.</summary>
+    /// <summary>The service names. Each is a DNS name with ports, like a Kubernetes Service.</summary>
     public IReadOnlyList<ServiceNameDto> Names { get; init; } = [];
 
     /// <summary>Null if the caller or the manager cannot list them.</summary>
@@ -38,7 +38,7 @@ internal sealed record StackState
     public static async Task<StackState> ReadAsync(Invocation cli, StackPlan plan, bool prunes, CancellationToken ct)
     {
         var prefixFilter = FilterSyntax.ToJson([new("name", plan.Name + "_")]);
-        var usesPodsOrKubeServices = !plan.ServiceNames.IsEmpty
+        var usesPodsOrNames = !plan.ServiceNames.IsEmpty
             || plan.Services.Any(service => service.Spec.TaskTemplate?.Pod?.Containers is [_, ..]);
         var state = new StackState
         {
@@ -46,9 +46,11 @@ internal sealed record StackState
             Networks = await cli.Api.ListNetworksAsync(null, ct),
             Secrets = await ListIfPlannedAsync(cli, SecretOrConfigClient.Secret, plan.Secrets, ct),
             Configs = await ListIfPlannedAsync(cli, SecretOrConfigClient.Config, plan.Configs, ct),
-            Names = usesPodsOrKubeServices ? await KubeServicesAsync(cli, ct)
-                : prunes ? await TryListNamesAsync(cli, null, ct) : [], // pruning must also work with an old daemon
         };
+        if (usesPodsOrNames)
+            state = state with { Names = await ListNamesAsync(cli, ct) };
+        else if (prunes) // pruning must also work with an old daemon
+            state = state with { Names = await TryListNamesAsync(cli, null, ct) };
         state = await state.CompareSecretsAsync(cli, plan, ct);
         var mayAffectBackups = prunes || !plan.Backups.IsEmpty || state.ChangedSecrets.Count > 0
             || state.Services.Any(service => service.Spec.Mounts().Any());
@@ -58,7 +60,7 @@ internal sealed record StackState
     /// <summary>The whole namespace, without <see cref="ChangedSecrets"/>.</summary>
     public static async Task<StackState> ReadAllAsync(Invocation cli, CancellationToken ct) => new()
     {
-        Names = await KubeServicesAsync(cli, ct),
+        Names = await ListNamesAsync(cli, ct),
         // Read configs before services: a concurrent "apply" writes its configs last, so their services already exist.
         Configs = await cli.Api.ListFilesAsync(SecretOrConfigClient.Config, null, ct),
         Services = await cli.Api.ListServicesAsync(null, withStatus: false, ct),
@@ -68,10 +70,10 @@ internal sealed record StackState
         Gateway = await RouteClient.GatewayPortsAsync(cli, ct),
     };
 
-    /// <param name="cli">scoped to an existing namespace</param>
+    /// <param name="cli">scoped to another namespace, because the new one does not exist yet</param>
     public static async Task<StackState> OfNewNamespaceAsync(Invocation cli, CancellationToken ct)
     {
-        await KubeServicesAsync(cli, ct); // checks the daemon's version
+        await ListNamesAsync(cli, ct); // checks the daemon's version
         return new StackState { Gateway = await RouteClient.GatewayPortsAsync(cli, ct) };
     }
 
@@ -86,7 +88,7 @@ internal sealed record StackState
         return this with { ChangedSecrets = changed.ToImmutable() };
     }
 
-    /// <summary>Lists the Kubernetes Services. Empty for a daemon before version 0.3, which lacks them.</summary>
+    /// <summary>Lists the service names. Empty for a daemon before version 0.3, which lacks them.</summary>
     public static async Task<IReadOnlyList<ServiceNameDto>> TryListNamesAsync(
         Invocation cli, string? filters, CancellationToken ct) => await OptionalCall.TryAsync(
         () => cli.Api.ListVisibleServiceNamesAsync(filters, ct),
@@ -97,7 +99,7 @@ internal sealed record StackState
         "Upgrade swarmnet on all nodes.");
 
     /// <summary>Throws for a daemon before 0.3, which lacks this route and would ignore a service's pod.</summary>
-    private static async Task<IReadOnlyList<ServiceNameDto>> KubeServicesAsync(Invocation cli, CancellationToken ct) =>
+    private static async Task<IReadOnlyList<ServiceNameDto>> ListNamesAsync(Invocation cli, CancellationToken ct) =>
         await OptionalCall.TryAsync(() => cli.Api.ListServiceNamesAsync(null, ct), LegacyErrors.IsUnknownRoute)
         ?? throw DaemonTooOld(cli);
 

@@ -12,7 +12,7 @@ internal sealed class StepwiseDeployment(
     private readonly List<StackRequest> _deferred = [];
     private readonly HashSet<NamespaceDeploy> _begunNamespaces = [];
 
-    private bool DefersServiceRemoval => _deferred.Exists(request => !IsSecretOrConfigCleanup(request));
+    private bool DefersServiceRemoval => _deferred.Exists(request => request.Phase == DeploymentPhases.Prune);
 
     public static void WarnOfSize(Invocation cli) => cli.Error.WriteLine(
         "Warning: the changes are too large to be stored at once, so they are sent one by one. Let no other deployment "
@@ -22,7 +22,8 @@ internal sealed class StepwiseDeployment(
     public async Task SendAsync(bool waits, CancellationToken ct)
     {
         if (waits)
-            _deferred.AddRange(namespaces.SelectMany(DeferredRemovalsOf));
+            _deferred.AddRange(namespaces.SelectMany(
+                ns => ns.Plan.IsFromManifests ? DeferredFileRemovals(ns) : DeferredServiceRemovals(ns)));
         var immediate = requests.Except(_deferred).ToList();
         if (isOrderValidated)
             foreach (var request in immediate)
@@ -45,17 +46,15 @@ internal sealed class StepwiseDeployment(
             await FinishRevisionsAsync(ct);
     }
 
-    private static bool IsSecretOrConfigCleanup(StackRequest request) => request.Phase == DeploymentPhases.Finish;
+    /// <summary>For manifests: secrets and configs are kept until convergence, because a rollback needs them.</summary>
+    private List<StackRequest> DeferredFileRemovals(NamespaceDeploy ns) => ns.Changes.Services.IsEmpty
+        ? []
+        : [.. requests.Where(request => request.Phase == DeploymentPhases.Finish && log.NamespaceOf(request) == ns)];
 
-    /// <summary>The removals that wait until the services have converged. For Kubernetes manifests, these are secrets
-    /// and configs, which a rollback needs. For Compose, these are pruned services that old tasks still call.</summary>
-    private List<StackRequest> DeferredRemovalsOf(NamespaceDeploy ns)
+    /// <summary>For Compose: pruned services are kept until convergence if old tasks still call them.</summary>
+    private List<StackRequest> DeferredServiceRemovals(NamespaceDeploy ns)
     {
         var services = ns.Changes.Services;
-        if (ns.Plan.IsFromManifests)
-            return services.IsEmpty
-                ? []
-                : [.. requests.Where(request => IsSecretOrConfigCleanup(request) && log.NamespaceOf(request) == ns)];
         if (!isOrderValidated || !services.Any(x => x.NeedsApply || x.Current?.UpdateStatus?.State == "updating"))
             return []; // the order of the requests is unknown, or no update keeps old tasks running
         var stillCalled = DeferredRemovals.Choose(

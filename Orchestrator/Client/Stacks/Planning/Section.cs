@@ -77,7 +77,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             return [];
         var items = ShortForms.List(value).Items;
         foreach (var item in items.Where(item => item is not YamlText))
-            problems.Error(item.Location, $"{PathOf(key)}: expected a string, but found {Excerpt.Kind(item)}");
+            TypeError(key, item, "a string");
         return [.. items.OfType<YamlText>()];
     }
 
@@ -111,8 +111,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         {
             if (entry.Value is not YamlText text)
             {
-                problems.Error(entry.Value.Location,
-                    $"{PathOf(key)}.{entry.Key}: expected a string, but found {Excerpt.Kind(entry.Value)}");
+                TypeError($"{key}.{entry.Key}", entry.Value, "a string");
                 continue;
             }
             if (PlainScalars.IsRewritten(text))
@@ -133,6 +132,25 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
 
     /// <summary>A nested section; null if it is absent.</summary>
     public Section? Child(string key) => Find(key) is { } value ? Of(value, PathOf(key)) : null;
+
+    /// <summary>Reads a nested section, and reports its unread keys as unknown; null if it is absent.</summary>
+    public T? ReadChild<T>(string key, Func<Section, T> read) where T : class => Child(key)?.ReadAll(read);
+
+    /// <summary>Like <see cref="ReadChild"/>, for each map in a list.</summary>
+    public List<T> ReadEach<T>(string key, Func<Section, T> read) =>
+        [.. Sections(key).Select(section => section.ReadAll(read))];
+
+    /// <summary>The items of a list of maps.</summary>
+    public IEnumerable<Section> Sections(string key) =>
+        Items(key).Select(item => Of(item, PathOf(key))).OfType<Section>();
+
+    /// <summary>Calls <paramref name="read"/>, and then reports the keys that it has not read as unknown.</summary>
+    public T ReadAll<T>(Func<Section, T> read)
+    {
+        var result = read(this);
+        ReportUnknownKeys();
+        return result;
+    }
 
     public Section? Of(YamlValue value, string childPath)
     {

@@ -59,9 +59,6 @@ internal static class ServiceBuild
         return planned;
     }
 
-    /// <summary>For a service without <c>image</c>.</summary>
-    public static string ImageNameOf(string key, Stack stack) => stack.Naming.NameOf(key).ToLowerInvariant();
-
     /// <summary>A Git repository or a remote archive, which the builder downloads.</summary>
     public static bool IsRemote(string context) => context.Contains("://", StringComparison.Ordinal)
         || context.StartsWith("git@", StringComparison.Ordinal);

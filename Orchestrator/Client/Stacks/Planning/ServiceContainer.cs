@@ -32,7 +32,7 @@ internal static class ServiceContainer
             OpenStdin = service.Flag("stdin_open") ?? false,
             ReadOnly = service.Flag("read_only") ?? false,
             Mounts = new ServiceMounts(service, stack).All(),
-            Healthcheck = service.Child("healthcheck") is { } health ? Health(health) : null,
+            Healthcheck = service.ReadChild("healthcheck", Health),
             Hosts = Hosts(service),
             DnsConfig = Dns(service),
             Sysctls = service.Map("sysctls"),
@@ -43,9 +43,10 @@ internal static class ServiceContainer
         };
     }
 
+    /// <summary>The generated image name of a service without <c>image</c>; null if there is no such build.</summary>
     private static string? BuiltName(string key, Section service, Stack stack)
     {
-        var name = ServiceBuild.ImageNameOf(key, stack);
+        var name = stack.Naming.NameOf(key).ToLowerInvariant();
         return service.Has("build") && (stack.Builds || stack.IsBuildDeployed($"{name}:{Latest}")) ? name : null;
     }
 
@@ -113,7 +114,7 @@ internal static class ServiceContainer
             health.Error("disable", "cannot be combined with test: remove one of the two keys");
         if (test is not (null or ["NONE" or "CMD" or "CMD-SHELL", ..]))
             health.Error("test", "the list must start with CMD, CMD-SHELL or NONE, as in [\"CMD\", \"pg_isready\"]");
-        var planned = new HealthcheckDto
+        return new HealthcheckDto
         {
             Test = isDisabled ? ["NONE"] : test,
             Interval = health.Duration("interval") ?? 0,
@@ -122,8 +123,6 @@ internal static class ServiceContainer
             StartInterval = health.Duration("start_interval") ?? 0,
             Retries = (int)Math.Min(int.MaxValue, health.Integer("retries") ?? 0),
         };
-        health.ReportUnknownKeys();
-        return planned;
     }
 
     /// <summary>Converts <c>extra_hosts</c> (<c>name:ip</c>, <c>name=ip</c> or a map) to hosts file lines.</summary>
@@ -165,8 +164,7 @@ internal static class ServiceContainer
 
     private static List<UlimitDto>? Ulimits(Section service)
     {
-        const string key = "ulimits";
-        if (service.Find(key) is not { } value || service.Of(value, service.PathOf(key)) is not { } limits)
+        if (service.Child("ulimits") is not { } limits)
             return null;
         var planned = new List<UlimitDto>();
         foreach (var entry in limits.Entries.OrderBy(entry => entry.Key, StringComparer.Ordinal))

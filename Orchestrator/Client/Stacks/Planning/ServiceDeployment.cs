@@ -34,11 +34,8 @@ internal sealed class ServiceDeployment(Section service)
         };
     }
 
-    public UpdateConfigDto? Update(string key, params string[] onFailure)
-    {
-        if (_deploy.Child(key) is not { } update)
-            return null;
-        var planned = new UpdateConfigDto
+    public UpdateConfigDto? Update(string key, params string[] onFailure) =>
+        _deploy.ReadChild(key, update => new UpdateConfigDto
         {
             Parallelism = update.Count("parallelism") ?? 1,
             Delay = update.Duration("delay") ?? 0,
@@ -46,27 +43,21 @@ internal sealed class ServiceDeployment(Section service)
             Monitor = update.Duration("monitor") ?? 0,
             MaxFailureRatio = update.Ratio("max_failure_ratio") ?? 0,
             Order = update.Choice("order", "stop-first", "start-first") ?? "",
-        };
-        update.ReportUnknownKeys();
-        return planned;
-    }
+        });
 
     public RestartPolicyDto? Restart()
     {
         var shortForm = service.Read("restart", ParseRestart);
-        if (_deploy.Child("restart_policy") is not { } policy)
-            return shortForm is { } simple
-                ? new RestartPolicyDto { Condition = simple.Condition, MaxAttempts = simple.Attempts }
-                : null;
-        var planned = new RestartPolicyDto
+        var longForm = _deploy.ReadChild("restart_policy", policy => new RestartPolicyDto
         {
             Condition = policy.Choice("condition", "none", "on-failure", "any"),
             Delay = policy.Duration("delay"),
             MaxAttempts = policy.Count("max_attempts"),
             Window = policy.Duration("window"),
-        };
-        policy.ReportUnknownKeys();
-        return planned;
+        });
+        if (longForm is not null || shortForm is not { } simple)
+            return longForm;
+        return new RestartPolicyDto { Condition = simple.Condition, MaxAttempts = simple.Attempts };
     }
 
     /// <summary>For a service whose completion is awaited. The default policy would restart it forever.</summary>
@@ -134,37 +125,22 @@ internal sealed class ServiceDeployment(Section service)
 
     private static List<PlacementPreferenceDto>? Preferences(Section placement)
     {
-        var preferences = new List<PlacementPreferenceDto>();
-        foreach (var item in placement.Items("preferences"))
-            if (placement.Of(item, placement.PathOf("preferences")) is { } preference)
-            {
-                preferences.Add(new() { Spread = new SpreadDto { SpreadDescriptor = preference.Text("spread") } });
-                preference.ReportUnknownKeys();
-            }
+        var preferences = placement.ReadEach("preferences", preference =>
+            new PlacementPreferenceDto { Spread = new SpreadDto { SpreadDescriptor = preference.Text("spread") } });
         return preferences.Count > 0 ? preferences : null;
     }
 
     private static List<GenericResourceDto>? Generic(Section reservations)
     {
-        const string key = "generic_resources";
-        var resources = new List<GenericResourceDto>();
-        foreach (var item in reservations.Items(key))
-        {
-            var outer = reservations.Of(item, reservations.PathOf(key));
-            if (outer?.Child("discrete_resource_spec") is { } resource)
-            {
-                var spec = new DiscreteResourceDto
-                {
-                    Kind = resource.Text("kind"), Value = resource.Integer("value") ?? 0,
-                };
-                if (spec.Value > 0)
-                    resources.Add(new GenericResourceDto { DiscreteResourceSpec = spec });
-                resource.ReportUnknownKeys();
-            }
-            outer?.ReportUnknownKeys();
-        }
+        var resources = reservations
+            .ReadEach("generic_resources", item => item.ReadChild("discrete_resource_spec", Discrete))
+            .Where(spec => spec?.Value > 0)
+            .Select(spec => new GenericResourceDto { DiscreteResourceSpec = spec }).ToList();
         return resources.Count > 0 ? resources : null;
     }
+
+    private static DiscreteResourceDto Discrete(Section resource) =>
+        new() { Kind = resource.Text("kind"), Value = resource.Integer("value") ?? 0 };
 
     /// <summary>Parses <c>linux/arm64/v8</c>. The variant is ignored, since it only concerns the image.</summary>
     private static PlatformDto Platform(string text) => text.Split('/') switch

@@ -15,11 +15,11 @@ internal static class ServiceDomains
     {
         var labels = spec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal);
         // An error, not a warning: a site would be deployed without its password or allow-list.
-        foreach (var (label, text) in spec.TaskTemplate!.ContainerSpec!.Labels ?? labels.Clear())
+        foreach (var (label, text) in spec.TaskTemplate!.ContainerSpec!.Labels!)
             if ((GatewayRules.IsProxyOption(label) || label == NetworkPolicyOptions.AllowFrom.Label)
                 && labels.GetValueOrDefault(label) != text)
                 service.Error("labels", $"{label} has no effect as a container label: move it to {Labels}");
-        // Validate now: the managers' preview may have to omit these labels, and would then miss their errors.
+        // Validate now: managers before 0.4 cannot preview these labels while their network or secret is new.
         foreach (var problem in GatewayRules.InvalidLabels(labels))
             service.Error(Labels, problem);
         labels = RenameCallers(GatewayOptions.RenameSecrets(labels, stack.Secrets.NameInCluster), stack);
@@ -68,7 +68,8 @@ internal static class ServiceDomains
         }
     }
 
-    /// <summary>Takes the gateway's target port from <c>expose</c>, unless another setting determines it.</summary>
+    /// <summary>Takes the gateway's target port from <c>expose</c>: its only port, or else 80. These take
+    /// precedence: ports in the domains, the port label, a single HTTP port, and a single published port.</summary>
     private static ImmutableSortedDictionary<string, string> WithExposedPort(
         ImmutableSortedDictionary<string, string> labels, ServiceSpecDto spec, Section service)
     {

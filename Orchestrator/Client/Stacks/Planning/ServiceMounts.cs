@@ -2,6 +2,8 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
+/// <summary>Reads a service's mounts. Also records in the <see cref="Stack"/> which sources are in the project, and
+/// which have an explicit <c>rw</c>. A deployment needs both to choose between uploads and volumes.</summary>
 internal sealed class ServiceMounts(Section service, Stack stack)
 {
     private const string Volumes = "volumes";
@@ -19,7 +21,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         foreach (var item in service.Items(Volumes))
             if ((item is YamlText text ? ParseShort(text) : ParseLong(item)) is { } mount)
                 mounts.Add(mount);
-        mounts.AddRange(service.Texts(Tmpfs).Select(TmpfsOf));
+        mounts.AddRange(service.Texts(Tmpfs).Select(ParseTmpfs));
         if (service.Bytes("shm_size") is { } size)
             mounts.Add(TmpfsOf(SharedMemory, new TmpfsOptionsDto { SizeBytes = size }));
         return mounts.Count > 0 ? mounts : null;
@@ -39,6 +41,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         foreach (var option in spec.Options.Split(',', StringSplitOptions.RemoveEmptyEntries))
             if (mount is not null)
                 Apply(option, mount, text.Location);
+        // As in Docker Compose, only the short syntax creates a missing source folder.
         if (mount is { Type: "bind", Source: { } source } && !source.Contains("{{", StringComparison.Ordinal)
             && stack.ProjectPaths.ContainsKey(source))
             stack.LocalFolders.Add(source);
@@ -101,9 +104,9 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             stack.ExplicitlyWritable.Add(mount.Source ?? "");
         mount.ReadOnly = readOnly ?? false;
         mount.Consistency = consistency;
-        mount.BindOptions = bind is null ? null : Bind(bind);
+        mount.BindOptions = bind?.ReadAll(Bind);
         mount.VolumeOptions = volume is null ? mount.VolumeOptions : Volume(volume, mount.VolumeOptions);
-        mount.TmpfsOptions = tmpfs is null ? null : TmpfsOf(tmpfs);
+        mount.TmpfsOptions = tmpfs?.ReadAll(TmpfsOptions);
         return mount;
     }
 
@@ -155,7 +158,6 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             ReadOnlyForceRecursive = recursive == "readonly",
         };
         bind.Ignore("selinux", SeLinuxAdvice);
-        bind.ReportUnknownKeys();
         return options;
     }
 
@@ -174,19 +176,11 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         };
     }
 
-    private static TmpfsOptionsDto TmpfsOf(Section tmpfs)
-    {
-        var options = new TmpfsOptionsDto
-        {
-            SizeBytes = tmpfs.Bytes("size") ?? 0,
-            Mode = FileModes.Of(tmpfs) ?? 0,
-        };
-        tmpfs.ReportUnknownKeys();
-        return options;
-    }
+    private static TmpfsOptionsDto TmpfsOptions(Section tmpfs) =>
+        new() { SizeBytes = tmpfs.Bytes("size") ?? 0, Mode = FileModes.Of(tmpfs) ?? 0 };
 
     /// <summary><c>/run:size=64m,mode=1777</c></summary>
-    private MountDto TmpfsOf(YamlText text)
+    private MountDto ParseTmpfs(YamlText text)
     {
         var colon = text.Text.IndexOf(':', StringComparison.Ordinal);
         var target = colon < 0 ? text.Text : text.Text[..colon];

@@ -5,7 +5,8 @@ namespace Orchestrator.Client.Stacks.Planning;
 /// <summary>Reads a service's dependencies: <c>depends_on</c> and <c>volumes_from</c>.</summary>
 internal static class ServiceOrder
 {
-    private const string DependsOn = "depends_on";
+    public const string DependsOn = "depends_on";
+
     private const string VolumesFrom = "volumes_from";
     private const string Completed = "service_completed_successfully";
 
@@ -26,27 +27,31 @@ internal static class ServiceOrder
             .Where(entry => ConditionOf(entry.Value) == Completed).Select(entry => entry.Key),
     ];
 
-    /// <summary>Sorts each service after its dependencies, and otherwise keeps the file order.</summary>
-    public static ImmutableArray<string> Sort(ServiceSelection services)
+    /// <summary>Sorts each service after its dependencies, and otherwise keeps the given order.</summary>
+    /// <param name="onOutside">called with a service, and a dependency of it that is not among those to sort</param>
+    public static List<string> Sort(
+        IReadOnlyDictionary<string, Section> services, Action<Section, string, SourceLocation>? onOutside = null)
     {
-        var sorted = ImmutableArray.CreateBuilder<string>();
+        var sorted = new List<string>();
         var seen = new Dictionary<string, bool>(StringComparer.Ordinal);
-        foreach (var key in services.Enabled.Keys)
+        foreach (var key in services.Keys)
             Visit(key);
-        return sorted.ToImmutable();
+        return sorted;
 
         void Visit(string key)
         {
             if (seen.TryGetValue(key, out var isDone))
             {
                 if (!isDone)
-                    services.Enabled[key].Error(DependsOn, $"dependency cycle: {key} depends on itself");
+                    services[key].Error(DependsOn, $"dependency cycle: {key} depends on itself");
                 return;
             }
             seen[key] = false;
-            foreach (var (other, _) in services.Enabled[key].Children(DependsOn))
-                if (services.Enabled.ContainsKey(other))
+            foreach (var (other, options) in services[key].Children(DependsOn))
+                if (services.ContainsKey(other))
                     Visit(other);
+                else
+                    onOutside?.Invoke(services[key], other, options.Location);
             seen[key] = true;
             sorted.Add(key);
         }

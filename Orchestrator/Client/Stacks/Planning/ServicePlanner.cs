@@ -29,7 +29,7 @@ internal static class ServicePlanner
                     : deployment.Restart(),
                 Placement = deployment.Placement(),
                 Networks = connections.Attachments,
-                LogDriver = service.Child("logging") is { } logging ? LogDriver(logging) : null,
+                LogDriver = service.ReadChild("logging", LogDriver),
             },
             Mode = deployment.Mode(),
             UpdateConfig = deployment.Update("update_config", "pause", "continue", "rollback"),
@@ -77,10 +77,6 @@ internal static class ServicePlanner
         return [];
     }
 
-    private static DriverDto LogDriver(Section logging)
-    {
-        var driver = new DriverDto { Name = logging.Text("driver"), Options = logging.Map("options") };
-        logging.ReportUnknownKeys();
-        return driver;
-    }
+    private static DriverDto LogDriver(Section logging) =>
+        new() { Name = logging.Text("driver"), Options = logging.Map("options") };
 }

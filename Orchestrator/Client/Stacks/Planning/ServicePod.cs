@@ -9,8 +9,6 @@ internal static class ServicePod
 {
     public const string Key = "x-swarmnet-pod";
 
-    private const string DependsOn = "depends_on";
-
     private static readonly string[] TaskKeys =
     [
         "dns", "dns_opt", "dns_search", "expose", "extra_hosts", "hostname", "logging", "networks", "pid", "platform",
@@ -37,29 +35,16 @@ internal static class ServicePod
     /// <summary>Init containers first, then sidecars, in file order, but each after its dependencies.</summary>
     private static List<ComposePodContainer> Sort(IReadOnlyList<ComposePodContainer> podContainers, string owner)
     {
-        var (sorted, seen) = (new List<ComposePodContainer>(), new HashSet<string>(StringComparer.Ordinal));
+        var services = new OrderedDictionary<string, Section>(StringComparer.Ordinal);
         foreach (var container in podContainers.OrderBy(container => container.Kind != PodContainerDto.Init))
-            Visit(container);
-        return sorted;
+            services[container.Key] = container.Service;
+        return ServiceOrder.Sort(services, RejectDependency)
+            .ConvertAll(key => podContainers.First(container => container.Key == key));
 
-        void Visit(ComposePodContainer container)
-        {
-            if (!seen.Add(container.Key))
-            {
-                if (!sorted.Contains(container))
-                    container.Service.Error(DependsOn, $"dependency cycle: {container.Key} depends on itself");
-                return;
-            }
-            foreach (var (other, options) in container.Service.Children(DependsOn))
-                if (podContainers.FirstOrDefault(candidate => candidate.Key == other) is { } sibling)
-                    Visit(sibling);
-                else
-                    container.Service.Error(DependsOn, other == owner
-                        ? $"init containers and sidecars start before {owner}: remove this entry"
-                        : $"{Excerpt.Of(other)} is not in the pod of {owner}: move this entry to {owner}",
-                        options.Location);
-            sorted.Add(container);
-        }
+        void RejectDependency(Section service, string other, SourceLocation location) =>
+            service.Error(ServiceOrder.DependsOn, other == owner
+                ? $"init containers and sidecars start before {owner}: remove this entry"
+                : $"{Excerpt.Of(other)} is not in the pod of {owner}: move this entry to {owner}", location);
     }
 
     private static PodContainerDto Plan(ComposePodContainer container, string? builtImage, Stack stack)

@@ -11,7 +11,7 @@ internal static class ServicePreStop
     /// <summary>An unsupported hook is only a warning, because version 0.2 deploys files with any hook.</summary>
     public static IEnumerable<KeyValuePair<string, string>> Labels(Section service)
     {
-        var hooks = service.Items(Key).Select(item => service.Of(item, service.PathOf(Key))).OfType<Section>().ToList();
+        var hooks = service.Sections(Key).ToList();
         if (hooks.Count == 0)
             return [];
         if (hooks is not [var hook] || hook.Entries.Any(entry => entry.Key != "command"))

@@ -49,7 +49,8 @@ internal sealed record ServiceSecurity(PrivilegesDto? Privileges, IReadOnlyDicti
         var devices = new OrderedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var item in service.Items(key))
         {
-            if (((item as YamlText)?.Text ?? LongForm(service.Of(item, service.PathOf(key)))) is not { } text)
+            var text = (item as YamlText)?.Text ?? service.Of(item, service.PathOf(key))?.ReadAll(LongForm);
+            if (text is null)
                 continue;
             if (HostDeviceMapping.Parse(text) is { } device)
                 devices[device.Target] = text;
@@ -61,12 +62,9 @@ internal sealed record ServiceSecurity(PrivilegesDto? Privileges, IReadOnlyDicti
         return string.Join(',', devices.Values);
     }
 
-    private static string? LongForm(Section? device)
+    private static string LongForm(Section device)
     {
-        if (device is null)
-            return null;
         string?[] parts = [device.Text("source") ?? "", device.Text("target"), device.Text("permissions")];
-        device.ReportUnknownKeys();
         return string.Join(':', parts.OfType<string>());
     }
 }

@@ -60,10 +60,9 @@ internal static class ServiceVariables
         var full = files.FullPath(source.Path, source.Location.Source.Folder);
         if (files.ReadText(full, source.Location, source.IsRequired) is not { } text)
             return;
-        var rewritten = new List<(string Name, SourceLocation Location)>();
-        EnvironmentFile.Read(
-            text, files.Describe(full), lookUp, values, problems, source.IsRaw,
-            (name, location) => rewritten.Add((name, location)));
+        var file = new EnvironmentFile(text, files.Describe(full), lookUp, values, problems) { IsRaw = source.IsRaw };
+        file.Read();
+        var rewritten = file.Rewritten;
         // Names only: the values are often passwords.
         if (source.IsReadByDocker && rewritten.Count > 0)
             problems.Warning(rewritten[0].Location, $"{string.Join(", ", rewritten.Select(v => v.Name))}: quotes, $, "

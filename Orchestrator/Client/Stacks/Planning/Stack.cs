@@ -3,32 +3,21 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-internal sealed class Stack
+internal sealed class Stack(Section root, StackNaming naming, ProjectSources project, ServiceSelection services)
 {
-    public Stack(Section root, string name, ProjectSources project, ServiceSelection services)
-    {
-        Naming = new StackNaming(name);
-        Project = project;
-        Services = services;
-        Networks = new StackNetworks(root, Naming);
-        Volumes = new StackVolumes(root, Naming);
-        Secrets = new StackContents(root, StackContents.Secrets, Naming, project);
-        Configs = new StackContents(root, StackContents.Configs, Naming, project);
-    }
+    public StackNaming Naming { get; } = naming;
 
-    public StackNaming Naming { get; }
+    public ProjectSources Project { get; } = project;
 
-    public ProjectSources Project { get; }
+    public ServiceSelection Services { get; } = services;
 
-    public ServiceSelection Services { get; }
+    public StackNetworks Networks { get; } = new(root, naming);
 
-    public StackNetworks Networks { get; }
+    public StackVolumes Volumes { get; } = new(root, naming);
 
-    public StackVolumes Volumes { get; }
+    public StackContents Secrets { get; } = new(root, StackContents.Secrets, naming, project);
 
-    public StackContents Secrets { get; }
-
-    public StackContents Configs { get; }
+    public StackContents Configs { get; } = new(root, StackContents.Configs, naming, project);
 
     public bool Builds { get; init; }
 

@@ -3,7 +3,8 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Turns <c>container_name</c> and the aliases in <c>links</c> into network aliases.</summary>
+/// <summary>Turns <c>container_name</c> and the aliases in <c>links</c> into network aliases. It lists
+/// every use of a name on a network, and adds an alias for each name that is unambiguous and missing.</summary>
 internal sealed partial class StackAliases
 {
     public const string ContainerName = "container_name";
@@ -70,7 +71,10 @@ internal sealed partial class StackAliases
     {
         var conflict = Array.Find(group, use => use.Service != group[0].Service);
         if (conflict is null && ValidName().IsMatch(group[0].Name))
-            return group.Any(use => use.Source is null) ? [] : [group[0]]; // no alias if the name resolves anyway
+        {
+            var resolvesAnyway = group.Any(use => use.Source is null); // as a key, host name or explicit alias
+            return resolvesAnyway ? [] : [group[0]];
+        }
         foreach (var use in group)
         {
             var other = use.Service == group[0].Service ? conflict : group[0];

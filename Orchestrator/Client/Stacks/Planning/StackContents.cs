@@ -33,13 +33,13 @@ internal sealed class StackContents
         }
     }
 
-    /// <summary>The objects that the stack creates, and the external ones in use. Each name appears once.</summary>
+    /// <summary>The objects to deploy, each name once. Complete only after all references have been read.</summary>
     public ImmutableArray<PlannedFile> Planned =>
-    [
-        .. _byKey.Where(pair => _used.Contains(pair.Key)
-                || (!IsExternal(pair.Value) && !_usedInBuilds.Contains(pair.Key)))
-            .Select(pair => pair.Value).DistinctBy(planned => planned.Name),
-    ];
+        [.. _byKey.Keys.Where(IsDeployed).Select(key => _byKey[key]).DistinctBy(planned => planned.Name)];
+
+    /// <summary>An object that no service uses is still created, unless it is external or meant for a build.</summary>
+    private bool IsDeployed(string key) =>
+        _used.Contains(key) || (!IsExternal(_byKey[key]) && !_usedInBuilds.Contains(key));
 
     private static bool IsExternal(PlannedFile planned) => planned.Request is null;
 

@@ -69,7 +69,7 @@ internal sealed class StackNetworks
             Attachable = network.Flag("attachable") ?? false,
             EnableIpv4 = network.Flag("enable_ipv4"),
             EnableIpv6 = network.Flag("enable_ipv6"),
-            Ipam = network.Child("ipam") is { } ipam ? ParseIpam(ipam, network.Flag("enable_ipv6")) : null,
+            Ipam = network.ReadChild("ipam", ipam => ParseIpam(ipam, network.Flag("enable_ipv6"))),
             Labels = naming.Label(network.Map("labels")),
         };
         network.ReportUnknownKeys();
@@ -78,31 +78,22 @@ internal sealed class StackNetworks
 
     private static IpamDto ParseIpam(Section ipam, bool? hasIpv6)
     {
-        var pools = new List<IpamPoolDto>();
-        foreach (var item in ipam.Items("config"))
+        var pools = ipam.ReadEach("config", pool => new IpamPoolDto
         {
-            if (ipam.Of(item, ipam.PathOf("config")) is not { } pool)
-                continue;
-            pools.Add(new IpamPoolDto
-            {
-                Subnet = pool.Text("subnet"),
-                IpRange = pool.Text("ip_range"),
-                Gateway = pool.Text("gateway"),
-                AuxiliaryAddresses = pool.Map("aux_addresses"),
-            });
-            pool.ReportUnknownKeys();
-        }
+            Subnet = pool.Text("subnet"),
+            IpRange = pool.Text("ip_range"),
+            Gateway = pool.Text("gateway"),
+            AuxiliaryAddresses = pool.Map("aux_addresses"),
+        });
         // As in Docker, an IPv6 subnet does not enable IPv6.
         var unused = hasIpv6 == true ? 0 : pools.RemoveAll(pool => pool.Subnet?.Contains(':') == true);
         if (unused > 0 && hasIpv6 is null)
             ipam.Warning("config", "the IPv6 subnet has no effect: set enable_ipv6: true on the network");
-        var addresses = new IpamDto
+        return new IpamDto
         {
             Driver = ipam.Text("driver"),
             Options = ipam.Map("options"),
             Config = pools.Count > 0 ? pools : null,
         };
-        ipam.ReportUnknownKeys();
-        return addresses;
     }
 }

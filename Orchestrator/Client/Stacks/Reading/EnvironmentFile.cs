@@ -6,6 +6,8 @@ namespace Orchestrator.Client.Stacks.Reading;
 /// Parses <c>.env</c> and <c>env_file</c> files: one <c>NAME=value</c> per line. Quoted values may contain spaces,
 /// <c>#</c> and newlines. In single quotes, the only escape is <c>\'</c>.
 /// </summary>
+/// <param name="lookUp">variables that take precedence over those of the files during interpolation</param>
+/// <param name="values">the variables so far; receives this file's, with null for a name without a value</param>
 internal sealed partial class EnvironmentFile(
     string source, ComposeFile file, Func<string, string?> lookUp, Dictionary<string, string?> values,
     ProblemList problems)
@@ -13,25 +15,19 @@ internal sealed partial class EnvironmentFile(
     private const string Export = "export ";
 
     private readonly string _text = source.ReplaceLineEndings("\n");
-    private bool _isRaw;
-    private Action<string, SourceLocation>? _onRewritten;
     private int _position;
     private int _line = 1;
 
-    /// <param name="lookUp">variables that take precedence over those of the files during interpolation</param>
-    /// <param name="values">the variables so far; receives this file's, with null for a name without a value</param>
-    /// <param name="isRaw">everything after the separator is the value, including quotes</param>
-    /// <param name="onRewritten">called with the name of each variable whose value differs from its raw text</param>
-    public static void Read(
-        string text, ComposeFile file, Func<string, string?> lookUp, Dictionary<string, string?> values,
-        ProblemList problems, bool isRaw = false, Action<string, SourceLocation>? onRewritten = null)
+    /// <summary>Everything after the separator is the value, including quotes.</summary>
+    public bool IsRaw { get; init; }
+
+    /// <summary>The variables whose values differ from their raw text.</summary>
+    public List<(string Name, SourceLocation Location)> Rewritten { get; } = [];
+
+    public void Read()
     {
-        var reader = new EnvironmentFile(text, file, lookUp, values, problems)
-        {
-            _isRaw = isRaw, _onRewritten = onRewritten,
-        };
-        while (reader._position < reader._text.Length)
-            reader.ReadEntry();
+        while (_position < _text.Length)
+            ReadEntry();
     }
 
     private void ReadEntry()
@@ -61,7 +57,7 @@ internal sealed partial class EnvironmentFile(
         {
             values[name] = separator < 0 ? lookUp(name) ?? values.GetValueOrDefault(name) : ReadValue(location);
             if (separator >= 0 && line[separator] == '=' && values[name] != line[(separator + 1)..])
-                _onRewritten?.Invoke(name, location);
+                Rewritten.Add((name, location));
         }
         catch (FormatException e)
         {
@@ -75,13 +71,13 @@ internal sealed partial class EnvironmentFile(
 
     private string ReadValue(SourceLocation location)
     {
-        if (_isRaw)
-            return RestOfLine();
+        var raw = RestOfLine();
+        if (IsRaw)
+            return raw;
         // Look for a comment before skipping leading spaces, because a leading " #" also starts one.
-        var comment = RestOfLine().IndexOf(" #", StringComparison.Ordinal);
-        var unquoted = comment < 0 ? RestOfLine() : RestOfLine()[..comment];
-        Skip(RestOfLine().Length - RestOfLine().TrimStart().Length);
-        var line = RestOfLine();
+        var unquoted = raw.Split(" #")[0];
+        var line = raw.TrimStart();
+        Skip(raw.Length - line.Length);
         if (line is ['"' or '\'', ..] && ReadQuoted(line[0], out var length) is { } quoted)
         {
             Skip(length);
@@ -96,14 +92,18 @@ internal sealed partial class EnvironmentFile(
     {
         var end = _position + 1;
         while (end < _text.Length && _text[end] != quote)
-            end += _text[end] == '\\' && (quote == '"' || !EndsValue(end + 1)) ? 2 : 1; // skips an escaped character
+        {
+            // In single quotes, a backslash before the value's last character escapes nothing, as in 'C:\'.
+            var isEscape = _text[end] == '\\' && (quote == '"' || !EndsValue(end + 1));
+            end += isEscape ? 2 : 1;
+        }
         length = end + 1 - _position;
         if (end >= _text.Length)
             throw new FormatException($"the quote {quote} is never closed");
         return EndsValue(end) ? _text[(_position + 1)..end] : null;
     }
 
-    /// <summary>At most a comment follows this position, so <c>'C:\'</c> ends with a backslash.</summary>
+    /// <summary>Whether at most a comment follows the character at this position in its line.</summary>
     private bool EndsValue(int position)
     {
         var after = _text.AsSpan(Math.Min(position + 1, _text.Length));
@@ -133,8 +133,8 @@ internal sealed partial class EnvironmentFile(
 
     private string RestOfLine()
     {
-        var end = _text.IndexOf('\n', Math.Min(_position, _text.Length));
-        return _text[Math.Min(_position, _text.Length)..(end < 0 ? _text.Length : end)];
+        var end = _text.IndexOf('\n', _position);
+        return _text[_position..(end < 0 ? _text.Length : end)];
     }
 
     private void Skip(int length)

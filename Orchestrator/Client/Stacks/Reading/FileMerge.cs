@@ -41,9 +41,9 @@ internal static class FileMerge
             ["services.*.secrets"] = SecretsOrConfigs("/run/secrets"),
             ["services.*.configs"] = SecretsOrConfigs("/"),
             ["services.*.extra_hosts"] = Hosts,
-            ["services.*.dns"] = Appended(item => (item as YamlText)?.Text),
+            ["services.*.dns"] = Appended(TextKey),
             ["services.*.dns_opt"] = Lists,
-            ["services.*.dns_search"] = Appended(item => (item as YamlText)?.Text),
+            ["services.*.dns_search"] = Appended(TextKey),
             ["services.*.env_file"] = Appended(PathKey),
             ["services.*.label_file"] = Appended(PathKey),
             ["services.*.tmpfs"] = Lists,
@@ -113,8 +113,7 @@ internal static class FileMerge
             ? Merge(first, second, path)
             : later;
 
-    private static YamlList Lists(YamlValue prior, YamlValue later, string path) =>
-        MergeByKey(prior, later, item => item is YamlText text ? text.Text : null);
+    private static YamlList Lists(YamlValue prior, YamlValue later, string path) => MergeByKey(prior, later, TextKey);
 
     /// <summary>Concatenates lists whose order matters. A repeated item keeps its first position.</summary>
     private static Func<YamlValue, YamlValue, string, YamlValue> Appended(Func<YamlValue, string?> keyOf) =>
@@ -125,6 +124,7 @@ internal static class FileMerge
             ],
             later.Location);
 
+    /// <summary>Entries match by published port. Docker Compose also requires the same target.</summary>
     private static YamlList Ports(YamlValue prior, YamlValue later, string path) => WarnIfComposeKeepsMore(
         MergeByKey(prior, later, PortKey), MergeByKey(prior, later, port => $"{PortKey(port)} {PortOf(port).Target}"),
         prior, "published port");
@@ -147,7 +147,8 @@ internal static class FileMerge
     /// <param name="folder">the base of relative targets</param>
     private static Func<YamlValue, YamlValue, string, YamlValue> SecretsOrConfigs(string folder) => (prior, later, _) =>
     {
-        var merged = MergeByKey(MergeByKey(prior, later, SourceKey), later, TargetKey);
+        var bySource = MergeByKey(prior, later, SourceKey);
+        var merged = MergeByKey(bySource, later, TargetKey); // the later entries only replace themselves again
         return WarnIfComposeKeepsMore(merged, MergeByKey(prior, later, TargetKey), prior, "source");
 
         string? TargetKey(YamlValue item)
@@ -160,8 +161,7 @@ internal static class FileMerge
     private static YamlValue Hosts(YamlValue prior, YamlValue later, string path) =>
         prior is YamlMap first && later is YamlMap second
             ? Merge(first, second, path)
-            : MergeByKey(ShortForms.Hosts(prior), ShortForms.Hosts(later), item =>
-                (item as YamlText)?.Text.Replace('=', ':'));
+            : MergeByKey(ShortForms.Hosts(prior), ShortForms.Hosts(later), item => TextKey(item)?.Replace('=', ':'));
 
     /// <param name="keyOf">a later item replaces earlier ones with the same key; null never matches</param>
     private static YamlList MergeByKey(YamlValue prior, YamlValue later, Func<YamlValue, string?> keyOf)
@@ -206,12 +206,9 @@ internal static class FileMerge
         _ => null,
     };
 
-    private static string? SourceKey(YamlValue reference) => reference switch
-    {
-        YamlText text => text.Text,
-        YamlMap map => TextOf(map, "source"),
-        _ => null,
-    };
+    private static string? SourceKey(YamlValue item) => item is YamlMap map ? TextOf(map, "source") : TextKey(item);
+
+    private static string? TextKey(YamlValue item) => (item as YamlText)?.Text;
 
     private static string TextOf(YamlMap map, string key) => map.Find(key) is YamlText text ? text.Text : "";
 }

@@ -15,9 +15,7 @@ internal sealed class FullPaths(string folder)
         $"volumes.*.{BackupSection.Key}.{BackupSection.CertificatesKey}",
     ];
 
-    public YamlMap Rewrite(YamlMap model) => Rewrite(model, "");
-
-    private YamlMap Rewrite(YamlMap map, string path) => new(
+    public YamlMap Rewrite(YamlMap map, string path = "") => new(
         [
             .. map.Entries.Select(
                 entry => entry with { Value = Rewrite(entry.Value, FileMerge.ChildPath(path, entry.Key)) }),

@@ -10,14 +10,8 @@ internal sealed class ProjectReader(
 
     private readonly Dictionary<string, YamlMap?> _servicesByFile = new(StringComparer.Ordinal);
 
-    public ProjectVariables Variables { get; } = variables;
-
     /// <exception cref="ComposeException">a file is missing or is not a Compose file</exception>
-    public static YamlMap Read(
-        ImmutableArray<ComposeFile> files, SourceFiles sources, ProblemList problems, ProjectVariables variables) =>
-        new ProjectReader(sources, problems, [], variables).Read(files);
-
-    private YamlMap Read(ImmutableArray<ComposeFile> files)
+    public YamlMap Read(ImmutableArray<ComposeFile> files)
     {
         var (local, included) = (new List<YamlMap>(), new List<YamlMap>());
         foreach (var file in files)
@@ -27,7 +21,8 @@ internal sealed class ProjectReader(
                 included.AddRange(ShortForms.List(include).Items.Select(item => Include(item, file)).OfType<YamlMap>());
             local.Add(next.Without("include"));
         }
-        var late = LateExtends.Find(local, problems); // services whose extends is resolved only after the merge
+        // Some services resolve their extends only after the merge, because deployed stacks depend on that order.
+        var late = LateExtends.Find(local, problems);
         var merged = local.Select(file => ResolveExtends(file, late))
             .Aggregate((all, next) => FileMerge.Merge(all, next));
         var model = ResolveExtends(merged, skipped: []);
@@ -38,14 +33,14 @@ internal sealed class ProjectReader(
     {
         if (sources.ReadText(file.Path, origin) is not { } text)
             return null;
-        sources.Variables.TryAdd(file, Variables);
+        sources.Variables.TryAdd(file, variables);
         var value = YamlReader.Read(text, file, problems);
         if (value is not YamlMap map)
             throw problems.Fatal(value.Location,
                 $"the file {(value.IsNull ? "is empty" : $"is {Excerpt.Kind(value)}")}: "
                 + "a Compose file must be a map with a top-level \"services\" section");
         MisplacedExtensions.WarnAtTopLevel(map, problems);
-        return Variables.AreLiteral ? map : new Interpolation(Variables.Find, problems).Apply(map);
+        return variables.AreLiteral ? map : new Interpolation(variables.Find, problems).Apply(map);
     }
 
     private YamlMap? Include(YamlValue value, ComposeFile parent)
@@ -65,14 +60,14 @@ internal sealed class ProjectReader(
         var folder = value is YamlMap options && options.Find("project_directory") is YamlText given
             ? sources.FullPath(given.Text, parent.Folder)
             : Path.GetDirectoryName(files[0]) ?? "/";
-        var nested = Variables.WithFiles(EnvironmentFiles(value, parent, folder), value.Location, sources, problems);
+        var nested = variables.WithFiles(EnvironmentFiles(value, parent, folder), value.Location, sources, problems);
         return new ProjectReader(sources, problems, [.. includeChain, parent.Path, .. files], nested)
             .Read([.. files.Select(path => sources.Describe(path, folder))]);
     }
 
     private ImmutableArray<string> EnvironmentFiles(YamlValue include, ComposeFile parent, string folder) =>
-        include is YamlMap options && options.Find("env_file") is { } origin
-            ? [.. Texts(origin).Select(path => sources.FullPath(path, parent.Folder))]
+        include is YamlMap options && options.Find("env_file") is { } paths
+            ? [.. Texts(paths).Select(path => sources.FullPath(path, parent.Folder))]
             : [Path.Join(folder, ProjectVariables.DefaultFile)];
 
     private static IEnumerable<string> Texts(YamlValue? value) =>
@@ -90,14 +85,14 @@ internal sealed class ProjectReader(
     }
 
     /// <summary>Included files may not override each other's objects, which would be hard to debug.</summary>
-    private YamlMap JoinIncluded(YamlMap model, YamlMap included)
+    private YamlMap JoinIncluded(YamlMap joined, YamlMap next)
     {
-        foreach (var section in included.Entries)
+        foreach (var section in next.Entries)
         {
             if (section.Value is not YamlMap others || Interpolation.IsIgnored(section.Key))
                 continue;
-            var local = model.Find(section.Key) as YamlMap ?? new YamlMap([], section.Value.Location);
-            var seen = local.Entries.ToDictionary(
+            var earlier = joined.Find(section.Key) as YamlMap ?? new YamlMap([], section.Value.Location);
+            var seen = earlier.Entries.ToDictionary(
                 entry => entry.Key, entry => entry.KeyLocation, StringComparer.Ordinal);
             var added = new List<YamlEntry>();
             foreach (var entry in others.Entries)
@@ -107,9 +102,9 @@ internal sealed class ProjectReader(
                     problems.Error(location, $"{section.Key}.{entry.Key} is also defined in the included file "
                         + $"{entry.KeyLocation}: rename one of the two, or override it in a later file of the same "
                         + "include path list");
-            model = model.With(section.Key, new YamlMap([.. local.Entries, .. added], local.Location));
+            joined = joined.With(section.Key, new YamlMap([.. earlier.Entries, .. added], earlier.Location));
         }
-        return model;
+        return joined;
     }
 
     private YamlMap ResolveExtends(YamlMap model, HashSet<string> skipped)

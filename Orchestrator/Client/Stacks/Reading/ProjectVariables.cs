@@ -21,7 +21,7 @@ internal sealed class ProjectVariables(
         var values = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var path in files)
             if (sources.ReadText(path, origin, areRequired) is { } text)
-                EnvironmentFile.Read(text, sources.Describe(path), Find, values, problems);
+                new EnvironmentFile(text, sources.Describe(path), Find, values, problems).Read();
         return new ProjectVariables(Find, values) { AreLiteral = AreLiteral };
     }
 }

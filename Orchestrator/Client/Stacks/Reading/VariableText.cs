@@ -36,14 +36,15 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
         while (_position < text.Length && (depth == 0 || open > 0 || text[_position] != '}'))
         {
             var next = text[_position];
+            // A literal { counts only if enough } remain to close it and all variables: ${A:-{} has the default "{".
             if (next == '{' && depth > 0 && _closingBraces > open + depth)
                 open++;
             else if (next == '}' && open > 0)
                 open--;
             if (next == '$')
                 result.Append(ReadVariable(isUsed, depth));
-            else if (Accept(next))
-                result.Append(next);
+            else
+                result.Append(Take());
             if (result.Length > MaxLength)
                 throw new FormatException($"after interpolation, the value is longer than {MaxLength} characters");
         }
@@ -110,10 +111,15 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
     {
         if (_position >= text.Length || text[_position] != expected)
             return false;
-        _position++;
-        if (expected == '}')
-            _closingBraces--;
+        Take();
         return true;
+    }
+
+    private char Take()
+    {
+        if (text[_position] == '}')
+            _closingBraces--;
+        return text[_position++];
     }
 
     private string TakeName()

@@ -83,17 +83,17 @@ internal sealed partial class YamlReader
         }
     }
 
-    /// <summary>The spaces of the blank lines at the start of a block scalar.</summary>
+    /// <summary>The spaces of the first 9 blank lines of a block scalar, such as after "key: |".</summary>
     [GeneratedRegex(@"(?<=\n)(?<=[:-] +[|>][+-]? *\r?\n(?: *\r?\n){0,8}) +(?=\r?\n)")]
     private static partial Regex LeadingBlankLine();
 
     private YamlValue ReadDocument()
     {
-        NextEvent();
-        if (NextEvent() is StreamEnd)
+        NextEvent(); // the start of the stream
+        if (NextEvent() is StreamEnd) // otherwise the start of a document
             return YamlText.Null(new SourceLocation(_file, 1));
         var value = ReadValue(0);
-        NextEvent();
+        NextEvent(); // the end of the document
         var next = NextEvent();
         return next is StreamEnd ? value
             : throw ErrorAt(next, "a second YAML document starts here: move it to a separate file");
@@ -102,11 +102,11 @@ internal sealed partial class YamlReader
     private List<YamlValue> ReadDocuments()
     {
         var documents = new List<YamlValue>();
-        NextEvent();
-        while (NextEvent() is not StreamEnd)
+        NextEvent(); // the start of the stream
+        while (NextEvent() is not StreamEnd) // the start of a document
         {
             documents.Add(ReadValue(0));
-            NextEvent();
+            NextEvent(); // the end of the document
             _anchors.Clear();
         }
         return documents;
@@ -222,36 +222,35 @@ internal sealed partial class YamlReader
     private YamlList ReadList(SourceLocation location, int depth)
     {
         var items = ImmutableArray.CreateBuilder<YamlValue>();
-        while (!TryConsume<SequenceEnd>())
+        while (!_parser.TryConsume<SequenceEnd>(out _))
             items.Add(ReadValue(depth + 1));
         return new YamlList(items.ToImmutable(), location);
     }
 
     private YamlMap ReadMap(SourceLocation location, int depth)
     {
-        var byKey = new Dictionary<string, YamlEntry>(StringComparer.Ordinal);
-        var entries = ImmutableArray.CreateBuilder<YamlEntry>();
+        var byKey = new OrderedDictionary<string, YamlEntry>(StringComparer.Ordinal);
         var merged = new List<YamlMap>();
-        while (!TryConsume<MappingEnd>())
+        while (!_parser.TryConsume<MappingEnd>(out _))
         {
             if (ReadValue(depth + 1) is not YamlText key)
                 throw NonYamlError(_last) ?? _problems.Fatal(location, "a list or a map cannot be used as a key");
             var value = ReadValue(depth + 1);
-            var added = new YamlEntry(key.Text, key.Location, value);
             if (key is { Text: MergeKey, IsQuoted: false })
                 merged.AddRange(MergeSources(value));
-            else if (byKey.TryAdd(key.Text, added))
-                entries.Add(added);
-            else if (!(_allowsDuplicates && value is YamlText { Text: var text }
-                && text == (byKey[key.Text].Value as YamlText)?.Text))
-                _problems.Error(key.Location,
-                    $"duplicate key {key.Text}: first defined on line {byKey[key.Text].KeyLocation.Line}");
+            else if (!byKey.TryGetValue(key.Text, out var first))
+                byKey.Add(key.Text, new YamlEntry(key.Text, key.Location, value));
+            else if (!IsAllowedDuplicate(first.Value, value))
+                _problems.Error(
+                    key.Location, $"duplicate key {key.Text}: first defined on line {first.KeyLocation.Line}");
         }
         foreach (var entry in merged.SelectMany(source => source.Entries))
-            if (byKey.TryAdd(entry.Key, entry))
-                entries.Add(entry);
-        return new YamlMap(entries.ToImmutable(), location);
+            byKey.TryAdd(entry.Key, entry);
+        return new YamlMap([.. byKey.Values], location);
     }
+
+    private bool IsAllowedDuplicate(YamlValue first, YamlValue second) =>
+        _allowsDuplicates && first is YamlText one && second is YamlText other && one.Text == other.Text;
 
     private IEnumerable<YamlMap> MergeSources(YamlValue merged) => merged switch
     {
@@ -259,9 +258,6 @@ internal sealed partial class YamlReader
         YamlList list when list.Items.All(item => item is YamlMap) => list.Items.Cast<YamlMap>(),
         _ => throw _problems.Fatal(merged.Location, "<< requires a map or a list of maps, as in <<: *defaults"),
     };
-
-    private bool TryConsume<TEnd>()
-        where TEnd : ParsingEvent => _parser.TryConsume<TEnd>(out _);
 
     private ComposeException ErrorAt(ParsingEvent at, string text) => _problems.Fatal(LocationOf(at.Start), text);
 

@@ -4,8 +4,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>Finds the absolute bind mount sources by which the managers will pin a new service to a node, like node
-/// affinity. These are the paths on a local disk to which a new service writes.</summary>
+/// <summary>A new service that writes to an absolute host path on a local disk must stay on one node, where its data
+/// is. The managers pin it to that node. This class finds such paths.</summary>
 internal static class AbsolutePaths
 {
     /// <summary>Also sets CreateMountpoint where needed, and warns of other new mounts whose content may differ between
@@ -26,11 +26,13 @@ internal static class AbsolutePaths
             var isPinned = newServiceWrites.Exists(bind => MountSources.Overlap(bind.Path, bindsOfPath.Key));
             if (isPinned)
                 pathsToPin[bindsOfPath.Key] = locations.Nodes;
+            // Like Docker Compose, let the engine create the folder, but only if all nodes report that it has no data.
+            var isEmptyEverywhere = locations is { Nodes.Count: 0, IsComplete: true };
             foreach (var bind in bindsOfPath)
             {
                 if (!isPinned || bind.Change.Current is not null) // existing services are never pinned
                     WarnOfUnpinned(cli, bind, locations);
-                else if (bind.Mount.Type == "bind" && locations is { Nodes.Count: 0, IsComplete: true }) // as Compose
+                else if (bind.Mount.Type == "bind" && isEmptyEverywhere)
                     bind.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };
             }
         }

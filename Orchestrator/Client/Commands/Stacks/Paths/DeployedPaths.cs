@@ -1,4 +1,3 @@
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
@@ -10,7 +9,7 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 /// local files). <see cref="PathNames"/> names the volume or secret after the path: <c>STACK_path.data</c> in general,
 /// <c>STACK_file.data</c> for a single file's volume, and <c>STACK_empty.data</c> for an empty upload.</summary>
 internal sealed class DeployedPaths(
-    string stack, BoundPathsDto nodePins, List<ServiceSpecDto> services, IEnumerable<string> volumes)
+    string stack, BoundPathsDto bindings, List<ServiceSpecDto> services, IEnumerable<string> volumes)
 {
     private readonly HashSet<string> _mountSources =
         [.. services.SelectMany(spec => spec.Mounts()).Select(mount => mount.Source ?? "")];
@@ -25,8 +24,8 @@ internal sealed class DeployedPaths(
         select (spec, secret))
         .ToLookup(upload => upload.secret.SecretName, upload => (upload.spec.Name, upload.secret.File!));
 
-    /// <summary>The nodes that services are pinned to, because those nodes have their bind-mounted paths.</summary>
-    public BoundPathsDto Bindings => nodePins;
+    /// <summary>The node to which each bind-mounted path is bound. Also says whether uploads are supported.</summary>
+    public BoundPathsDto Bindings => bindings;
 
     public bool HasUploadsOrVolumes => _uploadsBySecret.Count > 0 || MountedVolumePaths.Any();
 
@@ -39,13 +38,13 @@ internal sealed class DeployedPaths(
 
     public static async Task<DeployedPaths> ReadAsync(Invocation cli, string stack, CancellationToken ct)
     {
-        var nodePins = await cli.Api.ListPathsAsync(ct);
-        var services = await cli.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
+        var bindings = await cli.Api.ListPathsAsync(ct);
+        var services = await cli.Api.ListStackServicesAsync(stack, ct);
         // A custom role may lack permission to list volumes. Then only the volumes that the services mount are known.
-        var volumes = nodePins.AcceptsUploads
+        var volumes = bindings.AcceptsUploads
             ? await OptionalCall.TryAsync(() => cli.Api.ListVolumesAsync(null, ct), e => e.Status == 403)
             : null;
-        return new(stack, nodePins, [.. services.Select(item => item.Spec)], volumes?.Select(item => item.Name) ?? []);
+        return new(stack, bindings, [.. services.Select(item => item.Spec)], volumes?.Select(item => item.Name) ?? []);
     }
 
     public static bool IsUpload(SecretReferenceDto secret) =>
@@ -53,6 +52,7 @@ internal sealed class DeployedPaths(
 
     public bool HasService(string name) => services.Exists(spec => spec.Name == name);
 
+    /// <summary>Also true for a volume that no service mounts.</summary>
     public bool HasVolume(string volume) => _volumes.Contains(volume) || _mountSources.Contains(volume);
 
     public bool HasVolumeForPath(string path) => VolumeOf(path) is not null;
@@ -65,10 +65,12 @@ internal sealed class DeployedPaths(
     {
         var mount = services.Find(spec => spec.Name == service)?.Mounts()
             .FirstOrDefault(item => item.Target == Path.TrimEndingDirectorySeparator(target));
-        if (mount?.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel) is not { } root)
+        if (mount?.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel) is not { } path)
             return null;
-        var isRoot = mount.VolumeOptions.Subpath is null or "" || mount.Source == PathNames.FileVolumeOf(stack, root);
-        return isRoot ? root : Path.Join(root == PathNames.ProjectRoot ? "." : root, mount.VolumeOptions.Subpath);
+        // The subpath of a single file's volume only selects that file. Any other subpath extends the project path.
+        if (mount.VolumeOptions.Subpath is null or "" || mount.Source == PathNames.FileVolumeOf(stack, path))
+            return path;
+        return Path.Join(path == PathNames.ProjectRoot ? "." : path, mount.VolumeOptions.Subpath);
     }
 
     public bool IsMounted(string volume) => _mountSources.Contains(volume);
@@ -81,7 +83,8 @@ internal sealed class DeployedPaths(
         _uploadsBySecret[PathNames.VolumeOrSecretOf(stack, path)]
             .Where(upload => service is null || upload.Service == service).Select(upload => upload.Target);
 
-    public bool IsInUse(string path) => UploadsOf(path).Any()
+    /// <summary>Whether a deployed service mounts the path's own upload or volume.</summary>
+    public bool MountsUploadOrVolume(string path) => UploadsOf(path).Any()
         || IsMounted(PathNames.VolumeOrSecretOf(stack, path)) || IsMounted(PathNames.FileVolumeOf(stack, path))
         || _uploadsBySecret.Contains(PathNames.EmptyFolderOf(stack, path));
 

@@ -16,14 +16,15 @@ internal sealed class LocalTree
 
     private long _bytes;
 
-    /// <summary>Null if the path does not exist.</summary>
-    public FileStat? Root { get; private set; }
+    /// <summary>The metadata of the path itself; null if it does not exist.</summary>
+    public FileStat? Stat { get; private set; }
 
     /// <summary>Why the content cannot be uploaded; null if it can.</summary>
     public string? Problem { get; private set; }
 
-    public bool IsFile => Root?.Kind == PathKind.File;
+    public bool IsFile => Stat?.Kind == PathKind.File;
 
+    /// <summary>False if there are only folders. True if the content is too large or unreadable.</summary>
     public bool HasFiles { get; private set; }
 
     public bool IsEmpty => !HasFiles && _entries.Count <= 1;
@@ -48,8 +49,8 @@ internal sealed class LocalTree
         var tree = new LocalTree();
         try
         {
-            tree.Root = host.Stat(path, true);
-            tree.Add(host, path, "", tree.Root, excluded);
+            tree.Stat = host.Stat(path, true);
+            tree.Add(host, path, "", tree.Stat, excluded);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -18,8 +18,8 @@ internal static class MovedPaths
             from mount in service.Spec.Mounts()
             let newPath = plan.ProjectPaths.GetValueOrDefault(mount.Source ?? "")
             let oldPath = deployed.VolumePathAt(service.Spec.Name!, mount.Target!)
-            where newPath is not null && oldPath is not null && !plannedPaths.Contains(oldPath)
-                && HaveSameSuffix(newPath, oldPath) && !deployed.HasVolumeForPath(newPath)
+            where newPath is not null && oldPath is not null && HaveSameSuffix(newPath, oldPath)
+            where !plannedPaths.Contains(oldPath) && !deployed.HasVolumeForPath(newPath)
             select (New: newPath, Old: oldPath)).Distinct().ToList();
         foreach (var (newPath, oldPath) in moves)
             cli.Error.WriteLine($"{newPath} was {oldPath}, and keeps the data of that path.");
@@ -37,10 +37,10 @@ internal static class MovedPaths
     {
         var plannedPaths = plan.ProjectPaths.Values.ToHashSet();
         var newPaths = plannedPaths
-            .Where(path => !deployed.IsInUse(path) && deployed.OverlappingVolumePaths([path]).Count == 0);
+            .Where(path => !deployed.MountsUploadOrVolume(path) && deployed.OverlappingVolumePaths([path]).Count == 0);
         foreach (var path in newPaths)
         {
-            string[] formerPrefixes = ["./", "./../", "./../../"];
+            string[] formerPrefixes = ["./", "./../", "./../../"]; // as seen from up to two folders deeper
             var former = formerPrefixes.Select(prefix => prefix + TrimLeadingDots(path))
                 .Concat(deployed.PathsOfRemovedStack.Where(other => HaveSameSuffix(path, other)))
                 .FirstOrDefault(other => !plannedPaths.Contains(other) && deployed.HasVolumeForPath(other));

@@ -1,72 +1,85 @@
-using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>A container's mount of a project path: a source that is relative to the Compose file.</summary>
-/// <param name="Name">the relative form, such as <c>./data</c>, which is the same in every checkout</param>
-internal sealed record ProjectMount(string Name, PlannedService Service, ContainerSpecDto Container, MountDto Mount)
+/// <summary>Decides which project paths, such as <c>./data</c>, stay bind mounts of the nodes' own files. These are the
+/// bind paths. The others are converted to a volume, or to an upload (a secret that holds the local files).</summary>
+/// <param name="mayBind">the user has the permission to mount host paths</param>
+internal sealed class PathSelection(Invocation cli, StackPlan plan, DeployedPaths deployed, bool mayBind)
 {
-    public string Source { get; } = Mount.Source!;
+    private readonly HashSet<string> _bindPaths = [];
 
-    public string Target => Path.TrimEndingDirectorySeparator(Mount.Target!);
-}
-
-/// <summary>Decides which project paths stay bind mounts on the nodes, and which are converted to a volume or to an
-/// upload (a secret that holds the local files). It collects the bind paths in steps:
-/// 1. Start with the paths that were deployed as bind mounts, so that their data stays in use.
-/// 2. Add each new path whose files are expected on the nodes.
-/// 3. Add each path that contains or lies inside a bind path, because both must show the same files.
-/// 4. Convert the paths that overlap no bind path. An already converted path stays so, to keep its data.</summary>
-internal static class PathSelection
-{
     /// <param name="earlier">the bind-mounted paths of earlier deployments, each with its service</param>
-    /// <returns>the mounts to convert</returns>
-    public static async Task<List<ProjectMount>> ChooseAsync(
-        Invocation cli, StackPlan plan, DeployedPaths deployed, IEnumerable<BoundPathDto> earlier, CancellationToken ct)
+    public List<ProjectMount> MountsToConvert(IEnumerable<BoundPathDto> earlier)
     {
         var mounts = ProjectMountsOf(plan);
-        var mayBind = (await cli.Api.GetIdentityAsync(null, null, null, ct)).Permissions.Contains("use host-mount");
-        var isCliOnNode = cli.Address.SocketPath is not null;
-        var hasLocalFiles = cli.Context.PathExists(plan.Folder); // false in the web UI
-        var bindsNewPaths = !hasLocalFiles || (isCliOnNode && mayBind && !deployed.HasUploadsOrVolumes);
-        var pathsWithVolume = deployed.OverlappingVolumePaths([.. mounts.Select(mount => mount.Name)]);
-        var bindPaths = ExistingBindPaths(plan, mounts, deployed, earlier); // step 1
-        foreach (var mount in mounts) // step 2
+        var paths = mounts.ConvertAll(mount => mount.ProjectPath);
+        var volumePaths = deployed.OverlappingVolumePaths(paths);
+
+        // 1. Deployed bind mounts stay, so that their data stays in use. A removed service's read-only ones left none.
+        var kept = earlier.Where(path => path.Writable || deployed.HasService(path.Service));
+        _bindPaths.UnionWith(kept.Select(path => path.Name).Where(name => name.Length > 0));
+        // A project path that no container mounts is the "device" in a volume's driver_opts, which the node mounts.
+        _bindPaths.UnionWith(plan.ProjectPaths.Values.Except(paths));
+
+        // 2. A new path is a bind path if its files are expected on the nodes.
+        AddNewBindPaths(mounts.Where(mount => !HasUploadOrVolume(mount.ProjectPath, volumePaths)));
+
+        // 3. So is a path that contains or lies inside a bind path, because both must show the same files.
+        _bindPaths.UnionWith(paths.FindAll(path => StaysBindMount(path, volumePaths)));
+
+        // 4. The rule applies once more: if ./a/b has added its parent ./a in step 3, ./a/c stays a bind mount too.
+        return mounts.FindAll(mount => !StaysBindMount(mount.ProjectPath, volumePaths));
+    }
+
+    /// <summary>Also true if the volume is that of a parent or child path, or if no service mounts it.</summary>
+    private bool HasUploadOrVolume(string path, List<string> volumePaths) =>
+        deployed.MountsUploadOrVolume(path) || volumePaths.Exists(other => PathNames.Overlap(other, path));
+
+    /// <summary>A path that services already mount as an upload or from a volume stays so, to keep its data.</summary>
+    private bool StaysBindMount(string path, List<string> volumePaths)
+    {
+        var enclosingVolumes = volumePaths.Where(outer => PathNames.RelativePath(outer, path) is not null);
+        if (deployed.MountsUploadOrVolume(path) || enclosingVolumes.Any(deployed.MountsUploadOrVolume))
+            return false;
+        return _bindPaths.Any(bindPath => PathNames.Overlap(bindPath, path));
+    }
+
+    private void AddNewBindPaths(IEnumerable<ProjectMount> newMounts)
+    {
+        var bindsAll = BindsAllNewPaths();
+        foreach (var mount in newMounts)
         {
-            var hasMountedUploadOrVolume = deployed.IsInUse(mount.Name);
-            var isKnownPath = hasMountedUploadOrVolume || bindPaths.Contains(mount.Name)
-                || pathsWithVolume.Exists(path => PathNames.Overlap(path, mount.Name)); // even an unmounted volume
-            if (isKnownPath)
+            if (_bindPaths.Contains(mount.ProjectPath))
                 continue;
-            if (bindsNewPaths || HasTemplate(mount) || (mayBind && IsAssumedOnEveryNode(cli, mount)))
-                bindPaths.Add(mount.Name);
-            else if (MayHaveOldData(cli, plan, deployed, mount))
+            if (bindsAll || HasTemplate(mount) || (mayBind && IsAssumedOnEveryNode(mount)))
+                _bindPaths.Add(mount.ProjectPath);
+            else if (MayHaveOldData(mount))
             {
-                cli.Error.WriteLine($"Warning: {mount.Name} stays a path on the nodes, where the removed service "
-                    + $"{mount.Service.Spec.Name} may have left data. To start without that data, use a named volume.");
-                bindPaths.Add(mount.Name);
+                cli.Error.WriteLine($"Warning: {mount.ProjectPath} stays a path on the nodes, where the removed "
+                    + $"service {mount.Service.Spec.Name} may have left data. To start without that data, use a named "
+                    + "volume.");
+                _bindPaths.Add(mount.ProjectPath);
             }
         }
-        // Step 3: a bind mount of ./a/b adds its parent ./a. Step 4 then leaves ./a/c a bind mount too.
-        var overlapping = mounts.FindAll(mount => OverlapsBindPath(mount) && !IsAlreadyConverted(mount.Name));
-        bindPaths.UnionWith(overlapping.Select(mount => mount.Name));
-        return mounts.FindAll(mount => !OverlapsBindPath(mount) || IsAlreadyConverted(mount.Name)); // step 4
+    }
 
-        bool OverlapsBindPath(ProjectMount mount) => bindPaths.Any(path => PathNames.Overlap(path, mount.Name));
-
-        // A deployed service mounts the path's upload or volume, or the volume of a parent.
-        bool IsAlreadyConverted(string path) => deployed.IsInUse(path)
-            || pathsWithVolume.Exists(root => PathNames.RelativePath(root, path) is not null && deployed.IsInUse(root));
+    private bool BindsAllNewPaths()
+    {
+        if (!cli.Context.PathExists(plan.Folder))
+            return true; // the web UI has no local files to upload
+        // A client on a node has its files there already. But once a stack has converted paths, it converts new ones.
+        var isCliOnNode = cli.Address.SocketPath is not null;
+        return isCliOnNode && mayBind && !deployed.HasUploadsOrVolumes;
     }
 
     /// <summary>Whether a removed service of the same name had writable bind mounts, and so may have left data at this
     /// path on a node. A path that looks like configuration files is assumed to hold no data.</summary>
-    private static bool MayHaveOldData(Invocation cli, StackPlan plan, DeployedPaths deployed, ProjectMount mount) =>
-        !mount.Mount.ReadOnly && deployed.Bindings.RemovedWriters.Contains(mount.Service.Spec.Name)
-        && !PathUploads.IsConfiguration(plan, [mount], LocalTree.Read(cli.Context, mount.Source, []));
+    private bool MayHaveOldData(ProjectMount mount) =>
+        mount.IsWritable && deployed.Bindings.RemovedWriters.Contains(mount.Service.Spec.Name)
+        && !VolumeRules.IsConfiguration(plan, [mount], LocalTree.Read(cli.Context, mount.Source, []));
 
     private static List<ProjectMount> ProjectMountsOf(StackPlan plan) => (
         from service in plan.Services
@@ -75,18 +88,10 @@ internal static class PathSelection
         where mount.Type == "bind" && plan.ProjectPaths.ContainsKey(mount.Source!)
         select new ProjectMount(plan.ProjectPaths[mount.Source!], service, container, mount)).ToList();
 
-    /// <summary>Earlier bind mounts, except for the read-only ones of removed services, which left no data.</summary>
-    private static HashSet<string> ExistingBindPaths(
-        StackPlan plan, List<ProjectMount> mounts, DeployedPaths deployed, IEnumerable<BoundPathDto> earlier) => earlier
-        .Where(path => path.Writable || deployed.HasService(path.Service))
-        .Select(path => path.Name).Where(name => name.Length > 0)
-        // Project paths that no container mounts directly are the "device" options of volumes.
-        .Concat(plan.ProjectPaths.Values.Except(mounts.Select(mount => mount.Name))).ToHashSet();
-
     private static bool HasTemplate(ProjectMount mount) =>
         (mount.Source + mount.Target).Contains("{{", StringComparison.Ordinal);
 
-    private static bool IsAssumedOnEveryNode(Invocation cli, ProjectMount mount) =>
+    private bool IsAssumedOnEveryNode(ProjectMount mount) =>
         ServiceOptions.VolumeFailover.Read(mount.Service.Spec.Labels) // the user lets the tasks start on any node
         || cli.Context.IsOnSharedFileSystem(mount.Source);
 }

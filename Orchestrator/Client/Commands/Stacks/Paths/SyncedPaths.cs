@@ -11,22 +11,25 @@ internal static class SyncedPaths
     /// <param name="rejected">the local files and directories that are too large to upload, or unreadable</param>
     /// <returns>the mounts that stay bind mounts; empty if that is not possible</returns>
     public static async Task<List<ProjectMount>> FindAsync(
-        Invocation cli, DeployedPaths deployed, List<ProjectMount> mounts, List<PathRoot> rejected,
+        Invocation cli, DeployedPaths deployed, List<ProjectMount> mounts, List<PathStorage> rejected,
         CancellationToken ct)
     {
         // A mounted parent of a rejected path stays a bind mount too, and so does every mount inside that parent.
-        var affected = mounts.FindAll(mount => rejected.Exists(path => PathNames.Overlap(path.Name, mount.Name)));
-        var binds = mounts.FindAll(mount => affected.Exists(other => PathNames.Overlap(other.Name, mount.Name)));
+        var affected = mounts.FindAll(
+            mount => rejected.Exists(path => PathNames.Overlap(path.ProjectPath, mount.ProjectPath)));
+        var binds = mounts.FindAll(
+            mount => affected.Exists(other => PathNames.Overlap(other.ProjectPath, mount.ProjectPath)));
         // A bind mount would hide the data in an existing volume.
-        if (binds.Count == 0 || deployed.OverlappingVolumePaths([.. binds.Select(bind => bind.Name)]).Count > 0)
+        if (binds.Count == 0 || deployed.OverlappingVolumePaths(binds.ConvertAll(bind => bind.ProjectPath)).Count > 0)
             return [];
-        var sources = binds.Where(bind => rejected.Exists(path => path.Name == bind.Name)).Select(bind => bind.Source);
+        var sources = binds.Where(bind => rejected.Exists(path => path.ProjectPath == bind.ProjectPath))
+            .Select(bind => bind.Source);
         var nodes = (await cli.Api.FindPathsAsync(sources.Distinct(), ct)).Nodes;
         if (nodes.Count == 0)
             return [];
         foreach (var path in rejected)
-            cli.Error.WriteLine($"Warning: {path.Name} is not uploaded: {path.Tree.Problem}. Tasks mount the copy on "
-                + $"their node instead. These nodes have one: {string.Join(", ", nodes)}");
+            cli.Error.WriteLine($"Warning: {path.ProjectPath} is not uploaded: {path.Tree.Problem}. Tasks mount the "
+                + $"copy on their node instead. These nodes have one: {string.Join(", ", nodes)}");
         return binds;
     }
 }

@@ -27,21 +27,22 @@ internal static class UploadModes
         var stored = await cli.Api.ListFilesAsync(SecretOrConfigClient.Secret, null, ct);
         var secrets = plan.Secrets.ToBuilder();
         foreach (var (index, file) in plan.Secrets.Index().Where(item => trees.ContainsKey(item.Item.Name)))
-            secrets[index] = await ReuseAsync(
+            secrets[index] = await ReuseOneAsync(
                 cli, file, trees[file.Name], stored.FirstOrDefault(item => item.Spec.Name == file.Name), ct);
         return plan with { Secrets = secrets.ToImmutable() };
     }
 
     /// <returns>the file to deploy; its Request is null if the stored secret is reused</returns>
-    private static async Task<PlannedFile> ReuseAsync(
+    private static async Task<PlannedFile> ReuseOneAsync(
         Invocation cli, PlannedFile file, LocalTree tree, TaskFileDto? stored, CancellationToken ct)
     {
         var (request, localUmask) = (file.Request!, UmaskOf(cli.Context, file.Location.Source.Path));
         var storedUmask = stored is null ? localUmask : UmaskOf(stored);
         if (storedUmask != localUmask)
         {
-            if (await StackState.HasSameDataAsync(cli, stored!, request, ct))
+            if (await StackState.HasSameDataAsync(cli, stored!, request, ct)) // the umask affects none of these files
                 return file with { Request = null };
+            // Otherwise compare the files as they would be in a checkout with the stored umask.
             if (await StackState.HasSameDataAsync(
                 cli, stored!, request with { Data = tree.PackWithUmask(localUmask, storedUmask) }, ct))
             {
@@ -62,7 +63,7 @@ internal static class UploadModes
         if (host.Stat(composeFile, true) is not { Kind: PathKind.File } stat)
             return DefaultUmask;
         var clearedBits = ~(int)stat.Mode & 0b000_110_110; // read and write, for the group and others
-        // A umask that clears a read bit is assumed to clear the matching execute bit too.
+        // A umask that clears a read bit is assumed to clear the matching execute bit too: mode 640 gives 027.
         return (UnixFileMode)(clearedBits | ((clearedBits & (int)GroupAndOtherRead) >> 2));
     }
 
