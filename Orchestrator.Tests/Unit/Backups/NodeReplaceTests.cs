@@ -19,7 +19,7 @@ internal sealed class NodeReplaceTests
     private VolumeCluster Cluster => _rig.Cluster;
 
     private bool IsServing =>
-        Cluster.Plane.Running(_rig.Db).Any(task => ServiceRoutes.IsReady(task) && task.NodeId != new NodeId("a"));
+        Cluster.Plane.Running(_rig.Db).Any(task => TaskRouting.IsReady(task) && task.NodeId != new NodeId("a"));
 
     [TearDown]
     public async Task StopAsync() => await _shop.DisposeAsync();

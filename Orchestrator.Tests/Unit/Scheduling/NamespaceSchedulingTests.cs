@@ -207,7 +207,7 @@ public sealed class NamespaceSchedulingTests
     }
 
     private Assignment AssignmentOf(ServiceId service, bool isOlderAgent = false) => AssignmentDiff
-        .Between(AssignmentView.Empty, _plane.State, new NodeId("one"), _ => false, isOlderAgent).Put.Single(task => task.ServiceId == service);
+        .Between(AssignmentView.Empty, _plane.State, new NodeId("one"), _ => false, isOlderAgent ? AgentCapabilities.MultiTenancy : default).Put.Single(task => task.ServiceId == service);
 
     private static Func<ServiceSpec, ServiceSpec> Labelled(string label, string value) =>
         spec => spec with { Labels = spec.Labels.Add(label, value) };

@@ -203,5 +203,5 @@ public sealed class PodSchedulingTests
     });
 
     private Assignment AssignmentOf(bool lacksPods = false) => AssignmentDiff
-        .Between(AssignmentView.Empty, _plane.State, new NodeId("one"), _ => false, lacksPods: lacksPods).Put.Single();
+        .Between(AssignmentView.Empty, _plane.State, new NodeId("one"), _ => false, lacksPods ? AgentCapabilities.Pods : default).Put.Single();
 }

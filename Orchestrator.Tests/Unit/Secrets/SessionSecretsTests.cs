@@ -81,7 +81,7 @@ public sealed class SessionSecretsTests
         Assert.That(new SessionFiles([]).Next(_plane.State, Here), Is.Empty);
         Assert.That(new SessionFiles([]).Next(_plane.State, Here, hasDrivers: true).Single().Put.Single().Driver, Is.EqualTo("vault"));
         Assert.That(
-            AssignmentDiff.Between(AssignmentView.Empty, _plane.State, Here, _ => false, lacksDrivers: true).Put.Single().Desired,
+            AssignmentDiff.Between(AssignmentView.Empty, _plane.State, Here, _ => false, lacking: AgentCapabilities.SecretDrivers).Put.Single().Desired,
             Is.EqualTo(TaskState.Shutdown));
     }
 

@@ -27,7 +27,7 @@ public sealed class CloneGuardTests
         _plane.AddNode(Id.Value);
         var context = new DispatchingContext(_plane.Store, new StoreProposer(_plane.Store), _clock, _plane.Ids);
         _sessions = new SessionTable(_clock);
-        _guard = new CloneGuard(new SessionsContext(context, _sessions, StatusWriter: null!, new NodeWriter(context)));
+        _guard = new CloneGuard(new SessionsContext(context, _sessions, Statuses: null!, new NodeWriter(context)));
         _sessions.Open(Id, Original);
     }
 

@@ -61,7 +61,7 @@ public sealed class NodeLivenessTests
         Heartbeat(ownHeartbeat);
         seen["two"] = new LastHeartbeat(start.AddSeconds(100));
         seen["three"] = seen["four"] = new LastHeartbeat(start.AddSeconds(115));
-        var log = NodeLiveness.ExtendTimeouts(plane.State, new HeartbeatLog(seen, start) { LocalNodeId = "one" }, start.AddSeconds(116));
+        var log = LeaderFaults.ExtendTimeouts(plane.State, new HeartbeatLog(seen, start) { LocalNodeId = "one" }, start.AddSeconds(116));
         Assert.That(Judge(log, 116).Lost, Is.EqualTo(lost));
     }
 
@@ -255,7 +255,7 @@ public sealed class NodeLivenessTests
     }
 
     private HeartbeatLog Listen(HeartbeatLog log, double seconds) =>
-        NodeLiveness.ExtendTimeouts(plane.State, log, start.AddSeconds(seconds));
+        LeaderFaults.ExtendTimeouts(plane.State, log, start.AddSeconds(seconds));
 
     private void AddOthers(params string[] names)
     {

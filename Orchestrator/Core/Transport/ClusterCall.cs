@@ -5,6 +5,7 @@ using Orchestrator.Core.Access;
 using Orchestrator.Core.Model;
 using Orchestrator.Core.Primitives;
 using Orchestrator.Core.Security;
+using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Core.Transport;
 
@@ -22,17 +23,18 @@ public static class ClusterCall
         app.Use(next => context => HandleErrorsAsync(context, () => next(context))).UseAccessControl();
 
     /// <exception cref="BadHttpRequestException">the body exceeds the limit</exception>
-    public static async Task<byte[]> ReadAsync(HttpContext context, int maxBytes, CancellationToken ct)
+    public static async Task<T> ReadAsync<T>(HttpContext context, int maxBytes, CancellationToken ct)
     {
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } size)
             size.MaxRequestBodySize = maxBytes;
         using var body = new MemoryStream();
         await context.Request.Body.CopyToAsync(body, ct);
-        return body.ToArray();
+        return RecordSerializer.Deserialize<T>(body.ToArray());
     }
 
-    public static async Task WriteAsync(HttpContext context, byte[] body, CancellationToken ct)
+    public static async Task WriteAsync<T>(HttpContext context, T response, CancellationToken ct)
     {
+        var body = RecordSerializer.Serialize(response);
         context.Response.ContentType = ClusterPaths.BodyType;
         await context.Response.Body.WriteAsync(body, ct);
     }

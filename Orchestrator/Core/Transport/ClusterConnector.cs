@@ -56,6 +56,15 @@ public sealed class ClusterConnector
             context.DnsEndPoint, connectTimeout ?? ConnectTimeout, ct),
     };
 
+    /// <summary>A client for short calls over HTTP/2; the caller disposes it.</summary>
+    public HttpClient CreateClient(TimeSpan timeout, int maxResponseBytes = int.MaxValue) => new(CreateHandler())
+    {
+        DefaultRequestVersion = HttpVersion.Version20,
+        DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        Timeout = timeout,
+        MaxResponseContentBufferSize = maxResponseBytes,
+    };
+
     /// <summary>A client for long-lived calls over one HTTP/2 connection; the caller disposes it.</summary>
     /// <param name="address"><c>ip:port</c></param>
     /// <param name="ping">the keep-alive ping interval and timeout; at least one second is used</param>

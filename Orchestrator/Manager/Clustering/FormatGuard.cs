@@ -12,10 +12,10 @@ internal sealed class FormatGuard(StateStore store, IProposer proposer) : IPropo
     public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
     {
         var enabled = store.Current.Format;
-        if (enabled < Transaction.CurrentFormat && FormatOf(command) is var format && format > enabled)
-            throw new ProposalException(ProposalFailure.TooNew, $"this change requires cluster level {format}, but "
-                + $"the level stays {enabled} while a manager runs an older version of swarmnet: "
-                + "upgrade all managers first");
+        if (enabled < Transaction.CurrentFormat && FormatOf(command) > enabled)
+            throw new ProposalException(ProposalFailure.TooNew,
+                $"this change requires cluster level {FormatOf(command)}, but the level stays {enabled} while a "
+                + "manager runs an older version of swarmnet: upgrade all managers first");
         return proposer.ProposeAsync(command, ct);
     }
 

@@ -48,18 +48,17 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
     {
         if (managers.Length == 0)
             throw new GroupException(GroupFailure.NoLeader, "this node knows no other manager of the cluster");
-        using var timer = new CancellationTokenSource(TotalTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(TotalTimeout, time, ct);
         var problem = "no manager responded";
         try
         {
             for (var round = 1; ; round++)
             {
-                var reply = await RoundAsync(request, managers, either.Token);
+                var reply = await RoundAsync(request, managers, deadline.Token);
                 if (reply.Group is { } group)
                     return group;
                 problem = reply.Problem;
-                await Task.Delay(RetryBackoff.Delay(round, Randomness.Next()), time, either.Token);
+                await Task.Delay(RetryBackoff.Delay(round, Randomness.Next()), time, deadline.Token);
             }
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
@@ -78,7 +77,8 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         {
             if (!contacted.Add(manager))
                 continue;
-            last = await TryOneAsync(request(), manager, ct);
+            using var message = request();
+            last = await TryOneAsync(message, manager, ct);
             if (last.Group is not null)
                 break;
             if (IPEndPoint.TryParse(last.Leader, out var leader) && leader.Port > 0)
@@ -89,20 +89,15 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
 
     private async Task<Reply> TryOneAsync(HttpRequestMessage request, string manager, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(CallTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(CallTimeout, time, ct);
         try
         {
-            using var client = new HttpClient(connector.CreateHandler())
-            {
-                BaseAddress = new Uri($"https://{manager}"),
-                Timeout = Timeout.InfiniteTimeSpan,
-                MaxResponseContentBufferSize = MaxResponseBytes,
-            };
+            using var client = connector.CreateClient(Timeout.InfiniteTimeSpan, MaxResponseBytes);
+            client.BaseAddress = new Uri($"https://{manager}");
             (request.Version, request.VersionPolicy) =
                 (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
-            using var response = await client.SendAsync(request, either.Token);
-            return await ReadAsync(response, manager, either.Token);
+            using var response = await client.SendAsync(request, deadline.Token);
+            return await ReadAsync(response, manager, deadline.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -112,10 +107,6 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         catch (Exception e) when (e is HttpRequestException or IOException or FormatException or InvalidDataException)
         {
             return new Reply(null, PeerException.FindIn(e)?.Message ?? $"the manager at {manager}: {e.Message}", "");
-        }
-        finally
-        {
-            request.Dispose();
         }
     }
 

@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
-using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Clustering;
@@ -33,8 +32,8 @@ internal static class GroupEndpoints
 
     private static async Task<RaftGroup> JoinAsync(HttpContext context, GroupAdmission group, PeerIdentity peer)
     {
-        var body = await ClusterCall.ReadAsync(context, MaxBodyBytes, context.RequestAborted);
-        return await group.JoinAsync(peer, RecordSerializer.Deserialize<RaftJoinRequest>(body), context.RequestAborted);
+        var request = await ClusterCall.ReadAsync<RaftJoinRequest>(context, MaxBodyBytes, context.RequestAborted);
+        return await group.JoinAsync(peer, request, context.RequestAborted);
     }
 
     private static async Task RespondAsync(
@@ -42,7 +41,7 @@ internal static class GroupEndpoints
         Func<HttpContext, GroupAdmission, PeerIdentity, Task<RaftGroup>> handle)
     {
         var group = admission() ?? throw new RejectedException(503, "this manager is not ready yet");
-        var response = RecordSerializer.Serialize(await handle(context, group, ClusterCall.PeerOf(context)));
+        var response = await handle(context, group, ClusterCall.PeerOf(context));
         await ClusterCall.WriteAsync(context, response, context.RequestAborted);
     }
 }

@@ -6,6 +6,7 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Manager.Clustering;
 
 /// <summary>Joins this member to the Raft group, keeps its address current, and detects its removal.</summary>
+/// <remarks>A member is joined while the membership lists it at its own address, and it knows a leader.</remarks>
 /// <param name="node">must be running, and its host must be listening at the address</param>
 /// <param name="address">this manager's advertised address</param>
 /// <param name="managers">last known addresses of other managers, in addition to those in the membership</param>
@@ -56,7 +57,8 @@ internal sealed partial class GroupJoiner(
             if (await RegainsLeaderAsync(ct))
                 continue;
             var leader = node.Status.LeaderMember;
-            if (node.Status.IsRemoved || await RejoinShowsRemovalAsync(leader, ct))
+            var isRemoved = node.Status.IsRemoved || await RejoinAsync(leader, ct);
+            if (isRemoved)
             {
                 LogRemoved(node.Status.Self);
                 return true;
@@ -69,20 +71,22 @@ internal sealed partial class GroupJoiner(
 
     /// <summary>Ends early if a retry is no longer needed, or can go to a new leader.</summary>
     private Task<WaitResult> BackOffAsync(int failures, Member? leader, CancellationToken ct) => WaitAsync(
-        status => IsJoinedOrRemoved(status) || HasOtherLeader(status, leader),
+        status => IsJoined(status) || status.IsRemoved || HasOtherLeader(status, leader),
         Retry.Delay(failures, _random.Next()), ct);
 
     /// <summary>Whether a member that has the right address but no leader gets one within an election.</summary>
-    private async Task<bool> RegainsLeaderAsync(CancellationToken ct) => IsListedAtOwnAddress(node.Status)
-        && await WaitAsync(status => IsJoinedOrRemoved(status) || !IsListedAtOwnAddress(status), NoLeaderTimeout, ct)
-            == WaitResult.Met
-        && IsJoined(node.Status);
+    private async Task<bool> RegainsLeaderAsync(CancellationToken ct)
+    {
+        if (!IsListedAtOwnAddress(node.Status))
+            return false;
+        var wait = await WaitAsync(
+            status => IsJoined(status) || status.IsRemoved || !IsListedAtOwnAddress(status), NoLeaderTimeout, ct);
+        return wait == WaitResult.Met && IsJoined(node.Status);
+    }
 
     /// <summary>Contact from a leader is enough: replicating its state may take a long time.</summary>
     private bool HasContact(MemberStatus status) =>
         IsListedAtOwnAddress(status) || !status.Leader.IsNone || status.IsRemoved;
-
-    private bool IsJoinedOrRemoved(MemberStatus status) => IsJoined(status) || status.IsRemoved;
 
     private bool IsListedAtOwnAddress(MemberStatus status) => status.Membership.Find(status.Self)?.Address == _address;
 
@@ -93,14 +97,29 @@ internal sealed partial class GroupJoiner(
     private static bool HasOtherLeader(MemberStatus status, Member? leader) =>
         status.LeaderMember is { } current && current != leader;
 
-    /// <summary>A leader change cancels the request, which may be waiting for addresses that no longer exist.</summary>
-    private async Task<bool> RejoinShowsRemovalAsync(Member? leader, CancellationToken ct)
+    /// <summary>Repeats the join request. A leader change cancels it, because it may be waiting for addresses that no
+    /// longer exist.</summary>
+    /// <returns>true if the leader responds that this member was removed</returns>
+    private async Task<bool> RejoinAsync(Member? leader, CancellationToken ct)
     {
         using var outdated = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var watching = WatchAsync();
         try
         {
-            return await RepeatJoinAsync(outdated.Token);
+            await RequestJoinAsync(node.Status, outdated.Token);
+            _lastError = "";
+            return false;
+        }
+        catch (GroupException e) when (e.Failure == GroupFailure.Removed)
+        {
+            return true;
+        }
+        catch (Exception e) when (e is GroupException or MembershipException or ProposalException)
+        {
+            if (e.Message != _lastError)
+                LogJoinFailed(e.Message);
+            _lastError = e.Message;
+            return false;
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -116,28 +135,6 @@ internal sealed partial class GroupJoiner(
         {
             await WaitAsync(status => HasOtherLeader(status, leader), Timeout.InfiniteTimeSpan, outdated.Token);
             await outdated.CancelAsync();
-        }
-    }
-
-    /// <returns>true if the leader responds that this member was removed</returns>
-    private async Task<bool> RepeatJoinAsync(CancellationToken ct)
-    {
-        try
-        {
-            await RequestJoinAsync(node.Status, ct);
-            _lastError = "";
-            return false;
-        }
-        catch (GroupException e) when (e.Failure == GroupFailure.Removed)
-        {
-            return true;
-        }
-        catch (Exception e) when (e is GroupException or MembershipException or ProposalException)
-        {
-            if (e.Message != _lastError)
-                LogJoinFailed(e.Message);
-            _lastError = e.Message;
-            return false;
         }
     }
 
@@ -161,11 +158,10 @@ internal sealed partial class GroupJoiner(
 
     private async Task<WaitResult> WaitAsync(Func<MemberStatus, bool> condition, TimeSpan limit, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(limit, node.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(limit, node.Time, ct);
         try
         {
-            await foreach (var status in node.WatchAsync(either.Token))
+            await foreach (var status in node.WatchAsync(deadline.Token))
                 if (condition(status))
                     return WaitResult.Met;
             return WaitResult.NodeStopped;

@@ -22,6 +22,8 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
     private readonly ControllerQueue _queue = new(controller, context.Random);
     private readonly MonotonicClock _clock = new(context.Time);
     private readonly KeyValuePair<string, object?> _label = Instruments.Label("controller", controller.Name);
+
+    /// <summary>Completes when there is a request, which wakes the loop.</summary>
     private Task? _requested;
 
     /// <summary>See <see cref="IController.Request"/>. Thread-safe; drops the request if the queue is full.</summary>
@@ -41,7 +43,7 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
         }
         _requested ??= _requests.Reader.WaitToReadAsync(ct).AsTask();
         await WorkAsync(ct);
-        return new(_queue.NextDue - _clock.Now, OnChange, [_requested]);
+        return new Requeue(After: _queue.NextDue - _clock.Now, OnChange, OnCompletion: [_requested]);
     }
 
     private bool OnChange(StateChange change)

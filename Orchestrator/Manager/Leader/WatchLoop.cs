@@ -64,7 +64,8 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
         }
     }
 
-    /// <returns>whether the wait ended with a change that the step watches, or with a new Raft log format</returns>
+    /// <returns>whether the wait ended with a change that the step watches, or with a new Raft log format, which
+    /// may enable work that the step has skipped</returns>
     private async Task<bool> WaitAsync(Requeue requeue, int logFormat, CancellationToken ct)
     {
         using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);

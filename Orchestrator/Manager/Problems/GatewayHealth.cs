@@ -6,22 +6,17 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Manager.Problems;
 
 /// <summary>Checks whether the gateway's nodes accept requests. Results are cached per kind of route. Pure.</summary>
-internal sealed class GatewayHealth
+internal sealed class GatewayHealth(StateSnapshot state)
 {
     private const string Remedy = "fix the cause on the node, or move the gateway to other nodes or ports "
         + "(see swarmnet gateway update --help)";
 
-    private readonly StateSnapshot _state;
-    private readonly Node[] _nodes;
+    private readonly Node[] _nodes =
+        [.. state.Nodes.Values.Where(node => !node.IsDown).Where(GatewayPorts.PlacementOf(state).Includes)];
+
     private readonly Dictionary<RouteRequirements, RouteProblem?> _cache = [];
 
-    public GatewayHealth(StateSnapshot state)
-    {
-        (_state, Placement) = (state, GatewayPorts.PlacementOf(state));
-        _nodes = [.. state.Nodes.Values.Where(node => !node.IsDown && Placement.Includes(node))];
-    }
-
-    public GatewayPlacement Placement { get; }
+    public GatewayPlacement Placement { get; } = GatewayPorts.PlacementOf(state);
 
     public bool HasNodes => _nodes.Length > 0;
 
@@ -82,10 +77,10 @@ internal sealed class GatewayHealth
 
         // The error may concern only one host, which may belong to another namespace than the reader's.
         const string Hidden = "the proxy reports an error, which swarmnet doctor shows to administrators";
-        return new(node, _state.Scope is null ? error : Hidden, MayServe: true);
+        return new(node, state.Scope is null ? error : Hidden, MayServe: true);
     }
 
-    private string? PortUserOf(Node node, uint port) => GatewayNodes.IsPublished(_state, node, port)
+    private string? PortUserOf(Node node, uint port) => GatewayNodes.IsPublished(state, node, port)
         ? $"tcp/{port} by a task or container"
         : node.Description.Networking!.PortConflicts
             .FirstOrDefault(taken => taken.StartsWith($"tcp/{port} ", StringComparison.Ordinal));

@@ -21,7 +21,7 @@ internal static class PlacementProblems
         if (state.Nodes.Count < 2 || service.Spec.Mode.Kind != ModeKind.Replicated || state.ReplicasOf(service) < 2)
             return null;
         NodeId? only = null;
-        foreach (var task in state.TasksOf(service.Id).Values.Where(IsActive))
+        foreach (var task in state.TasksOf(service.Id).Values.Where(ServiceProblems.IsWanted))
         {
             only ??= task.NodeId;
             if (task.NodeId is null || task.NodeId != only)
@@ -30,12 +30,10 @@ internal static class PlacementProblems
         return only;
     }
 
-    private static bool IsActive(ServiceTask task) => task.Desired <= TaskState.Complete;
-
     /// <summary>Reported only if a rebalance would move a task.</summary>
     private static Problem? Of(StateSnapshot state, Service service, NodeId only, DateTimeOffset now)
     {
-        var active = state.TasksOf(service.Id).Values.Where(IsActive);
+        var active = state.TasksOf(service.Id).Values.Where(ServiceProblems.IsWanted);
         // The suggested "rebalance SERVICE" would move tasks away from their local data, so skip such services.
         var hasLocalData = active.SelectMany(task => SharedTasks.AllDependentsOf(task, state).Append(task))
             .Any(task => LocalData.Has(state, task));

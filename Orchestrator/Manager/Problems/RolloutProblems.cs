@@ -55,22 +55,22 @@ internal static class RolloutProblems
         var (name, arguments) = (ServiceProblems.NameOf(service), ServiceProblems.ArgumentsOf(service));
         var isAutomaticRollback = update.Reason != UpdateReason.Requested && service.PreviousRevision is null;
         var isRecent = now - update.CompletedAt < Defaults.FailureWindow;
-        (string What, string Fix)? text = update.State switch
+        return update.State switch
         {
-            UpdateState.Paused when update.HasFailed => (
+            UpdateState.Paused when update.HasFailed => ProblemOf(
                 $"the update of service {name} has failed, and is paused",
                 $"correct the cause and update again, or run swarmnet service rollback {arguments}"),
-            UpdateState.RollbackPaused => (
+            UpdateState.RollbackPaused => ProblemOf(
                 $"the rollback of service {name} has failed, and is paused",
                 $"correct the cause, and run swarmnet service promote {arguments}"),
-            UpdateState.RollbackCompleted when isAutomaticRollback && isRecent => (
+            UpdateState.RollbackCompleted when isAutomaticRollback && isRecent => ProblemOf(
                 $"the update of service {name} has failed, and was rolled back",
                 $"see swarmnet explain service {arguments}, correct the cause, and update again"),
             _ => null,
         };
-        if (text is not var (what, fix))
-            return null;
-        var finding = new Finding(Severity.Warn, "deployments", what, SanitizedText.Of(update.Message), fix);
-        return Problem.Of(ProblemKind.Update, service, finding) with { MayBeTransient = false };
+
+        Problem ProblemOf(string summary, string fix) => Problem.Of(ProblemKind.Update, service,
+            new(Severity.Warn, "deployments", summary, SanitizedText.Of(update.Message), fix))
+            with { MayBeTransient = false };
     }
 }

@@ -21,6 +21,9 @@ internal sealed record RouteProblem(string Status, string Cause, string Remedy, 
 }
 
 /// <summary>Whether the routes of a service can serve requests, as far as the state shows it. Pure.</summary>
+/// <remarks>A route without a port of its own uses an inferred one (<see cref="TargetPorts"/>): the port that the spec
+/// declares, or else the one that nodes detect, from the image's EXPOSE or from the ports that tasks listen on.
+/// </remarks>
 internal sealed class RouteHealth
 {
     /// <summary>A cache per node table: the hostnames of the nodes that report each route as failing.</summary>
@@ -45,7 +48,7 @@ internal sealed class RouteHealth
         _inferredPorts = [.. _ready.Select(task => TargetPorts.Of(state, task)).Where(port => port > 0)];
     }
 
-    private string Name => _service.Spec.Name + Namespaces.Flag(_service.Namespace);
+    private string Name => ServiceProblems.ArgumentsOf(_service);
 
     private string SetPortRemedy => $"set the port with swarmnet service update --domain-port PORT {Name}";
 
@@ -86,6 +89,7 @@ internal sealed class RouteHealth
             return null; // scaled to zero, so it needs no ready task
         if (ReadyTasksOf(route) == 0)
             return OfNoReadyTask(route);
+        // From here on, there is a ready task.
         var isDetected = route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec);
         return (isDetected ? OfExposedPort() : OfDeclaredPort(route)) ?? OfFailingRequests(route);
     }
@@ -133,9 +137,11 @@ internal sealed class RouteHealth
                 $"wait, or see swarmnet certificate ls{Namespaces.Flag(_service.Namespace)}", isServed),
             CertificateState.Expired => new(
                 RouteDto.CertificateFailed, $"the certificate expired at {Text(status.ExpiresAt)}{error}", remedy),
-            CertificateState.Expiring or CertificateState.Failing => new(RouteDto.CertificateFailed, isServed
-                ? $"the certificate expires at {Text(status.ExpiresAt)} and has not been renewed{error}"
-                : $"the certificate could not be obtained{error}", remedy, isServed),
+            CertificateState.Expiring or CertificateState.Failing when isServed => new(RouteDto.CertificateFailed,
+                $"the certificate expires at {Text(status.ExpiresAt)} and has not been renewed{error}",
+                remedy, isServed),
+            CertificateState.Expiring or CertificateState.Failing =>
+                new(RouteDto.CertificateFailed, $"the certificate could not be obtained{error}", remedy),
         };
     }
 

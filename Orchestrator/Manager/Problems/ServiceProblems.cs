@@ -50,12 +50,12 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     }
 
     private bool MayHaveProblem(ServiceTask task) => TaskExits.HasFailed(task) || UnmetConstraintOf(task) is not null
-        || (task.Desired <= TaskState.Complete && (CrashLoopOf(task) is not null || (!IsReady(task) && IsStuck(task))));
+        || (IsWanted(task) && (CrashLoopOf(task) is not null || (!IsReady(task) && IsStuck(task))));
 
     private static Problem? OfUnscheduledGlobal(Service service, IEnumerable<ServiceTask> tasks)
     {
         if (service.Spec.Mode.Kind != ModeKind.Global
-            || tasks.Any(task => task.Desired <= TaskState.Complete || VolumeLocks.EvictedByLock(task)))
+            || tasks.Any(task => IsWanted(task) || VolumeLocks.EvictedByLock(task)))
             return null;
         var finding = new Finding(Severity.Warn, Check, $"service {NameOf(service)} runs on no node",
             "no available node meets its requirements", Explain(service));
@@ -68,7 +68,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (service.Job?.Runs.LastOrDefault(run => !run.IsActive) is { Outcome: JobOutcome.Failed })
             return null;
         // A global task on a lost node is ignored, because the node is reported separately.
-        var desired = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
+        var desired = state.TasksOf(service.Id).Values.Where(task => IsWanted(task)
             && !(task.PinnedNode is not null && NodeEviction.IsNodeLost(state, task)));
         var crashLoop = desired.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null)
             ?? SlowCrashLoopOf(service);
@@ -104,11 +104,14 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
                 SanitizedText.Of(unmet), $"change the constraint with swarmnet service update {ArgumentsOf(service)}")
             : null;
 
-    /// <summary>For a task with data that keeps running only because no other node could take it.</summary>
+    /// <summary>For a task with data that keeps running only because no other node could take it. Its node no longer
+    /// meets a constraint, so the task could not start again if it ended.</summary>
     private string? UnmetConstraintOf(ServiceTask task) =>
         task is { Desired: TaskState.Running, Status.State: TaskState.Running }
         && state.SpecOf(task).Template is { Placement.Constraints.IsEmpty: false } template && template.HasMounts()
         && TasksToEvict.UnmetConstraint(state, task) is { } unmet && TasksToEvict.IsKept(state, task) ? unmet : null;
+
+    public static bool IsWanted(ServiceTask task) => task.Desired <= TaskState.Complete;
 
     private bool IsReady(ServiceTask task) => task.Status.IsServing && !NodeEviction.IsNodeLost(state, task);
 
@@ -132,7 +135,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return true; // the program exits with code 0, and is restarted
         var isResuming = task.Status is { IsRestarting: true, Suspension: not null }; // after a volume operation
         if (task.Status.State == TaskState.Running && !isResuming)
-            return true; // it has started, but does not serve
+            return true; // it was ready once: a task stays in Starting until its probes pass
         var age = now - (isResuming ? task.Meta.UpdatedAt : task.Meta.CreatedAt);
         var lacksData = task.Status is { State: < TaskState.Starting, Error.Length: > 0 } && LocalData.Has(state, task);
         return age >= (FailureCauses.IsDegraded(task) || lacksData ? ReadinessLimit : StartLimit); // degraded: unready

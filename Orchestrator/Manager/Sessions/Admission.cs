@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
@@ -26,11 +25,10 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     public void RequireJoinToken(string token)
     {
         if (!_joins.TryTake())
-            throw Rejected(
-                StatusCodes.Status429TooManyRequests, "too many hosts are joining at once: try again in a second");
-        var cluster = Cluster();
+            throw new RejectedException(429, "too many hosts are joining at once: try again in a second");
+        var cluster = ClusterOf(context.Store.Current);
         using var ca = CertificateAuthority.FromPem(cluster.CaCertificate, cluster.CaKey);
-        RoleOf(token, cluster, ca);
+        AuthenticateToken(token, cluster, ca);
     }
 
     /// <summary>Creates the node and its certificate; the token decides the role.</summary>
@@ -39,9 +37,9 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            var cluster = Cluster();
+            var cluster = ClusterOf(context.Store.Current);
             using var ca = CertificateAuthority.FromPem(cluster.CaCertificate, cluster.CaKey);
-            var role = RoleOf(request.Token, cluster, ca);
+            var role = AuthenticateToken(request.Token, cluster, ca);
             if (request.Hostname.Length > MaxHostnameLength)
                 throw Malformed($"the hostname has more than {MaxHostnameLength} characters");
             var id = RejoiningNodeId(request, role, cluster, ca) ?? IdOf(request);
@@ -49,7 +47,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             var existing = context.Store.Current.Node(id);
             if (role == NodeRole.Manager && existing is null
                 && ManagerCount.Problem(context.Store.Current.Nodes.Values) is { } problem)
-                throw Rejected(StatusCodes.Status409Conflict, problem);
+                throw new RejectedException(409, problem);
             var peer = new PeerIdentity(id, role, cluster.Id);
             var certificate = Issue(ca, peer, request.CertificateRequest, cluster);
             var applied = await context.Proposer.ProposeAsync(
@@ -65,7 +63,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             LogJoined(logger, peer.NodeId, role, request.Hostname);
             return new JoinResponse { NodeId = peer.NodeId, ClusterId = cluster.Id, Certificate = certificate };
         }
-        throw Rejected(StatusCodes.Status503ServiceUnavailable, "the cluster's settings keep changing: try again");
+        throw new RejectedException(503, "the cluster's settings keep changing: try again");
     }
 
     /// <summary>Issues a node's next certificate, for its current role.</summary>
@@ -75,9 +73,9 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     {
         // A renewal proposes nothing, so it needs a read barrier to detect that a newer leader has demoted the node.
         if (!await context.Proposer.TryReadBarrierAsync(ConfirmTimeout, context.Time, ct))
-            throw Rejected(StatusCodes.Status503ServiceUnavailable, "the managers did not confirm the node's role "
+            throw new RejectedException(503, "the managers did not confirm the node's role "
                 + $"within {ConfirmTimeout.TotalSeconds:0} s: try again");
-        var cluster = Cluster();
+        var cluster = ClusterOf(context.Store.Current);
         var node = context.Store.Current.Node(peer.NodeId) ?? throw Removed(peer.NodeId);
         using var ca = CertificateAuthority.IssuerOf(cluster);
         var role = RoleOf(node.Id) ?? node.Spec.Role;
@@ -90,7 +88,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     public void RequireManager(PeerIdentity peer)
     {
         if (!peer.IsManager || RoleOf(peer.NodeId) != NodeRole.Manager)
-            throw Rejected(StatusCodes.Status403Forbidden, "this operation is restricted to managers of this cluster");
+            throw new RejectedException(403, "this operation is restricted to managers of this cluster");
     }
 
     /// <summary>Marks a leaving node as down at once. It stays in the store until a user removes it.</summary>
@@ -113,15 +111,14 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             if (state.Node(id) is not { } node)
                 return;
             if (node.IsReady || state.TasksOn(id).Count > 0)
-                throw Rejected(
-                    StatusCodes.Status409Conflict, $"node {id} is in use: leave the cluster, then remove the node");
+                throw new RejectedException(409, $"node {id} is in use: leave the cluster, then remove the node");
             var removal = Transaction.Of(Change.Delete(node)) with { At = context.Now };
             if (!(await context.Proposer.ProposeAsync(removal, ct)).Accepted)
                 continue;
             LogWithdrawn(logger, id);
             return;
         }
-        throw Rejected(StatusCodes.Status503ServiceUnavailable, $"node {id} is being modified concurrently: try again");
+        throw new RejectedException(503, $"node {id} is being modified concurrently: try again");
     }
 
     /// <returns>null if the host becomes a new node</returns>
@@ -139,6 +136,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         var problem = former switch
         {
             null => "this host is not a node of that cluster",
+            // A recorded clone also connects as that node.
             { IsReady: true } or { CloneAddress.Length: > 0 } => $"node {former.Id} is connected",
             _ when role != NodeRole.Worker || RoleOf(former.Id) != NodeRole.Worker =>
                 "only a worker can rejoin, with the token for workers",
@@ -146,7 +144,9 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         };
         if (problem is null)
             return former!.Id;
-        return request.Former is { IsRequired: true } ? throw Rejected(StatusCodes.Status409Conflict, problem) : null;
+        if (request.Former is { IsRequired: true }) // the host has not left the cluster, so it cannot be a new node
+            throw new RejectedException(409, problem);
+        return null;
     }
 
     /// <summary>Retries of a join get the same id, from any leader, until that node has connected.</summary>
@@ -159,32 +159,29 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         return context.Store.Current.Node(id) is { Status.Address.Length: > 0 } ? new NodeId(context.Ids.Next()) : id;
     }
 
-    public static RejectedException Malformed(string message) => new(StatusCodes.Status400BadRequest, message);
+    public static RejectedException Malformed(string message) => new(400, message);
 
     public static RejectedException Removed(NodeId id) =>
-        new(StatusCodes.Status403Forbidden, $"node {id} was removed from the cluster: leave, then join again");
+        new(403, $"node {id} was removed from the cluster: leave, then join again");
 
-    private static RejectedException Rejected(int status, string message) => new(status, message);
-
-    private Cluster Cluster() => context.Store.Current.Cluster
-        ?? throw Rejected(StatusCodes.Status503ServiceUnavailable, "this manager has no cluster yet");
+    public static Cluster ClusterOf(StateSnapshot state) =>
+        state.Cluster ?? throw new RejectedException(503, "this manager has no cluster yet");
 
     /// <summary>A demoted manager needs its manager certificate to take part in its own removal from Raft.</summary>
     private NodeRole? RoleOf(NodeId id) =>
         context.IsMember(id) ? NodeRole.Manager : context.Store.Current.Node(id)?.Spec.Role;
 
-    private static NodeRole RoleOf(string text, Cluster cluster, CertificateAuthority ca)
+    /// <returns>the role that the token grants</returns>
+    private static NodeRole AuthenticateToken(string text, Cluster cluster, CertificateAuthority ca)
     {
         if (cluster.Rotation is not null)
-            throw Rejected(StatusCodes.Status409Conflict, CaRotations.JoinRejection);
+            throw new RejectedException(409, CaRotations.JoinRejection);
         if (!JoinToken.TryParse(text, out var token, out var problem))
             throw Malformed(problem);
         if (!token.IsFor(ca.Certificate))
-            throw Rejected(
-                StatusCodes.Status403Forbidden,
+            throw new RejectedException(403,
                 "the join token belongs to another cluster: get the token from a manager of this cluster");
-        return token.RoleIn(cluster) ?? throw Rejected(
-            StatusCodes.Status403Forbidden,
+        return token.RoleIn(cluster) ?? throw new RejectedException(403,
             "the join token is not valid and may have been rotated: `swarmnet join-token worker` (or manager) on a "
             + "manager shows the current one");
     }
@@ -204,7 +201,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         }
         catch (PeerException e)
         {
-            throw Rejected(StatusCodes.Status503ServiceUnavailable, e.Message);
+            throw new RejectedException(503, e.Message);
         }
     }
 

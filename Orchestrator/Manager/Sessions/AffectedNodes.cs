@@ -57,8 +57,8 @@ internal static class AffectedNodes
         before.Service(id) is { } old && after.Service(id) is { } next
         && (DetectionDiffers(old, next, old.TemplateRevision) || DetectionDiffers(old, next, next.TemplateRevision));
 
-    /// <summary>Agents detect a task's listening port if a domain does not specify it. During a task's minReadySeconds,
-    /// every change of the service is sent too, because it may correct the port.</summary>
+    /// <summary>Agents detect a task's listening port if a domain does not specify it. The second comparison holds for
+    /// every new revision of the service during a task's minReadySeconds, because it may correct the port.</summary>
     private static bool DetectionDiffers(Service old, Service next, ulong revision) =>
         TargetPorts.DetectionOf(old, revision) != TargetPorts.DetectionOf(next, revision)
         || PortDetectionInputs.MinReadyRevisionOf(old, revision)

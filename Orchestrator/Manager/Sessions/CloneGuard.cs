@@ -15,7 +15,8 @@ internal sealed class CloneGuard(SessionsContext context)
     private readonly ConcurrentDictionary<(NodeId Node, string Address), Attempts> _rejected = new();
     private readonly DateTimeOffset _startedAt = context.Sessions.Now;
 
-    /// <summary>Stores a clone's address, to keep rejecting it while the original restarts or reconnects.</summary>
+    /// <summary>Rejects the request while the node has a live session from another address. Also stores the clone's
+    /// address, to keep rejecting it while the original restarts or reconnects.</summary>
     /// <param name="address">the source address of the request</param>
     /// <exception cref="RejectedException">another host is connected as that node</exception>
     public async Task RequireOriginalAsync(NodeId node, string address, CancellationToken ct)

@@ -36,7 +36,7 @@ internal sealed class DelayedStops(SessionTable sessions, TimeProvider clock)
         if (before is not null) // stop waiting for nodes that no longer route traffic
             foreach (var node in MapDifference.Between(before.State.Nodes, next.State.Nodes))
                 if (!MayRoute(node.After))
-                    Release(stop => stop.StopAwaiting(new NodeId(node.Key)));
+                    Release(stop => stop.RemovePending(new NodeId(node.Key)));
         foreach (var service in DrainingTasks(before, next).GroupBy(task => task.Service))
         {
             var nodes = NodesRoutingTo(service.Key, next).ToArray();
@@ -60,7 +60,7 @@ internal sealed class DelayedStops(SessionTable sessions, TimeProvider clock)
 
     /// <summary>Records that the node has applied the route table of that version.</summary>
     public void Acknowledge(NodeId node, ulong version) =>
-        Release(stop => stop.Version <= version && stop.StopAwaiting(node));
+        Release(stop => stop.Version <= version && stop.RemovePending(node));
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -103,14 +103,15 @@ internal sealed class DelayedStops(SessionTable sessions, TimeProvider clock)
             return _stops.Count == 0 ? null : _stops.Min(TimeUntilCheck);
     }
 
-    /// <summary>Ends the matching delays, and wakes the sessions that must now send the stops.</summary>
-    private void Release(Func<DelayedStop, bool> shouldRelease)
+    /// <summary>Ends delays, and wakes the sessions that must now send the stops.</summary>
+    /// <param name="update">updates a delayed stop under the lock, and returns whether its delay is over</param>
+    private void Release(Func<DelayedStop, bool> update)
     {
         var nodes = new HashSet<NodeId>();
         lock (_gate)
             _stops.RemoveAll(stop =>
             {
-                if (!shouldRelease(stop))
+                if (!update(stop))
                     return false;
                 foreach (var task in stop.Tasks)
                     if (_stopByTask.GetValueOrDefault(task.Id) == stop && _stopByTask.Remove(task.Id))
@@ -164,6 +165,7 @@ internal sealed class DelayedStops(SessionTable sessions, TimeProvider clock)
 
         public required ImmutableArray<ServiceTask> Tasks { get; init; }
 
-        public bool StopAwaiting(NodeId node) => PendingNodes.Remove(node) && PendingNodes.Count == 0;
+        /// <returns>true if it was the last pending node</returns>
+        public bool RemovePending(NodeId node) => PendingNodes.Remove(node) && PendingNodes.Count == 0;
     }
 }

@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
@@ -13,7 +14,7 @@ public sealed class Dispatcher
     /// <summary>A node takes about 50 ms to apply a change, however small it is.</summary>
     private static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(50);
 
-    private readonly DispatchingContext _context;
+    private readonly DispatchingContext _context; // the store, the clock and the facts about this leadership
     private readonly SessionsContext _shared; // the state that all sessions share
     private readonly LivenessLoop _liveness;
     private readonly DataPathMonitor _dataPathMonitor; // probes whether down nodes still respond on the overlay
@@ -43,7 +44,7 @@ public sealed class Dispatcher
         Logs = new LogBroker(context, sessions);
     }
 
-    public LogBroker Logs { get; }
+    internal LogBroker Logs { get; }
 
     /// <summary>Handles node joins, certificate renewals and leaves.</summary>
     internal Admission Enrollment { get; }
@@ -70,7 +71,7 @@ public sealed class Dispatcher
         Task[] loops =
         [
             WatchAsync(first, stop.Token), BroadcastAsync(first.Routes, stop.Token),
-            _shared.DelayedStops.RunAsync(stop.Token), _shared.StatusWriter.RunAsync(stop.Token),
+            _shared.DelayedStops.RunAsync(stop.Token), _shared.Statuses.RunAsync(stop.Token),
             _liveness.RunAsync(stop.Token), ExpireCutoversAsync(stop.Token), _dataPathMonitor.RunAsync(stop.Token),
             _shared.Usage.RunAsync(stop.Token), _assignmentPacer.RunAsync(_shared.Sessions, stop.Token),
         ];
@@ -91,13 +92,14 @@ public sealed class Dispatcher
     public void ManagersChanged() => _shared.Sessions.Wake(_shared.Sessions.Nodes);
 
     /// <returns>true if all messages were sent, false if the streams were abandoned</returns>
-    internal async Task<bool> ServeAsync(NodeId node, string agentIp, DuplexStreams streams, CancellationToken ct)
+    internal async Task<bool> ServeAsync(
+        NodeId node, string agentIp, PipeReader input, Stream output, CancellationToken ct)
     {
         var session = _shared.Sessions.Open(node, agentIp);
         DispatcherInstruments.Sessions.Add(1);
         try
         {
-            return await new SessionRunner(session, _shared, _logger).RunAsync(streams, agentIp, ct);
+            return await new SessionRunner(session, _shared, _logger).RunAsync(input, output, ct);
         }
         finally
         {
@@ -134,8 +136,8 @@ public sealed class Dispatcher
                 _liveness.NodesChanged();
                 _dataPathMonitor.NodesChanged();
             }
-            await _shared.Sessions.WakeInBatchesAsync(
-                AffectedNodes.Of(before.State, change, _assignmentPacer.Add) ?? _shared.Sessions.Nodes);
+            var affected = AffectedNodes.Of(before.State, change, onNewTask: _assignmentPacer.Add); // null: all
+            await _shared.Sessions.WakeInBatchesAsync(affected ?? _shared.Sessions.Nodes);
             before = next;
         }
     }

@@ -53,7 +53,7 @@ public static class DispatchingEndpoints
 
     private static Task CaAsync(HttpContext context, StateStore store)
     {
-        var cluster = ClusterOf(store.Current);
+        var cluster = Admission.ClusterOf(store.Current);
         if (cluster.Rotation is not null)
             throw new RejectedException(StatusCodes.Status409Conflict, CaRotations.JoinRejection);
         context.Response.ContentType = "application/x-pem-file";
@@ -65,20 +65,18 @@ public static class DispatchingEndpoints
     private static async Task CatchUpAsync(HttpContext context, StateStore store, TimeProvider time)
     {
         var ct = context.RequestAborted;
-        var request = await ReadAsync<CatchUpRequest>(context, MaxBodyBytes, ct);
+        var request = await ClusterCall.ReadAsync<CatchUpRequest>(context, MaxBodyBytes, ct);
         var state = store.Current;
-        await WriteAsync(context, CaCatchUp.Respond(request, ClusterOf(state), state.Node, time.GetUtcNow()), ct);
+        await ClusterCall.WriteAsync(
+            context, CaCatchUp.Respond(request, Admission.ClusterOf(state), state.Node, time.GetUtcNow()), ct);
     }
-
-    private static Cluster ClusterOf(StateSnapshot state) => state.Cluster
-        ?? throw new RejectedException(StatusCodes.Status503ServiceUnavailable, "this manager has no cluster yet");
 
     /// <summary>Only the leader checks join tokens: a follower may not know of a rotation yet.</summary>
     private static async ValueTask<Caller> AuthenticateJoinAsync(HttpContext context, LeaderGate gate)
     {
         await gate.ServeAsync(context, async (dispatcher, ct) =>
         {
-            var request = await ReadAsync<JoinRequest>(context, MaxBodyBytes, ct);
+            var request = await ClusterCall.ReadAsync<JoinRequest>(context, MaxBodyBytes, ct);
             dispatcher.Enrollment.RequireJoinToken(request.Token);
             context.Features.Set(request);
         });
@@ -88,14 +86,14 @@ public static class DispatchingEndpoints
     private static async Task JoinAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         var request = context.Features.GetRequiredFeature<JoinRequest>();
-        await WriteAsync(context, await dispatcher.Enrollment.JoinAsync(request, ct), ct);
+        await ClusterCall.WriteAsync(context, await dispatcher.Enrollment.JoinAsync(request, ct), ct);
     }
 
     private static async Task RenewAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         var peer = ClusterCall.PeerOf(context);
-        var request = await ReadAsync<RenewRequest>(context, MaxBodyBytes, ct);
-        await WriteAsync(context, await dispatcher.Enrollment.RenewAsync(peer, request, ct), ct);
+        var request = await ClusterCall.ReadAsync<RenewRequest>(context, MaxBodyBytes, ct);
+        await ClusterCall.WriteAsync(context, await dispatcher.Enrollment.RenewAsync(peer, request, ct), ct);
     }
 
     private static async Task LeaveAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
@@ -111,25 +109,25 @@ public static class DispatchingEndpoints
 
     private static async Task AttachAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
-        var request = await ReadAsync<AttachRequest>(context, MaxBodyBytes, ct);
+        var request = await ClusterCall.ReadAsync<AttachRequest>(context, MaxBodyBytes, ct);
         var node = ClusterCall.PeerOf(context).NodeId;
-        await WriteAsync(context, await dispatcher.StandaloneAddresses.AttachAsync(node, request, ct), ct);
+        await ClusterCall.WriteAsync(context, await dispatcher.StandaloneAddresses.AttachAsync(node, request, ct), ct);
     }
 
     private static async Task DetachAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
-        var request = await ReadAsync<DetachRequest>(context, MaxBodyBytes, ct);
+        var request = await ClusterCall.ReadAsync<DetachRequest>(context, MaxBodyBytes, ct);
         await dispatcher.StandaloneAddresses.DetachAsync(ClusterCall.PeerOf(context).NodeId, request.Endpoint, ct);
     }
 
     /// <summary>Tells a node which of its Docker engine's volumes and images are used by services.</summary>
     private static async Task EngineUseAsync(HttpContext context, StateStore store, CancellationToken ct)
     {
-        var request = await ReadAsync<EngineUseRequest>(context, EngineUseRequest.MaxBytes, ct);
+        var request = await ClusterCall.ReadAsync<EngineUseRequest>(context, EngineUseRequest.MaxBytes, ct);
         var state = store.Current;
         var node = state.Node(ClusterCall.PeerOf(context).NodeId)
             ?? throw new RejectedException(StatusCodes.Status403Forbidden, "this node was removed from the cluster");
-        await WriteAsync(context, EngineUses.Of(state, node, request), ct);
+        await ClusterCall.WriteAsync(context, EngineUses.Of(state, node, request), ct);
     }
 
     private static async Task SessionAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
@@ -137,11 +135,11 @@ public static class DispatchingEndpoints
         var peer = ClusterCall.PeerOf(context);
         await dispatcher.Clones.RequireOriginalAsync(peer.NodeId, AddressOf(context), ct);
         StreamingBody.Allow(context);
-        var streams = new DuplexStreams(context.Request.BodyReader, context.Response.Body);
+        var (input, output) = (context.Request.BodyReader, context.Response.Body);
         context.Response.ContentType = ClusterPaths.BodyType;
         await context.Response.StartAsync(ct);
         // The dispatcher closes its sessions itself, and sends the reason.
-        if (!await dispatcher.ServeAsync(peer.NodeId, AddressOf(context), streams, context.RequestAborted))
+        if (!await dispatcher.ServeAsync(peer.NodeId, AddressOf(context), input, output, context.RequestAborted))
             context.Abort();
     }
 
@@ -165,7 +163,7 @@ public static class DispatchingEndpoints
     private static async Task ManagerLogsAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         dispatcher.Enrollment.RequireManager(ClusterCall.PeerOf(context));
-        var request = await ReadAsync<TaskLogsRequest>(context, MaxTaskLogsBytes, ct);
+        var request = await ClusterCall.ReadAsync<TaskLogsRequest>(context, MaxTaskLogsBytes, ct);
         var tasks = request.Nodes
             .SelectMany(node => node.Tasks, (node, task) => new { node.NodeId, task })
             .ToLookup(pair => pair.NodeId, pair => pair.task);
@@ -181,23 +179,17 @@ public static class DispatchingEndpoints
     private static async Task SendDialBackAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         dispatcher.Enrollment.RequireManager(ClusterCall.PeerOf(context));
-        var request = await ReadAsync<DialBackRequest>(context, MaxBodyBytes, ct);
+        var request = await ClusterCall.ReadAsync<DialBackRequest>(context, MaxBodyBytes, ct);
         var outcome = dispatcher.SendDialBack(request.NodeId, request.DialBack);
-        await WriteAsync(context, new DialBackResponse { Outcome = outcome }, ct);
+        await ClusterCall.WriteAsync(context, new DialBackResponse { Outcome = outcome }, ct);
     }
 
     private static Task UsageAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         dispatcher.Enrollment.RequireManager(ClusterCall.PeerOf(context));
-        return WriteAsync(context, UsageTransfer.Of(dispatcher.Usage), ct);
+        return ClusterCall.WriteAsync(context, UsageTransfer.Of(dispatcher.Usage), ct);
     }
 
     private static string AddressOf(HttpContext context) =>
         context.Connection.RemoteIpAddress is { } address ? ClientAddress.Unmap(address).ToString() : "";
-
-    private static async Task<T> ReadAsync<T>(HttpContext context, int maxBytes, CancellationToken ct) =>
-        RecordSerializer.Deserialize<T>(await ClusterCall.ReadAsync(context, maxBytes, ct));
-
-    private static Task WriteAsync<T>(HttpContext context, T response, CancellationToken ct) =>
-        ClusterCall.WriteAsync(context, RecordSerializer.Serialize(response), ct);
 }

@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions;
@@ -37,7 +36,7 @@ public static class LeaderEndpoint
         if (leaderInfo is null)
             throw new RejectedException(
                 StatusCodes.Status503ServiceUnavailable, "this manager is not currently a member of the Raft group");
-        await ClusterCall.WriteAsync(context, RecordSerializer.Serialize(leaderInfo), context.RequestAborted);
+        await ClusterCall.WriteAsync(context, leaderInfo, context.RequestAborted);
     }
 
     private static ulong TermIn(HttpContext context) =>

@@ -37,13 +37,14 @@ internal static class LeaderMinReady
         var since = task.Meta.UpdatedAt;
         var hasWaited = AwaitsMinReady(task) && (now >= since + period || now < since); // or the clock was set back
         var hasPassed = hasWaited && listens && reported.IsServing && reported.Detected == task.Status.Detected;
-        return hasPassed
-            ? reported
-            : reported with
-            {
-                State = TaskState.Starting,
-                Message = LegacyMessages.LeaderMinReadyWait,
-                StoredMinReady = state.Format < Formats.Version05 ? MinReadyKind.None : MinReadyKind.Leader,
-            };
+        if (hasPassed)
+            return reported;
+        return reported with
+        {
+            State = TaskState.Starting,
+            Message = LegacyMessages.LeaderMinReadyWait,
+            // Managers before version 0.5 cannot store the kind. TaskStatus.MinReady then derives it from the message.
+            StoredMinReady = state.Format < Formats.Version05 ? MinReadyKind.None : MinReadyKind.Leader,
+        };
     }
 }

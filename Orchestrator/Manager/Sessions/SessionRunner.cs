@@ -14,15 +14,15 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     private static readonly TimeSpan TouchInterval = TimeSpan.FromMilliseconds(100);
 
     /// <returns>when the session ends: true if all messages were sent, false if it was abandoned</returns>
-    public async Task<bool> RunAsync(DuplexStreams streams, string address, CancellationToken ct)
+    public async Task<bool> RunAsync(PipeReader input, Stream output, CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var watcher = new SessionWatcher(session, context, address);
+        var watcher = new SessionWatcher(session, context);
         session.TrySend(watcher.Settings);
         context.Sessions.MarkStarted(session);
-        var receiving = EndReasonAsync(ReceiveAsync(streams.Input, watcher, stop.Token), "closed by the agent");
-        var sent = SendAsync(streams.Output, stop.Token);
-        var sending = EndReasonAsync(sent, "all messages were sent");
+        var receiving = EndReasonAsync(ReceiveAsync(input, watcher, stop.Token), "closed by the agent");
+        var sendLoop = SendAsync(output, stop.Token);
+        var sending = EndReasonAsync(sendLoop, "all messages were sent");
         var watching = EndReasonAsync(watcher.RunAsync(stop.Token), "no more messages to send");
 
         // The watcher only queues its last message, so wait for the sender instead.
@@ -32,14 +32,15 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         await stop.CancelAsync();
         await Task.WhenAll(receiving, sending, watching);
         LogEnded(logger, session.Node, why);
-        return first == sending && sent.IsCompletedSuccessfully;
+        return first == sending && sendLoop.IsCompletedSuccessfully;
     }
 
     private async Task ReceiveAsync(PipeReader input, SessionWatcher watcher, CancellationToken ct)
     {
         while (true)
         {
-            // Awaited here, not in a nested call, whose state machine would survive a GC for every message.
+            // The long wait for a message is here, not in a nested async call. That call would allocate a state
+            // machine for every message, and keep it long enough to survive a GC.
             var arrived = await input.ReadAsync(ct);
             var message = await FrameStream.ReadFrameAsync<AgentMessage>(input, arrived, FrameLimits.FromAgent, ct);
             if (message is null)
@@ -86,7 +87,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     /// <summary>Keeps the node's heartbeat fresh while the report waits for Raft.</summary>
     private async Task StoreReportAsync(AgentStatusReport report, CancellationToken ct)
     {
-        var adding = context.StatusWriter.AddAsync(session, report, ct).AsTask();
+        var adding = context.Statuses.AddAsync(session, report, ct).AsTask();
         while (!adding.IsCompleted)
         {
             await Task.WhenAny(adding, Task.Delay(TouchInterval, context.Dispatch.Time, ct));
@@ -95,6 +96,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         await adding;
     }
 
+    /// <summary>Tells the failure detector that the node's side ended the session, unless this manager did.</summary>
     private void RecordClose()
     {
         if (!session.Closed.IsCompleted)

@@ -29,16 +29,15 @@ internal sealed class SessionTable(TimeProvider time)
     /// <returns>the node's session, once it accepts requests; null on timeout</returns>
     public async Task<NodeSession?> FindAsync(NodeId node, TimeSpan timeout, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(timeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(timeout, time, ct);
         while (true)
         {
             var started = Volatile.Read(ref _started).Task; // read first, so that no new session is missed
             if (Find(node) is { IsStarted: true } session)
                 return session;
-            if (limit.IsCancellationRequested)
+            if (deadline.HasExpired)
                 return null;
-            await started.WaitAsync(linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await started.WaitAsync(deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             ct.ThrowIfCancellationRequested();
         }
     }

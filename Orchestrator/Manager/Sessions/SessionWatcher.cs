@@ -8,7 +8,7 @@ using Orchestrator.Manager.Sessions.Volumes;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>The leader's side of an agent's session: updates the stored node, and sends it its assignments.</summary>
-internal sealed class SessionWatcher(NodeSession session, SessionsContext context, string address)
+internal sealed class SessionWatcher(NodeSession session, SessionsContext context)
 {
     private const int MaxDescriptionBytes = 256 * 1024;
     private const int MaxTlsBytes = 2048;
@@ -24,7 +24,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     private AssignmentView _view = AssignmentView.Empty;
     private ulong _lastSequenceNumber;
 
-    /// <summary>The inputs of the last node update, to skip a repeat. The node is the one before the update.</summary>
+    /// <summary>The inputs with which <see cref="WriteNodeAsync"/> last ran, to skip a repeat.</summary>
     private (Node? Stored, NodeDescription? Description, int Format) _lastWrite;
 
     /// <summary>The settings that were sent last.</summary>
@@ -140,6 +140,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
 
         Node? MarkConnected(Node node)
         {
+            // Null means that there is nothing to change, here and in the result.
             var next = NodeChanges.Connected(node, description, AddressOf(node), context.Dispatch.Now, context.State);
             var supportsCaRotation = state.Format >= Formats.Teams;
             var tls = supportsCaRotation ? session.Hello?.Tls : null;
@@ -150,10 +151,10 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
 
     /// <summary>A manager's own agent connects over loopback, so the manager's address is used instead.</summary>
     private string AddressOf(Node node) =>
-        System.Net.IPAddress.TryParse(address, out var ip) && System.Net.IPAddress.IsLoopback(ip)
+        System.Net.IPAddress.TryParse(session.Address, out var ip) && System.Net.IPAddress.IsLoopback(ip)
             && System.Net.IPEndPoint.TryParse(node.ManagerAddress, out var manager)
                 ? manager.Address.ToString()
-                : address;
+                : session.Address;
 
     private async Task SendSettingsAsync(CancellationToken ct)
     {
@@ -179,9 +180,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
     {
         var delta = AssignmentDiff.Between(
-            _view, state, session.Node, context.DelayedStops.IsDelayed,
-            lacksNamespaces: !Supports(AgentCapabilities.MultiTenancy), lacksPods: !Supports(AgentCapabilities.Pods),
-            lacksDrivers: !Supports(AgentCapabilities.SecretDrivers));
+            _view, state, session.Node, context.DelayedStops.IsDelayed, lacking: ~Description.Capabilities);
         _view = delta.Next;
         if (delta.ToSet(_lastSequenceNumber) is not { } message)
             return;

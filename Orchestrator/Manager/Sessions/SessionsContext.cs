@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Sessions;
 
 /// <summary>The leader's state that the sessions (agent connections) of all nodes share.</summary>
 internal sealed record SessionsContext(
-    DispatchingContext Dispatch, SessionTable Sessions, StatusIntake StatusWriter, NodeWriter Nodes)
+    DispatchingContext Dispatch, SessionTable Sessions, StatusIntake Statuses, NodeWriter Nodes)
 {
     private static readonly TimeSpan RehearsalGrace = TimeSpan.FromHours(1);
 
@@ -39,11 +39,12 @@ internal sealed record SessionsContext(
         return State.Node(node) is null;
     }
 
-    /// <summary>How long an unknown node is not yet told to stop its tasks. The backup of a restored cluster may be
-    /// from a rehearsal in which healthy nodes were replaced, and the user needs time to restore another.</summary>
+    /// <summary>How long an unknown node is not yet told to stop its tasks. This applies if the cluster was restored
+    /// from the backup of a cluster that was itself restored. That one may have been a rehearsal (a restore drill) in
+    /// which healthy nodes were replaced, and the user needs time to restore the right backup.</summary>
     public TimeSpan RemovalDelay()
     {
-        if (State.Cluster?.Restores is not [.., _, var newest])
+        if (State.Cluster?.Restores is not [.., _, var newest]) // fewer than two restores
             return TimeSpan.Zero;
         var left = newest.At + RehearsalGrace - Dispatch.Time.GetUtcNow();
         return left > TimeSpan.Zero && left <= RehearsalGrace ? left : TimeSpan.Zero;

@@ -17,12 +17,7 @@ internal sealed class DialBackSender(
     /// <summary>Short enough to try a silently failed leader's successor before the stream times out.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly HttpClient _client = new(ClusterConnector.ForNode(identity, time).CreateHandler())
-    {
-        DefaultRequestVersion = HttpVersion.Version20,
-        DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
-        Timeout = CallTimeout,
-    };
+    private readonly HttpClient _client = ClusterConnector.ForNode(identity, time).CreateClient(CallTimeout);
 
     public async Task<DialBackOutcome> SendAsync(NodeId node, string streamId, CancellationToken ct)
     {

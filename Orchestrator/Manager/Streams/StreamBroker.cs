@@ -23,15 +23,14 @@ internal sealed class StreamBroker(
     /// <exception cref="NodeStreamException">the node is unavailable or too old, or refuses the request</exception>
     public async Task<NodeStream> OpenAsync(NodeId node, StreamRequest request, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(OpenTimeout, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(OpenTimeout, time, ct);
         var (id, pending) = (ids.Next(), new PendingStream(node));
         _pending[id] = pending;
         var isOpen = false;
         try
         {
-            var stream = await AwaitDialBackAsync(id, pending, limit.Token);
-            await HandshakeAsync(stream, request, limit.Token);
+            var stream = await AwaitDialBackAsync(id, pending, deadline.Token);
+            await HandshakeAsync(stream, request, deadline.Token);
             isOpen = true;
             return stream;
         }
@@ -42,6 +41,7 @@ internal sealed class StreamBroker(
         finally
         {
             _pending.TryRemove(id, out _);
+            // Cancelling fails if a stream has arrived. Nobody else would dispose it.
             if (!isOpen && !pending.Connected.TrySetCanceled(CancellationToken.None))
                 await (await pending.Connected.Task).DisposeAsync();
         }
@@ -112,6 +112,7 @@ internal sealed class StreamBroker(
         public TaskCompletionSource<NodeStream> Connected { get; } =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+        /// <summary>How far the opening has got. It selects the message for a timeout.</summary>
         public DialBackOutcome Outcome { get; set; }
     }
 }

@@ -26,14 +26,13 @@ internal sealed class TaskStreams(
         ILookup<NodeId, TaskId> tasks, CancellationToken ct)
     {
         var found = new ConcurrentDictionary<TaskId, TaskStats>();
-        using var timeout = new CancellationTokenSource(StatsTimeout, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(StatsTimeout, time, ct);
         await Task.WhenAll(tasks.Select(async node =>
         {
             HashSet<TaskId> requested = [.. node];
             try
             {
-                await ReadStatsAsync(node.Key, [.. node], Add, limit.Token);
+                await ReadStatsAsync(node.Key, [.. node], Add, deadline.Token);
             }
             catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
                 || (e is OperationCanceledException && !ct.IsCancellationRequested))

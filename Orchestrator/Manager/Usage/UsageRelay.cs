@@ -1,4 +1,3 @@
-using System.Net;
 using Orchestrator.Control.Usage;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
@@ -16,15 +15,7 @@ internal sealed class UsageRelay(LiveIdentity identity, TimeProvider time, Func<
     private static readonly TimeSpan MinLifetime = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-
-    private readonly HttpClient _client = new(ClusterConnector.ForNode(identity, time).CreateHandler())
-    {
-        DefaultRequestVersion = HttpVersion.Version20,
-        DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
-        Timeout = CallTimeout,
-        MaxResponseContentBufferSize = MaxBytes,
-    };
-
+    private readonly HttpClient _client = ClusterConnector.ForNode(identity, time).CreateClient(CallTimeout, MaxBytes);
     private Task<Fetched>? _fetch;
 
     /// <returns><see cref="UsageSnapshot.Empty"/> if the leader runs version 0.2 or does not respond in time</returns>

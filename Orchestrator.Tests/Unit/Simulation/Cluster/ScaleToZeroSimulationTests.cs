@@ -91,7 +91,7 @@ public sealed class ScaleToZeroSimulationTests
                 if (Now - _reportedAt.GetValueOrDefault(request.Host) >= HeldRequests.RepeatPeriod
                     && request.Host.Agent?.TrySay(new ActivationRequest { Services = [request.Service] }) == true)
                     _reportedAt[request.Host] = Now;
-                if (State.TasksOf(request.Service).Values.Any(ServiceRoutes.IsReady))
+                if (State.TasksOf(request.Service).Values.Any(TaskRouting.IsReady))
                     request.EndsAt = Now + request.Length;
             }
             Tick();

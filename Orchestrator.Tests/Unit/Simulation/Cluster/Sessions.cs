@@ -73,7 +73,7 @@ internal sealed class Sessions
     /// <summary>Marks timed-out nodes down. Suspect nodes are not simulated: they only get no new tasks.</summary>
     private void CheckTimeouts()
     {
-        _heartbeats = NodeLiveness.ExtendTimeouts(_leader.State, _heartbeats, Now);
+        _heartbeats = LeaderFaults.ExtendTimeouts(_leader.State, _heartbeats, Now);
         foreach (var node in NodeLiveness.Evaluate(_leader.State, _heartbeats, Now).Lost)
         {
             if (Find(node) is { } session)

@@ -34,13 +34,12 @@ internal sealed class PrometheusClient(TimeProvider time) : IDisposable
             Content = new FormUrlEncodedContent([new("query", query), new("timeout", $"{TimeLimit.Seconds}s")]),
         };
         request.Headers.Authorization = AuthorizationOf(cluster!.PrometheusCredentials);
-        using var limit = new CancellationTokenSource(TimeLimit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(TimeLimit, time, ct);
         try
         {
-            using var response = await _http.SendAsync(request, either.Token);
+            using var response = await _http.SendAsync(request, deadline.Token);
             return PrometheusResponse.Read(
-                (int)response.StatusCode, await response.Content.ReadAsByteArrayAsync(either.Token));
+                (int)response.StatusCode, await response.Content.ReadAsByteArrayAsync(deadline.Token));
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {

@@ -26,7 +26,10 @@ internal sealed class BackupStep(
         }
         if (images is not null && run.Phase == BackupPhase.Pruning && _plan.Result.Error.Length == 0
             && _plan.Listings is [var listing])
-            warning = await images.PruneAsync(listing.Result.Snapshots.Except(_plan.Result.Snapshots), ct);
+        {
+            var removed = _plan.Result.Snapshots; // the result of pruning lists the snapshots that it has removed
+            warning = await images.PruneAsync(kept: listing.Result.Snapshots.Except(removed), ct);
+        }
         return warning.Length == 0 ? _plan.Result : _plan.Result with { Warning = BackupWorker.Sanitize(warning) };
     }
 
@@ -35,21 +38,24 @@ internal sealed class BackupStep(
         var request = call.Request with { Access = RepositorySecrets.Resolve(state, run.Namespace, call.Repository) };
         try
         {
-            if (request.Operation == ResticOperation.RestoreStream)
-                return await CommandOf(run.Settings).ImportAsync((sink, token) => Send(input: null, sink, token), ct);
-            if (request.Operation != ResticOperation.BackUpStream)
-                return await Send(input: null, output: null, ct);
-            if (run.IsCluster)
-                return await Send(WriteClusterAsync, output: null, ct);
-            // A safety dump is taken before a restore, so that the restore can be undone. It has its own settings.
-            var dump = CommandOf(call.SafetyDumpSettings ?? run.Settings);
-            return dump.WithErrorOutput(await Send(dump.ExportAsync, output: null, ct));
+            return await (request.Operation switch
+            {
+                ResticOperation.RestoreStream =>
+                    CommandOf(run.Settings).ImportAsync((sink, token) => Send(input: null, sink, token), ct),
+                ResticOperation.BackUpStream when run.IsCluster => Send(WriteClusterAsync, output: null, ct),
+                // A safety dump is taken before a restore, so that the restore can be undone. It has its own settings.
+                ResticOperation.BackUpStream => BackUpDumpAsync(CommandOf(call.SafetyDumpSettings ?? run.Settings)),
+                _ => Send(input: null, output: null, ct),
+            });
         }
         catch (StorageException e) when (call.SafetyDumpSettings is not null)
         {
             call.HasCommandFailed = true;
             return new ResticResult { Error = e.Message }; // the restore proceeds without that dump
         }
+
+        async Task<ResticResult> BackUpDumpAsync(DumpCommand dump) =>
+            dump.WithErrorOutput(await Send(dump.ExportAsync, output: null, ct));
 
         Task<ResticResult> Send(
             Func<ResticExchange.Sink, CancellationToken, Task>? input, ResticExchange.Sink? output,

@@ -30,7 +30,7 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         var backedUpTags = listing.Snapshots.Where(_owners.IsOwn).SelectMany(snapshot => snapshot.Tags).ToHashSet();
         List<string> failures = [];
         foreach (var image in images.Where(image => !backedUpTags.Contains(SnapshotNames.ImageTag(image))))
-            if (await SaveAsync(image, ct) is { Length: > 0 } error)
+            if (await SaveImageAsync(image, ct) is { Length: > 0 } error)
                 failures.Add($"the image {image.Split('@')[0]} is not in the backup: {error}");
         return string.Join("; ", failures);
     }
@@ -90,7 +90,8 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         }
     }
 
-    private async Task<string> SaveAsync(string image, CancellationToken ct)
+    /// <returns>an error; empty on success</returns>
+    private async Task<string> SaveImageAsync(string image, CancellationToken ct)
     {
         var source = ImageCatalog.Copies(state).Of(image)
             .FirstOrDefault(copy => ImageCatalog.SkipReason(copy.Node) is null);
@@ -139,7 +140,8 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         {
             await using var input = pipe.Reader.AsStream();
             var header = await ImageTransfer.BeginAsync(input, ct);
-            await header.WriteArchiveAsync(input, Stream.Null, "unused:1", null, _ => { }, () => { }, ct);
+            await header.WriteArchiveAsync( // only to read and check all layers, so the archive is discarded
+                input, Stream.Null, tag: "unused:1", blobs: null, reserve: _ => { }, onChunkWritten: () => { }, ct);
         }
     }
 

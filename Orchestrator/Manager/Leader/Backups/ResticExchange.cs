@@ -30,8 +30,12 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
         {
             var inputEndedFirst = await Task.WhenAny(result, input) == input;
             // If sending failed with an IOException, keep receiving: restic's own error may still arrive.
-            if (inputEndedFirst && input.Exception?.InnerException is not IOException && !await input)
-                return new() { Error = "the dump is less than half as large as the last one", IsEmptied = true };
+            if (inputEndedFirst && input.Exception?.InnerException is not IOException)
+            {
+                var isLargeEnough = await input; // rethrows any other failure of the input
+                if (!isLargeEnough) // the data appears to have been wiped
+                    return new() { Error = "the dump is less than half as large as the last one", IsEmptied = true };
+            }
             return await result;
         }
         finally
@@ -101,12 +105,11 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
 
     private async Task<ResticReport> ReadAsync(NodeStream stream, CancellationToken ct)
     {
-        using var idle = new CancellationTokenSource(IdleTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, idle.Token);
+        using var deadline = new Deadline(IdleTimeout, time, ct);
         try
         {
             return await FrameStream.ReadFrameAsync<ResticReport>(
-                stream, ResticStreamRequest.MaxFrameBytes, either.Token)
+                stream, ResticStreamRequest.MaxFrameBytes, deadline.Token)
                 ?? throw new IOException("the node closed the connection");
         }
         catch (Exception e) when (e is InvalidDataException

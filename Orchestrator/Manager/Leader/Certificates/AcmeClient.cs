@@ -76,8 +76,7 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
         {
             return LocationOf(await PostAsync(directory["newOrder"].Text, request, ct));
         }
-        catch (AcmeException e) when (replaces is not null && e is { Status: >= 400, IsRateLimit: false }
-            && (e.Status < 500 || failures >= MaxReplaceFailures))
+        catch (AcmeException e) when (replaces is not null && MayBeCausedByReplaces(e, failures))
         {
             // The CA may count a failed order as the replacement, or not know the certificate.
             return await CreateOrderAsync(host, null, failures, ct);
@@ -151,7 +150,8 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
             var authorization = (await PostAsync(url.Text, null, ct)).Json;
             if (IsPending(authorization))
                 authorization = await ValidateAsync(url.Text, authorization, ct);
-            if (authorization["status"].Text is not "valid" and var status)
+            var status = authorization["status"].Text;
+            if (status != "valid")
                 throw status.Length == 0 ? NoStatus("authorization") : ValidationFailure(authorization);
         }
     }
@@ -230,6 +230,9 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
 
     private Task<AcmeResponse> PostAsync(string url, JsonObject? payload, CancellationToken ct) =>
         connection.PostAsync(new AcmeSigner(accountKey, _accountUrl, directory["newNonce"].Text), url, payload, ct);
+
+    private static bool MayBeCausedByReplaces(AcmeException e, int failures) =>
+        !e.IsRateLimit && (e.Status >= 500 ? failures >= MaxReplaceFailures : e.Status >= 400);
 
     private static JsonArray ContactOf(string email) =>
         email.Length == 0 ? [] : new(JsonValue.Create($"mailto:{email}"));

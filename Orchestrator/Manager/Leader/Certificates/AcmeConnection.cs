@@ -89,16 +89,15 @@ internal sealed class AcmeConnection(HttpMessageHandler handler, TimeProvider ti
             request.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(body));
             request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/jose+json");
         }
-        using var limit = new CancellationTokenSource(RequestTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(RequestTimeout, time, ct);
         try
         {
-            using var response = await _http.SendAsync(request, either.Token);
+            using var response = await _http.SendAsync(request, deadline.Token);
             if (response.Headers.TryGetValues("Replay-Nonce", out var nonces))
                 _nonce = nonces.First();
             return new AcmeResponse(
                 (int)response.StatusCode,
-                Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(either.Token)),
+                Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(deadline.Token)),
                 response.Headers.Location is { } location ? new Uri(target, location).OriginalString : "",
                 response.Headers.RetryAfter is { } after ? after.Delta ?? after.Date - time.GetUtcNow() : null);
         }

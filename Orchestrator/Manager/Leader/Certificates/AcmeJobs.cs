@@ -19,6 +19,8 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
 
     private readonly Dictionary<string, Job> _jobs = new(StringComparer.Ordinal);
     private readonly SemaphoreSlim _registration = new(1);
+
+    /// <summary>For each host that the CA could not reach: when to check whether it has become reachable.</summary>
     private Dictionary<string, DateTimeOffset> _rechecks = new(StringComparer.Ordinal);
 
     public IEnumerable<Task> Running => _jobs.Values.Select(job => job.Task);
@@ -49,25 +51,23 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
             // A name and its wildcard share a TXT record, and some providers rewrite the whole zone for each change.
             var domain = settings.DnsDomainOf(cert.Host)?.Name;
             if (domain is null || _jobs.Values.All(job => job.DnsDomain != domain))
-                Start(cert, MaxJobs, token => OrderAsync(work, cert, token), domain);
+                Start(cert, MaxJobs, token => work.OrderAsync(cert, token), domain);
         }
         foreach (var cert in plan.RenewalChecks)
             Start(cert, MaxJobsForChecks, token => work.CheckRenewalAsync(cert, token));
-        // A host that the CA could not reach is rechecked at growing intervals: a tenth of the time since the failure.
         _rechecks = plan.Unreachable.ToDictionary(cert => cert.Host,
             cert => _rechecks.GetValueOrDefault(cert.Host, now + MinRecheck), StringComparer.Ordinal);
         foreach (var cert in plan.Unreachable.Where(cert => _rechecks[cert.Host] <= now))
             if (Start(cert, MaxJobsForChecks, token => work.RecheckAsync(cert, token)))
-                _rechecks[cert.Host] = now.AddTicks(
-                    Math.Clamp((now - cert.Failure!.At).Ticks / 10, MinRecheck.Ticks, MaxRecheck.Ticks));
+                _rechecks[cert.Host] = now + RecheckInterval(now - cert.Failure!.At);
         return _rechecks.Values.Where(at => at > now).Min(at => (DateTimeOffset?)at);
 
-        bool Start(DomainCertificate cert, int limit, Func<CancellationToken, Task> run, string? dnsDomain = null)
+        bool Start(DomainCertificate cert, int limit, Func<CancellationToken, Task> run, string? domain = null)
         {
             if (_jobs.Count >= limit || _jobs.ContainsKey(cert.Host))
                 return false;
-            var token = CancellationTokenSource.CreateLinkedTokenSource(ct);
-            _jobs[cert.Host] = new Job(RunAsync(cert.Host, run, token.Token), token, settings.Meta.Version, dnsDomain);
+            var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
+            _jobs[cert.Host] = new(RunAsync(cert.Host, run, lifetime.Token), lifetime, settings.Meta.Version, domain);
             return true;
         }
     }
@@ -81,11 +81,8 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
         _registration.Dispose();
     }
 
-    private async Task OrderAsync(AcmeWork work, DomainCertificate cert, CancellationToken ct)
-    {
-        if (await work.OrderAsync(cert, ct) is { } error)
-            LogFailed(logger, cert.Host, error);
-    }
+    private static TimeSpan RecheckInterval(TimeSpan sinceFailure) =>
+        TimeSpan.FromTicks(Math.Clamp(sinceFailure.Ticks / 10, MinRecheck.Ticks, MaxRecheck.Ticks));
 
     /// <summary>Never fails: no response of a CA may stop the daemon.</summary>
     private async Task RunAsync(string host, Func<CancellationToken, Task> run, CancellationToken ct)
@@ -109,9 +106,6 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
         }
         await Task.Delay(pause, context.Time, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
-
-    [LoggerMessage(LogLevel.Warning, "cannot get a certificate for {Host}: {Error}")]
-    private static partial void LogFailed(ILogger logger, string host, string error);
 
     [LoggerMessage(LogLevel.Debug, "cannot store the progress of the certificate for {Host}, retrying: {Error}")]
     private static partial void LogNotStored(ILogger logger, string host, string error);

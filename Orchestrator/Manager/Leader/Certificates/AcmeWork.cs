@@ -24,20 +24,18 @@ internal sealed partial class AcmeWork(
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromMinutes(3);
 
     /// <summary>Makes one attempt to order the certificate, and stores either the certificate or the failure.</summary>
-    /// <returns>the error, or null</returns>
-    public async Task<string?> OrderAsync(DomainCertificate cert, CancellationToken ct)
+    public async Task OrderAsync(DomainCertificate cert, CancellationToken ct)
     {
         var usesDns = settings.DnsDomainOf(cert.Host) is not null;
         if (!usesDns)
             await WaitForGatewayAsync(cert.Host, ct);
         var timeout = usesDns ? LegoOrder.TimeLimit : AttemptTimeout;
-        using var limit = new CancellationTokenSource(timeout, context.Time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(timeout, context.Time, ct);
         AcmeException error;
         try
         {
-            await AttemptAsync(cert, linked.Token);
-            return null;
+            await AttemptAsync(cert, deadline.Token);
+            return;
         }
         catch (AcmeException e)
         {
@@ -58,7 +56,7 @@ internal sealed partial class AcmeWork(
         // The ACME client reports a cancellation as a timeout, but a cancelled attempt is not a failure.
         ct.ThrowIfCancellationRequested();
         await StoreFailureAsync(cert.Host, error, ct);
-        return error.Message;
+        LogFailed(logger, cert.Host, error.Message);
     }
 
     private async Task StoreFailureAsync(string host, AcmeException error, CancellationToken ct)
@@ -123,9 +121,9 @@ internal sealed partial class AcmeWork(
         // ARI: the ID of the valid certificate from this CA that the order replaces.
         var replaces = client.HasRenewalInfo && cert.Current is { } old && old.Origin == settings.DirectoryUrl
             && old.NotAfter > context.Now ? RenewalWindows.IdOf(old) : null;
-        if (!await UpdateAsync(cert.Host, stored => stored.Order is null && stored.Current == cert.Current
-            ? CertificateTransitions.WithAttempt(stored, context.Now)
-            : null, ct))
+        var isAttemptStored = await UpdateAsync(cert.Host, stored =>
+            IsUnchanged(stored, cert) ? CertificateTransitions.WithAttempt(stored, context.Now) : null, ct);
+        if (!isAttemptStored)
             return;
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         if (settings.DnsDomainOf(cert.Host) is { } domain)
@@ -155,13 +153,18 @@ internal sealed partial class AcmeWork(
     {
         var issued = ValidateChain(cert.Host, key, chain)
             with { RenewalCheckAt = client.HasRenewalInfo ? context.Now : null };
-        // Meanwhile, a request to renew may have dropped the order, or another namespace may have taken the host.
         return UpdateAsync(cert.Host, stored =>
-            (stored.Order == order || (stored.Order is null && stored.Current == cert.Current))
-            && CertificateSources.DnsRejection(settings, cert.Host, stored.Namespace) is null
-                ? CertificateTransitions.Issued(stored, issued)
-                : null, ct);
+        {
+            // Meanwhile, a request to renew may have dropped the order, or another namespace may have taken the host.
+            var isAwaited = stored.Order == order || IsUnchanged(stored, cert);
+            var isAllowed = CertificateSources.DnsRejection(settings, cert.Host, stored.Namespace) is null;
+            return isAwaited && isAllowed ? CertificateTransitions.Issued(stored, issued) : null;
+        }, ct);
     }
+
+    /// <summary>The stored record has no open order, and still the certificate that this job started with.</summary>
+    private static bool IsUnchanged(DomainCertificate stored, DomainCertificate atStart) =>
+        stored.Order is null && stored.Current == atStart.Current;
 
     private Task<string> OrderByDnsAsync(string host, DnsDomain domain, ECDsa key, CancellationToken ct)
     {
@@ -178,20 +181,13 @@ internal sealed partial class AcmeWork(
 
     private async Task RegisterAsync(AcmeClient client, CancellationToken ct)
     {
-        await registration.WaitAsync(ct);
-        try
-        {
-            var stored = StoredAccount ?? throw new AcmeException("the ACME account was replaced");
-            var next = await client.RegisterAsync(settings, stored, ct);
-            if (next.Email != settings.Email && await TryUpdateContactAsync(client, ct))
-                next = next with { Email = settings.Email };
-            if (next != stored)
-                await context.ProposeAsync([Change.Update(next with { Meta = next.Meta.Touched(context.Now) })], ct);
-        }
-        finally
-        {
-            registration.Release();
-        }
+        using var permit = await registration.AcquireAsync(ct);
+        var stored = StoredAccount ?? throw new AcmeException("the ACME account was replaced");
+        var next = await client.RegisterAsync(settings, stored, ct);
+        if (next.Email != settings.Email && await TryUpdateContactAsync(client, ct))
+            next = next with { Email = settings.Email };
+        if (next != stored)
+            await context.ProposeAsync([Change.Update(next with { Meta = next.Meta.Touched(context.Now) })], ct);
     }
 
     /// <summary>A failure is only logged: certificates do not depend on the contact. The next order retries.</summary>
@@ -259,6 +255,9 @@ internal sealed partial class AcmeWork(
         }
         throw new ProposalException(ProposalFailure.Overloaded, $"the certificate of {host} keeps being modified");
     }
+
+    [LoggerMessage(LogLevel.Warning, "cannot get a certificate for {Host}: {Error}")]
+    private static partial void LogFailed(ILogger logger, string host, string error);
 
     [LoggerMessage(LogLevel.Warning, "cannot send --acme-email to the CA, which keeps the previous address: {Error}")]
     private static partial void LogContactKept(ILogger logger, string error);

@@ -18,8 +18,6 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
     /// <summary>Timers do not notice when the host sleeps or its clock is set.</summary>
     private static readonly TimeSpan MaxSleep = TimeSpan.FromMinutes(10);
 
-    private static readonly StoredKind[] DesiredInputs = [StoredKinds.Services, StoredKinds.Secrets, StoredKinds.Acme];
-
     private static readonly TableSet PlanTables =
         new(Table.Certificates, Table.AcmeAccounts, Table.InternalCas, Table.Namespaces);
 
@@ -59,11 +57,11 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         // A proposal is rejected only if a record has changed, and that change triggers the next reconciliation.
         foreach (var batch in changes.Chunk(BatchSize))
             await context.ProposeAsync(batch, ct);
-        var dueAt = plan.DueAt is null || recheckAt < plan.DueAt ? recheckAt : plan.DueAt;
+        var dueAt = new[] { plan.DueAt, recheckAt }.Min(); // null if both are
         TimeSpan? sleep = dueAt - context.Now is { } left
             ? TimeSpan.FromTicks(Math.Clamp(left.Ticks, TimeSpan.TicksPerMillisecond, MaxSleep.Ticks))
             : null;
-        return new(sleep, NeedsReconcile, jobs.Running);
+        return new(sleep, OnChange, jobs.Running);
     }
 
     /// <summary>Creates the ACME account or the internal CA on first use, and has that CA sign certificates.</summary>
@@ -102,7 +100,8 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         }
     }
 
-    private bool NeedsReconcile(StateChange change)
+    /// <returns>whether to reconcile. If not, the state counts as seen</returns>
+    private bool OnChange(StateChange change)
     {
         var state = context.Store.Current; // the change's snapshot may be older than the last one reconciled
         if (PlanTables.IsAffectedBy(change) || AffectsDesired(state))
@@ -113,20 +112,19 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
 
     private bool AffectsDesired(StateSnapshot state)
     {
-        var hasRoutes = RouteIndex.HasRoutes(_lastSeenState) || RouteIndex.HasRoutes(state);
-        return DesiredInputs.Where(kind => hasRoutes || kind.Table != Table.Services)
-            .SelectMany(kind => kind.ChangedKeys(_lastSeenState, state)).Any(key => AffectsDesired(key, state));
+        if (StoredKinds.Acme.ChangedKeys(_lastSeenState, state).Any())
+            return true;
+        // A secret may provide the certificate for a host, but adds no host.
+        if (_desired is not { Count: 0 } && StoredKinds.Secrets.ChangedKeys(_lastSeenState, state).Any())
+            return true;
+        if (!RouteIndex.HasRoutes(_lastSeenState) && !RouteIndex.HasRoutes(state))
+            return false; // no service has a domain, so the services need no comparison
+        return StoredKinds.Services.ChangedKeys(_lastSeenState, state)
+            .Any(service => HasDomains(_lastSeenState, service.Key) || HasDomains(state, service.Key));
     }
 
-    private bool AffectsDesired(ChangedKey key, StateSnapshot state)
-    {
-        if (key.Table != Table.Services)
-            return key.Table == Table.AcmeSettings || (key.Table == Table.Secrets && _desired is not { Count: 0 });
-        return HasDomains(_lastSeenState) || HasDomains(state);
-
-        bool HasDomains(StateSnapshot snapshot) =>
-            snapshot.Services.GetValueOrDefault(key.Key) is { } service && GatewayOptions.Domains.IsSet(service.Spec);
-    }
+    private static bool HasDomains(StateSnapshot state, string id) =>
+        state.Services.GetValueOrDefault(id) is { } service && GatewayOptions.Domains.IsSet(service.Spec);
 
     [LoggerMessage(LogLevel.Error, "unexpected error with certificates, retrying in 1 minute")]
     private static partial void LogUnexpected(ILogger logger, Exception error);

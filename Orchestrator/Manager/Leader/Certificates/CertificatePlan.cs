@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Leader.Certificates;
 /// checks. Pure.</summary>
 internal sealed class CertificatePlan
 {
-    /// <summary>The limit of ACME orders per namespace and window. Let's Encrypt allows 300 per account.</summary>
+    /// <summary>ACME orders (attempts) per namespace in 3 hours. Let's Encrypt allows 300 per account.</summary>
     public const int MaxAttempts = 100;
 
     public const int MaxAttemptsAtOtherCa = 1000;
@@ -16,7 +16,7 @@ internal sealed class CertificatePlan
     /// <summary>The limit of unused records per namespace. All removed namespaces share one such limit.</summary>
     public const int MaxUnused = 500;
 
-    /// <summary>A due renewal may place this many orders per window even if its namespace is at the limit.</summary>
+    /// <summary>A due renewal may place this many orders in 3 hours even if its namespace is at the limit.</summary>
     private const int ExemptRenewalOrders = 5;
 
     /// <summary>After this many orders in an hour, there is no early retry: Let's Encrypt allows 5 failures.</summary>
@@ -101,7 +101,7 @@ internal sealed class CertificatePlan
             if (CertificateSources.StagingRejection(_settings, record, _now) is null)
                 AddOrder(record);
             else
-                RequeueAt(record.Current!.NotAfter);
+                RequeueAt(record.Current!.NotAfter); // the staging CA may replace a trusted one only after its expiry
             return;
         }
         RequeueAt(record.Current!.RenewAt);
@@ -162,7 +162,8 @@ internal sealed class CertificatePlan
             .ThenByDescending(record => record.Current?.NotAfter))
         {
             var next = CertificateTransitions.Unused(old);
-            if (!hasNamespace && next.Standby is { } standby) // an ACME certificate that another source replaced
+            // A removed namespace keeps only its ACME certificate, which is in Standby if another source replaced it.
+            if (!hasNamespace && next.Standby is { } standby)
                 next = next with { Current = standby, Standby = null };
             var keepUntil = hasNamespace ? KeepUntil(next, kept < MaxUnused) : KeepOrphanUntil(next, kept < MaxUnused);
             if (keepUntil is null || keepUntil <= _now)
@@ -186,12 +187,12 @@ internal sealed class CertificatePlan
     {
         var expiry = record.Current?.NotAfter;
         // A private CA may issue certificates that last until the year 9999.
-        var keptUntil = expiry < DateTimeOffset.MaxValue - KeptAfterExpiry ? expiry + KeptAfterExpiry : expiry;
+        var afterExpiry = expiry < DateTimeOffset.MaxValue - KeptAfterExpiry ? expiry + KeptAfterExpiry : expiry;
         // A record with recent orders is kept, or removing services would reset the namespace's rate limit.
         DateTimeOffset?[] deadlines =
         [
             record.Attempts.IsEmpty ? null : record.Attempts[^1] + CertificateTransitions.AttemptWindow,
-            isUnderLimit ? keptUntil : null,
+            isUnderLimit ? afterExpiry : null,
             isUnderLimit ? record.Failure?.RetryAt : null,
         ];
         return deadlines.Max();

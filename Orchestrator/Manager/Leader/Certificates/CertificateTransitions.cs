@@ -73,6 +73,7 @@ internal static class CertificateTransitions
     {
         if (record.Current?.Source == CertificateSource.Secret)
             record = record with { Current = record.Standby, Standby = null };
+        // A backoff is kept. A failure without a retry time only reported why the host got no order.
         var failure = record.Failure?.RetryAt is null ? null : record.Failure;
         return record with { Source = CertificateSource.None, IsRenewalRequested = false, Failure = failure };
     }
@@ -134,9 +135,12 @@ internal static class CertificateTransitions
         delay = Max(delay, Min(error.RetryAfter ?? TimeSpan.Zero, MaxCappedBackoff));
         if (error is { IsTransient: true, IsRateLimit: false })
             delay = Min(delay, MaxCappedBackoff);
-        if (timeToExpiry is { } left && left > -UrgentAfterExpiry)
-            delay = Min(delay, left > TimeSpan.Zero ? Max(left / 4, MinCappedBackoff) : MaxCappedBackoff);
-        return delay;
+        if (timeToExpiry is not { } left)
+            return delay;
+        if (left > TimeSpan.Zero)
+            return Min(delay, Max(left / 4, MinCappedBackoff));
+        var sinceExpiry = -left;
+        return sinceExpiry < UrgentAfterExpiry ? Min(delay, MaxCappedBackoff) : delay;
     }
 
     /// <summary>Records that the namespace is rate limited. Keeps the last error and the failure count.</summary>

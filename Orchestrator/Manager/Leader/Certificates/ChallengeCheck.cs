@@ -78,12 +78,11 @@ internal sealed class ChallengeCheck(
     /// <returns>null if this host cannot check the address because it lacks IPv6 connectivity</returns>
     private async Task<bool?> FetchAsync(string host, string thumbprint, IPAddress address, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(StepTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(StepTimeout, time, ct);
         using var http = new HttpClient(new SocketsHttpHandler
         {
             UseProxy = false, UseCookies = false, AllowAutoRedirect = false, ActivityHeadersPropagator = null,
-            ConnectCallback = (_, _) => connect(address, either.Token),
+            ConnectCallback = (_, _) => connect(address, deadline.Token),
         })
         {
             MaxResponseContentBufferSize = MaxResponseBytes,
@@ -91,7 +90,7 @@ internal sealed class ChallengeCheck(
         try
         {
             var body = await http.GetByteArrayAsync(
-                new Uri($"http://{host}/.well-known/acme-challenge/{Token}"), either.Token);
+                new Uri($"http://{host}/.well-known/acme-challenge/{Token}"), deadline.Token);
             return Encoding.ASCII.GetString(body).TrimEnd() == $"{Token}.{thumbprint}";
         }
         catch (Exception e) when (

@@ -40,54 +40,50 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
     /// <param name="read">consumes the transfer, which has all layers</param>
     public Task<ImageReply> ExportAsync(
         NodeId source, string image, Func<Stream, CancellationToken, Task<ImageReply>> read, CancellationToken ct) =>
-        CallAsync(
-            source, new() { Operation = ImageOperation.Export, Image = image }, TransferTimeout,
-            async (stream, token) =>
-            {
-                var export = await WithTimeoutAsync(ExportTimeout, limit => ReadReplyAsync(stream, limit), token);
-                if (export.Error.Length > 0)
-                    return export;
-                await FrameStream.WriteFrameAsync(stream, new ImageReply(), token);
-                await stream.CompleteWritesAsync(token);
-                return await read(stream, token);
-            },
-            ct);
+        ExportAsync(source, new() { Operation = ImageOperation.Export, Image = image }, chooseOmitted: null, read, ct);
 
     /// <summary>Relays the layers that the target lacks, because workers have no listener.</summary>
     /// <param name="image">the image's name on the source</param>
     public async Task<ImageReply> CopyAsync(
         NodeId source, string image, NodeId target, ImageStreamRequest import, CancellationToken ct)
     {
-        var reply = await RelayAsync(omitsLayers: true);
-        return reply.NeedsAllLayers ? await RelayAsync(omitsLayers: false) : reply;
+        var export = new ImageStreamRequest
+        {
+            Operation = ImageOperation.Export, Image = image, PeerTag = import.PeerTag,
+        };
+        var reply = await ExportAsync(source, export, ProbeTargetAsync, RelayAsync, ct);
+        return reply.NeedsAllLayers ? await ExportAsync(source, export, chooseOmitted: null, RelayAsync, ct) : reply;
 
-        Task<ImageReply> RelayAsync(bool omitsLayers) => CallAsync(
-            source, new() { Operation = ImageOperation.Export, Image = image, PeerTag = import.PeerTag },
-            TransferTimeout,
-            async (stream, token) =>
-            {
-                var export = await WithTimeoutAsync(ExportTimeout, limit => ReadReplyAsync(stream, limit), token);
-                if (export.Error.Length > 0)
-                    return export;
-                var probe = omitsLayers
-                    ? await RequestAsync(
-                        target, import with { Operation = ImageOperation.Probe, Layers = export.Layers }, token)
-                    : new ImageReply();
-                if (probe.Error.Length > 0)
-                    return probe;
-                // The source waits for this reply, which tells it the layers to omit.
-                await FrameStream.WriteFrameAsync(stream, probe, token);
-                await stream.CompleteWritesAsync(token);
-                return await CallAsync(
-                    target, import, TransferTimeout, (receiver, limit) => ForwardAsync(stream, receiver, limit), token);
-            },
-            ct);
+        Task<ImageReply> ProbeTargetAsync(ImageReply offer, CancellationToken token) =>
+            RequestAsync(target, import with { Operation = ImageOperation.Probe, Layers = offer.Layers }, token);
+
+        Task<ImageReply> RelayAsync(Stream transfer, CancellationToken token) =>
+            CallAsync(target, import, TransferTimeout, (stream, call) => ForwardAsync(transfer, stream, call), token);
     }
 
-    private async Task<ImageReply> ForwardAsync(NodeStream source, NodeStream target, CancellationToken ct)
+    /// <summary>The source offers its layers, waits to be told which to omit, and then sends the image.</summary>
+    private Task<ImageReply> ExportAsync(
+        NodeId source, ImageStreamRequest export, Func<ImageReply, CancellationToken, Task<ImageReply>>? chooseOmitted,
+        Func<Stream, CancellationToken, Task<ImageReply>> read, CancellationToken ct) => CallAsync(
+        source, export, TransferTimeout,
+        async (stream, token) =>
+        {
+            var offer = await WithTimeoutAsync(ExportTimeout, wait => ReadReplyAsync(stream, wait), token);
+            if (offer.Error.Length > 0)
+                return offer;
+            var omitted = chooseOmitted is null ? new ImageReply() : await chooseOmitted(offer, token);
+            if (omitted.Error.Length > 0)
+                return omitted;
+            await FrameStream.WriteFrameAsync(stream, omitted, token);
+            await stream.CompleteWritesAsync(token);
+            return await read(stream, token);
+        },
+        ct);
+
+    private async Task<ImageReply> ForwardAsync(Stream source, NodeStream target, CancellationToken ct)
     {
         var buffer = new byte[RelayBufferBytes];
-        while (await WithTimeoutAsync(SourceStallTimeout, limit => source.ReadAsync(buffer, limit).AsTask(), ct)
+        while (await WithTimeoutAsync(SourceStallTimeout, wait => source.ReadAsync(buffer, wait).AsTask(), ct)
             is > 0 and var count)
             await target.WriteAsync(buffer.AsMemory(0, count), ct);
         return await ReadLastReplyAsync(target, ct);
@@ -96,11 +92,10 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
     private async Task<T> WithTimeoutAsync<T>(
         TimeSpan limit, Func<CancellationToken, Task<T>> read, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(limit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(limit, time, ct);
         try
         {
-            return await read(either.Token);
+            return await read(deadline.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -112,12 +107,11 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
         NodeId node, ImageStreamRequest request, TimeSpan limit,
         Func<NodeStream, CancellationToken, Task<ImageReply>> exchange, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(limit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(limit, time, ct);
         try
         {
-            await using var stream = await streams.OpenAsync(node, request, either.Token);
-            return await exchange(stream, either.Token);
+            await using var stream = await streams.OpenAsync(node, request, deadline.Token);
+            return await exchange(stream, deadline.Token);
         }
         catch (NodeStreamException e)
         {

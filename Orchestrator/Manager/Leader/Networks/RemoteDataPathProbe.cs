@@ -24,14 +24,13 @@ internal sealed class RemoteDataPathProbe(INodeStreams streams, TimeProvider tim
 
     private async Task<DataPathReport?> TryProbeAsync(NodeId prober, ImmutableArray<int> nodes, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(Timeout, time);
-        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(Timeout, time, ct);
         try
         {
             var request = new DataPathStreamRequest { Nodes = nodes };
-            await using var stream = await streams.OpenAsync(prober, request, lifetime.Token);
-            await stream.CompleteWritesAsync(lifetime.Token);
-            return await FrameStream.ReadFrameAsync<DataPathReport>(stream, DataPathReport.MaxBytes, lifetime.Token);
+            await using var stream = await streams.OpenAsync(prober, request, deadline.Token);
+            await stream.CompleteWritesAsync(deadline.Token);
+            return await FrameStream.ReadFrameAsync<DataPathReport>(stream, DataPathReport.MaxBytes, deadline.Token);
         }
         catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
             || (e is OperationCanceledException && !ct.IsCancellationRequested))

@@ -39,8 +39,7 @@ internal static class TrafficPoll
 
         async Task<NodeTraffic> ReadAsync(NodeId node, CancellationToken token)
         {
-            using var timeout = new CancellationTokenSource(NodeTimeout, time);
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
+            using var limit = new Deadline(NodeTimeout, time, token);
             try
             {
                 await using var stream = await streams.OpenAsync(node, request, limit.Token);

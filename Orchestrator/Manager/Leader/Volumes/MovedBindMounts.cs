@@ -14,8 +14,7 @@ internal sealed class MovedBindMounts(INodeStreams streams, TimeProvider clock)
     /// <returns>omits the paths about which a node does not respond</returns>
     public async Task<List<BindProblem>> FindProblemsAsync(StateSnapshot state, VolumeMove move, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(TotalTimeout, clock);
-        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(TotalTimeout, clock, ct);
         var copies = state.VolumesOn(move.Source).Where(copy => copy.IsActive && move.Volumes.Contains(copy.Name));
         var binds = new MoveGroup(state, copies, clock.GetUtcNow()).Services
             .SelectMany(service => service.Spec.Template.AllMounts()).Where(mount => mount.Type == MountType.Bind);
@@ -23,10 +22,10 @@ internal sealed class MovedBindMounts(INodeStreams streams, TimeProvider clock)
         foreach (var mounts in binds.GroupBy(mount => mount.Source))
         {
             var request = new PathStreamRequest { Paths = [mounts.Key] };
-            var target = await NodePaths.QueryAsync(streams, move.Target!.Value, request, lifetime.Token);
+            var target = await NodePaths.QueryAsync(streams, move.Target!.Value, request, deadline.Token);
             if (target is not { HasAll: false })
                 continue;
-            var source = await NodePaths.QueryAsync(streams, move.Source, request, lifetime.Token);
+            var source = await NodePaths.QueryAsync(streams, move.Source, request, deadline.Token);
             if (source is not null && ProblemOf(mounts, source, target, move.TargetName) is { } problem)
                 problems.Add(problem);
         }

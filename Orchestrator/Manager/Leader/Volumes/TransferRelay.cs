@@ -56,7 +56,7 @@ internal sealed class TransferRelay : IAsyncDisposable
 
     private async Task RunAsync(INodeStreams streams, TransferEnd source, TransferEnd target)
     {
-        await CatchErrorsAsync(source, async () =>
+        await BlameErrorsOnAsync(source, async () =>
         {
             if (await target.FindObstacleAsync(_lifetime.Token) is { } obstacle)
             {
@@ -64,7 +64,7 @@ internal sealed class TransferRelay : IAsyncDisposable
                 return;
             }
             await using var sender = await streams.OpenAsync(source.Node, source.Request, _lifetime.Token);
-            await CatchErrorsAsync(target, async () =>
+            await BlameErrorsOnAsync(target, async () =>
             {
                 await using var receiver = await streams.OpenAsync(target.Node, target.Request, _lifetime.Token);
                 await RunStepsAsync(new(source, sender), new(target, receiver));
@@ -82,6 +82,7 @@ internal sealed class TransferRelay : IAsyncDisposable
             UpdateStatus(status => status with { IsBusy = false });
             _stepEnded();
             var command = await _commands.Reader.ReadAsync(_lifetime.Token);
+            // The receiver starts by creating the volumes, and is told their size. The sender runs the passes.
             var peer = command == VolumeFrameKind.Start ? receiver : sender;
             await WriteAsync(peer, sizeFrame with { Kind = command });
             await RelayStepAsync(sender, receiver);
@@ -92,12 +93,12 @@ internal sealed class TransferRelay : IAsyncDisposable
     {
         var last = new VolumeTransferFrame();
         await Task.WhenAll(
-            CatchErrorsAsync(sender.End, () => ForwardFramesAsync(sender, receiver, frame =>
+            BlameErrorsOnAsync(sender.End, () => ForwardFramesAsync(sender, receiver, frame =>
             {
                 last = frame;
                 UpdateStatus(status => status with { Bytes = frame.Bytes });
             })),
-            CatchErrorsAsync(receiver.End, () => ForwardFramesAsync(receiver, sender, _ => { })));
+            BlameErrorsOnAsync(receiver.End, () => ForwardFramesAsync(receiver, sender, _ => { })));
         return last;
     }
 
@@ -109,7 +110,7 @@ internal sealed class TransferRelay : IAsyncDisposable
             UpdateStatus(status => status with { ActiveAt = _clock.GetUtcNow() });
             isDone = frame.Kind is not (VolumeFrameKind.Data or VolumeFrameKind.Progress);
             if (frame.Kind == VolumeFrameKind.Data)
-                await CatchErrorsAsync(
+                await BlameErrorsOnAsync(
                     to.End, () => to.Stream.WriteAsync(from.Frames.TakeEncodedData(), _lifetime.Token).AsTask());
             else if (frame.Kind is VolumeFrameKind.Progress or VolumeFrameKind.Done)
                 onProgress(frame);
@@ -120,9 +121,10 @@ internal sealed class TransferRelay : IAsyncDisposable
     }
 
     private Task WriteAsync(Peer to, VolumeTransferFrame frame) =>
-        CatchErrorsAsync(to.End, () => FrameStream.WriteFrameAsync(to.Stream, frame, _lifetime.Token).AsTask());
+        BlameErrorsOnAsync(to.End, () => FrameStream.WriteFrameAsync(to.Stream, frame, _lifetime.Token).AsTask());
 
-    private async Task CatchErrorsAsync(TransferEnd end, Func<Task> run)
+    /// <summary>Fails the transfer if the work throws, and names that end's node as the cause.</summary>
+    private async Task BlameErrorsOnAsync(TransferEnd end, Func<Task> run)
     {
         try
         {

@@ -15,7 +15,7 @@ namespace Orchestrator.Manager.Leader.Volumes;
 internal sealed class VolumeMoveLoop(
     StateStore store, IProposer proposer, INodeStreams streams, TimeProvider clock, IdSource ids)
 {
-    private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Polls quickly while tasks are stopped, because any delay adds downtime.</summary>
     private static readonly TimeSpan DowntimeInterval = TimeSpan.FromMilliseconds(20);
@@ -31,7 +31,7 @@ internal sealed class VolumeMoveLoop(
 
     public required ILogger Logger { private get; init; }
 
-    private WatchLoop Loop => field ??= new("moves", store, clock, Logger) { Debounce = IdleInterval };
+    private WatchLoop Loop => field ??= new("moves", store, clock, Logger) { Debounce = PollInterval };
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -53,10 +53,10 @@ internal sealed class VolumeMoveLoop(
         var hasActed = await AdvanceMovesAsync(ct);
         var moves = MoveRecords.AllIn(store.Current).ToList();
         if (hasActed || moves.Exists(move => move.Phase is VolumeMovePhase.Stopping or VolumeMovePhase.Starting))
-            return new(DowntimeInterval, OnCompletion: [_nextTransferProgress]);
+            return new Requeue(DowntimeInterval, OnCompletion: [_nextTransferProgress]);
         if (moves.Exists(move => !move.IsFinished) || HasWaitingDrain(store.Current))
-            return new(IdleInterval, OnCompletion: [_nextTransferProgress]);
-        return new(moves.Count > 0 ? ExpiryInterval : null, WatchedTables.IsAffectedBy);
+            return new Requeue(PollInterval, OnCompletion: [_nextTransferProgress]);
+        return new Requeue(moves.Count > 0 ? ExpiryInterval : null, WatchedTables.IsAffectedBy);
     }
 
     /// <summary>A drain's wait for a target node can time out without a state change, so it needs polling.</summary>
@@ -105,6 +105,7 @@ internal sealed class VolumeMoveLoop(
         if (state.All(StoredKinds.VolumeMoves).GetValueOrDefault(id) is not { } move)
             return false;
         var (changes, command) = new MoveStep(state, move, transfer?.Status, clock.GetUtcNow()).Decide();
+        // Close takes effect even if the changes are not committed. Other commands are sent only after the commit.
         if (command == TransferCommand.Close && _transfers.Remove(id))
             await transfer!.DisposeAsync();
         if (!changes.IsEmpty && !await Loop.TryProposeAsync(proposer, changes, ct))
@@ -134,7 +135,8 @@ internal sealed class VolumeMoveLoop(
         {
             FindObstacleAsync = FindObstacleAsync,
         };
-        return new(streams, new(move.Source, move.SourceName, sendRequest), target, clock, _transferProgressed.Set);
+        var source = new TransferEnd(move.Source, move.SourceName, sendRequest);
+        return new TransferRelay(streams, source, target, clock, _transferProgressed.Set);
 
         async Task<string?> FindObstacleAsync(CancellationToken ct) =>
             (await new MovedBindMounts(streams, clock).FindProblemsAsync(state, move, ct))

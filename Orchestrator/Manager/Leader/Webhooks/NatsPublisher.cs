@@ -78,14 +78,13 @@ internal sealed class NatsPublisher(EventWebhook webhook, WebhookSender sender, 
         for (; errors.Count < _servers.Length; _serverIndex = (_serverIndex + 1) % _servers.Length)
         {
             var server = _servers[_serverIndex];
-            using var limit = new CancellationTokenSource(NatsLink.ConnectLimit, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+            using var deadline = new Deadline(NatsLink.ConnectLimit, time, ct);
             try
             {
                 var socket = await sender.ConnectAsync(
-                    webhook, new DnsEndPoint(server.IdnHost, server.Port), either.Token);
+                    webhook, new DnsEndPoint(server.IdnHost, server.Port), deadline.Token);
                 _connection = new NatsLink(socket, server, webhook.Nats!);
-                await _connection.OpenAsync(either.Token);
+                await _connection.OpenAsync(deadline.Token);
                 return null;
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
@@ -108,11 +107,10 @@ internal sealed class NatsPublisher(EventWebhook webhook, WebhookSender sender, 
     private async Task<WebhookResult> RequestAsync(string subject, string id, byte[] body, CancellationToken ct)
     {
         var link = _connection!;
-        using var limit = new CancellationTokenSource(WebhookSender.Timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(WebhookSender.Timeout, time, ct);
         try
         {
-            return ReadAcknowledgement(await link.RequestAsync(subject, id, body, either.Token));
+            return ReadAcknowledgement(await link.RequestAsync(subject, id, body, deadline.Token));
         }
         catch (NatsNoRespondersException)
         {
@@ -126,7 +124,7 @@ internal sealed class NatsPublisher(EventWebhook webhook, WebhookSender sender, 
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
-            return WebhookResult.Outage(link.Failure ?? (limit.IsCancellationRequested
+            return WebhookResult.Outage(link.Failure ?? (deadline.HasExpired
                 ? $"no acknowledgement within {WebhookSender.Timeout.Seconds} s: check that a JetStream stream without "
                     + $"no_ack matches the subject {subject}"
                 : e.GetBaseException().Message));

@@ -1,7 +1,6 @@
-using System.Buffers;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
@@ -20,19 +19,16 @@ internal static class SlackMessage
 
     public static WebhookMessage Of(ClusterEvent entry)
     {
-        var body = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(body))
+        var body = new JsonObject
         {
-            json.WriteStartObject();
-            json.WriteString("text", TextOf(entry));
+            ["text"] = TextOf(entry),
             // Names and errors come from users: they must not format, mention or embed anything.
-            json.WriteBoolean("mrkdwn", false);
-            json.WriteString("parse", "none");
-            json.WriteBoolean("unfurl_links", false);
-            json.WriteBoolean("unfurl_media", false);
-            json.WriteEndObject();
-        }
-        return new WebhookMessage($"{entry.Cursor}", body.WrittenSpan.ToArray());
+            ["mrkdwn"] = false,
+            ["parse"] = "none",
+            ["unfurl_links"] = false,
+            ["unfurl_media"] = false,
+        };
+        return new WebhookMessage($"{entry.Cursor}", Encoding.UTF8.GetBytes(body.ToJsonString()));
     }
 
     /// <summary>Slack names the cause in the body, such as <c>channel_is_archived</c>.</summary>

@@ -33,13 +33,12 @@ internal sealed class WebhookSender(Func<IEnumerable<IPAddress>> managers, TimeP
     public async Task<WebhookResult> SendAsync(EventWebhook webhook, WebhookMessage message, CancellationToken ct)
     {
         var isSlack = webhook.Target == WebhookTarget.Slack;
-        using var limit = new CancellationTokenSource(Timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(Timeout, time, ct);
         try
         {
-            using var response = await PostAsync(webhook, message, either.Token);
+            using var response = await PostAsync(webhook, message, deadline.Token);
             var status = (int)response.StatusCode;
-            var code = isSlack && status >= 400 ? await SlackMessage.ErrorCodeAsync(response, either.Token) : "";
+            var code = isSlack && status >= 400 ? await SlackMessage.ErrorCodeAsync(response, deadline.Token) : "";
             return new WebhookResult(status, status switch
             {
                 >= 200 and < 300 => "",

@@ -47,10 +47,9 @@ internal sealed class WebhookWorker(WebhookContext context) : IAsyncDisposable
         {
             var step = plan.Next(_webhook.Progress, _probing, context.Time.GetUtcNow());
             _webhook = _webhook with { Progress = step.Progress };
-            Due = step.RequeueAt;
+            Due = step.Send is null ? step.RequeueAt : context.Time.GetUtcNow();
             if (step.Send is not { } send)
                 break;
-            Due = context.Time.GetUtcNow();
             var isBatchOver = sent >= MaxBatchSize || context.Time.GetElapsedTime(begin) > MaxBatchTime;
             if (isBatchOver && send.Reason != DeliveryReason.Probe) // a probe cannot wait for the next batch
                 break;

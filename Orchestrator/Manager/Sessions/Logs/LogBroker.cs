@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace Orchestrator.Manager.Sessions.Logs;
 
 /// <summary>Reads logs through the agents' sessions at the leader, for version 0.2, which has no streams.</summary>
-public sealed class LogBroker
+internal sealed class LogBroker(DispatchingContext context, SessionTable sessions)
 {
     private const string Unavailable = "its node is not available";
 
@@ -13,27 +13,19 @@ public sealed class LogBroker
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<string, PendingLog> _pending = new(StringComparer.Ordinal);
-    private readonly DispatchingContext _context;
-    private readonly SessionTable _sessions;
 
-    internal LogBroker(DispatchingContext context, SessionTable sessions)
-    {
-        _context = context;
-        _sessions = sessions;
-    }
-
-    internal int PendingCount => _pending.Count;
+    public int PendingCount => _pending.Count;
 
     /// <summary>The tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap. Ending the
     /// enumeration early cancels the agents' requests.</summary>
     public IAsyncEnumerable<LogLine> ReadAsync(
         ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct) =>
-        LogMerge.ReadAsync(tasks, options.Follow, (log, stop) => ReadNodeAsync(log, options, stop), _context.Time, ct);
+        LogMerge.ReadAsync(tasks, options.Follow, (log, stop) => ReadNodeAsync(log, options, stop), context.Time, ct);
 
     /// <summary>Serves the upload that an agent opens for a request. Only one upload is accepted.</summary>
     /// <returns>false when this node has no such request</returns>
     /// <exception cref="InvalidDataException">the upload is malformed</exception>
-    internal async Task<bool> TryReceiveAsync(string requestId, NodeId node, Stream input, CancellationToken ct)
+    public async Task<bool> TryReceiveAsync(string requestId, NodeId node, Stream input, CancellationToken ct)
     {
         if (!_pending.TryGetValue(requestId, out var pending) || pending.Log.Node != node
             || !pending.Opened.TrySetResult())
@@ -53,7 +45,7 @@ public sealed class LogBroker
 
     private async Task<string> ReadNodeAsync(NodeLog log, LogOptions options, CancellationToken stop)
     {
-        var id = _context.Ids.Next();
+        var id = context.Ids.Next();
         var pending = _pending[id] = new PendingLog(log, stop);
         var gapReason = NodeLog.Truncated;
         try
@@ -64,7 +56,7 @@ public sealed class LogBroker
         {
             _pending.TryRemove(id, out _);
             if (gapReason.Length > 0)
-                _sessions.Find(log.Node)?.TrySend(new LogCancel { RequestId = id });
+                sessions.Find(log.Node)?.TrySend(new LogCancel { RequestId = id });
         }
     }
 
@@ -72,14 +64,14 @@ public sealed class LogBroker
     private async Task<string> RequestAsync(string id, PendingLog pending, LogOptions options)
     {
         var (log, stop) = pending;
-        var mayConnect = _context.Store.Current.Node(log.Node) is { IsDown: false };
-        var session = await _sessions.FindAsync(log.Node, mayConnect ? SessionTimeout : TimeSpan.Zero, stop);
+        var mayConnect = context.Store.Current.Node(log.Node) is { IsDown: false };
+        var session = await sessions.FindAsync(log.Node, mayConnect ? SessionTimeout : TimeSpan.Zero, stop);
         var request = new LogRequest { RequestId = id, Tasks = log.Tasks, Options = options };
         if (session is null || !session.TrySend(request))
             return Unavailable;
         using var timer = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var first = await Task.WhenAny(
-            pending.Opened.Task, session.Closed, Task.Delay(ResponseTimeout, _context.Time, timer.Token));
+            pending.Opened.Task, session.Closed, Task.Delay(ResponseTimeout, context.Time, timer.Token));
         await timer.CancelAsync();
         stop.ThrowIfCancellationRequested();
         if (pending.Opened.TrySetCanceled(CancellationToken.None))

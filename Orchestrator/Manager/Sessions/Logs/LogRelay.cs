@@ -53,11 +53,10 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
             Nodes = [.. tasks.Select(node => new NodeTasks { NodeId = node.Key, Tasks = [.. node] })],
             Options = options,
         };
-        using var limit = new CancellationTokenSource(ResponseTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(ResponseTimeout, time, ct);
         try
         {
-            _lines = await PostAsync(RecordSerializer.Serialize(request), linked.Token);
+            _lines = await PostAsync(RecordSerializer.Serialize(request), deadline.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {

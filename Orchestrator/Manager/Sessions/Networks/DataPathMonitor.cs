@@ -14,7 +14,7 @@ internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter wri
     private static bool IsProbed(StateSnapshot state, Node node) =>
         node is { IsDown: true, Number: not 0, Status.HasLeft: false } && state.TasksOn(node.Id).Values.Any(
             task => !task.Addresses.IsEmpty && task.Status.State.HoldsResources()
-                && (ServiceRoutes.ShouldRun(task) || task.Status.IsPrimary));
+                && (TaskRouting.ShouldRun(task) || task.Status.IsPrimary));
 
     public void NodesChanged() => _nodesChanged.Set();
 

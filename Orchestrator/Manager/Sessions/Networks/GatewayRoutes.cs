@@ -56,7 +56,6 @@ internal sealed record GatewayRoutes
         StateSnapshot state, SortedMap<ServiceRoutes> before, SortedMap<ServiceRoutes> after)
     {
         var (index, hosts) = (ServicesByInput.ToBuilder(), new HashSet<string>(StringComparer.Ordinal));
-        var isIndexSame = true;
         foreach (var service in MapDifference.Between(before, after))
         {
             var (old, now) = (service.Before ?? ServiceRoutes.None, service.After ?? ServiceRoutes.None);
@@ -64,13 +63,13 @@ internal sealed record GatewayRoutes
                 hosts.UnionWith(old.Certificates.Concat(now.Certificates).Select(certificate => certificate.Host));
             if (old.IndexPrefixes.SequenceEqual(now.IndexPrefixes))
                 continue;
-            isIndexSame = false;
             foreach (var input in old.IndexPrefixes)
                 index.Remove(input + service.Key);
             foreach (var input in now.IndexPrefixes)
                 index[input + service.Key] = service.Key;
         }
-        var next = isIndexSame ? this : this with { ServicesByInput = index.ToImmutable() };
+        var nextIndex = index.ToImmutable(); // the same object if nothing has changed
+        var next = ReferenceEquals(nextIndex, ServicesByInput) ? this : this with { ServicesByInput = nextIndex };
         return next.WithCertificates(hosts, after).WithSettings(state);
     }
 
@@ -81,9 +80,9 @@ internal sealed record GatewayRoutes
         if (!ReferenceEquals(gateway, GatewayPorts.PlacementOf(before)))
             changedNodes = changedNodes.Concat(after.Nodes.Keys);
         foreach (var id in changedNodes.Select(key => new NodeId(key)))
-            excluded = after.Node(id) is { } node && !(gateway.Includes(node) && gateway.IsSupportedBy(node))
-                ? excluded.Add(id)
-                : excluded.Remove(id);
+            excluded = after.Node(id) is not { } node || (gateway.Includes(node) && gateway.IsSupportedBy(node))
+                ? excluded.Remove(id)
+                : excluded.Add(id);
         return ReferenceEquals(excluded, Excluded) ? this : this with { Excluded = excluded };
     }
 

@@ -13,31 +13,26 @@ internal sealed class RouteChanges
 {
     private readonly StateSnapshot _before;
     private readonly StateSnapshot _after;
-    private readonly HashSet<string> _nodes = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _networks = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _services = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _containers = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _nodesWithChangedNetworks = new(StringComparer.Ordinal);
 
     public RouteChanges(StateSnapshot before, StateSnapshot after)
     {
         (_before, _after) = (before, after);
-        _services.UnionWith(MapDifference.Between(before.Services, after.Services).Select(service => service.Key));
-        // A removed service stays reachable until its dependents stop, unless a new service has the same name.
-        if (_services.Any(id => !before.Services.ContainsKey(id)))
-            _services.UnionWith(RemovalOrder.Waiting(after));
-        // When an HTTP route moves, its former owner serves it until the new owner is ready.
-        if (_services.Count > 0)
+        Services.UnionWith(MapDifference.Between(before.Services, after.Services).Select(service => service.Key));
+        // A new service may take the name of a removed one that awaits its dependents, which ends that one's routes.
+        if (Services.Any(id => !before.Services.ContainsKey(id)))
+            Services.UnionWith(RemovalOrder.Waiting(after));
+        // A change to a moving route's new owner decides whether its former owner still serves it.
+        if (Services.Count > 0)
             AddServicesInIndex(RouteIndexKeys.OnFormerRoutes);
-        // Tasks of earlier revisions keep their HTTP path rules, unless an update of another service takes them over.
-        if (_services.Any(id => after.Services.GetValueOrDefault(id) is { } service
+        // An update may take over the HTTP paths that another service keeps for its tasks of earlier revisions.
+        if (Services.Any(id => after.Services.GetValueOrDefault(id) is { } service
             && service.Revision != before.Services.GetValueOrDefault(id)?.Revision))
             AddServicesInIndex(RouteIndexKeys.OnEarlierRules);
         // Another object may have changed a service's allowed callers, forward auth server or custom error pages.
-        _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
-        _services.UnionWith(AuthServers.Affected(before, after));
-        _services.UnionWith(DomainPages.Affected(before, after));
-        _containers.UnionWith(MapDifference.Between(before.Containers, after.Containers).Select(change => change.Key));
+        Services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
+        Services.UnionWith(AuthServers.Affected(before, after));
+        Services.UnionWith(DomainPages.Affected(before, after));
+        Containers.UnionWith(MapDifference.Between(before.Containers, after.Containers).Select(change => change.Key));
         var (old, names) = (before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames));
         Names = ReferenceEquals(old, names) ? [] : [.. MapDifference.Between(old, names).Select(name => name.Key)];
         foreach (var network in MapDifference.Between(before.Networks, after.Networks))
@@ -46,26 +41,24 @@ internal sealed class RouteChanges
             AddAffected(node);
         foreach (var task in MapDifference.Between(before.Tasks, after.Tasks))
             AddAffected(task.Before, task.After);
-        // A site switches to a new auth server once that is ready.
-        foreach (var server in _services.ToArray())
-            _services.UnionWith(AuthServers.ProtectedServicesOf(after, new(server)).Select(service => service.Key));
+        // A change to an auth server affects the services that it protects: they switch to it once it is ready.
+        foreach (var server in Services.ToArray())
+            Services.UnionWith(AuthServers.ProtectedServicesOf(after, new(server)).Select(service => service.Key));
     }
 
-    public IReadOnlyCollection<string> Nodes => _nodes;
+    public HashSet<string> Nodes { get; } = new(StringComparer.Ordinal);
 
-    public IReadOnlyCollection<string> Networks => _networks;
+    public HashSet<string> Networks { get; } = new(StringComparer.Ordinal);
 
-    public IReadOnlyCollection<string> Services => _services;
+    public HashSet<string> Services { get; } = new(StringComparer.Ordinal);
 
-    public IReadOnlyCollection<string> Containers => _containers;
+    public HashSet<string> Containers { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The objects that give a DNS name to a set of tasks, like Kubernetes Services.</summary>
     public IReadOnlyCollection<string> Names { get; }
 
     /// <summary>Nodes whose tasks may have joined or left a network.</summary>
-    public IReadOnlyCollection<string> NodesWithChangedNetworks => _nodesWithChangedNetworks;
-
-    public void AddServices(IEnumerable<string> ids) => _services.UnionWith(ids);
+    public HashSet<string> NodesWithChangedNetworks { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Whether other nodes can route to this node. A node's overlay number is 0 until assigned.</summary>
     public static bool IsReachable(Node? node) => node is { Number: not 0, IsDown: false };
@@ -75,40 +68,41 @@ internal sealed class RouteChanges
         node is { Number: not 0, Status: { IsDataPathDown: false, HasLeft: false } };
 
     private void AddServicesInIndex(string keyPrefix) =>
-        _services.UnionWith(RouteIndexKeys.ServicesWithPrefix(_after, keyPrefix).Select(service => service.Key));
+        Services.UnionWith(RouteIndexKeys.ServicesWithPrefix(_after, keyPrefix).Select(service => service.Key));
 
     private void AddAffected(MapChange<SwarmNetwork> network)
     {
-        _networks.Add(network.Key);
+        Networks.Add(network.Key);
         // Services without networks use the ingress network.
         if ((network.After ?? network.Before)!.Spec.Ingress)
-            _services.UnionWith(_after.Services.Keys);
+            Services.UnionWith(_after.Services.Keys);
     }
 
     private void AddAffected(MapChange<Node> node)
     {
-        _nodes.Add(node.Key);
+        Nodes.Add(node.Key);
         if (HasSameRouting(node.Before, node.After))
             return;
         foreach (var task in _before.TasksOn(new(node.Key)).Values.Concat(_after.TasksOn(new(node.Key)).Values))
             if (!task.Addresses.IsEmpty)
-                _services.Add(task.ServiceId.Value);
+                Services.Add(task.ServiceId.Value);
         foreach (var container in _after.Containers.Values.Where(container => container.NodeId.Value == node.Key))
-            _containers.Add(container.Key);
+            Containers.Add(container.Key);
     }
 
     private void AddAffected(ServiceTask? before, ServiceTask? after)
     {
         if (before is not null && after is not null && HasSameEndpoint(before, after) && HasSameRouting(before, after))
             return;
-        // A task gets its addresses with its node. If there is none for it, requests must no longer be held.
+        // A task without a node has no addresses. It still matters if no node suits it, because the proxies must
+        // then stop holding requests for it.
         if (before is { Addresses.IsEmpty: false } || after is { Addresses.IsEmpty: false }
             || PlannedOutages.IsUnschedulable(before) != PlannedOutages.IsUnschedulable(after))
-            _services.Add((after ?? before)!.ServiceId.Value);
+            Services.Add((after ?? before)!.ServiceId.Value);
         if (before?.NodeId is { } oldNode && IsOnNetworks(_before, before))
-            _nodesWithChangedNetworks.Add(oldNode.Value);
+            NodesWithChangedNetworks.Add(oldNode.Value);
         if (after?.NodeId is { } newNode && IsOnNetworks(_after, after))
-            _nodesWithChangedNetworks.Add(newNode.Value);
+            NodesWithChangedNetworks.Add(newNode.Value);
     }
 
     private static bool HasSameRouting(Node? before, Node? after) =>
@@ -124,10 +118,10 @@ internal sealed class RouteChanges
 
     private static bool HasSameRouting(ServiceTask before, ServiceTask after) =>
         before.Status.State.HoldsResources() == after.Status.State.HoldsResources()
-        && ServiceRoutes.IsReady(before) == ServiceRoutes.IsReady(after)
-        && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after) // suspended, as for a backup
-        && ServiceRoutes.ShouldRun(before) == ServiceRoutes.ShouldRun(after)
-        && ServiceRoutes.IsTakingOver(before) == ServiceRoutes.IsTakingOver(after) // a starting replacement
+        && TaskRouting.IsReady(before) == TaskRouting.IsReady(after)
+        && TaskRouting.MayResume(before) == TaskRouting.MayResume(after) // suspended, as for a backup
+        && TaskRouting.ShouldRun(before) == TaskRouting.ShouldRun(after)
+        && TaskRouting.IsTakingOver(before) == TaskRouting.IsTakingOver(after) // a starting replacement
         && SingleReplicas.IsStarting(before) == SingleReplicas.IsStarting(after)
         && before.IsIsolated == after.IsIsolated // gets no traffic while it loads a database dump
         && before.Status.AwaitsMinReady == after.Status.AwaitsMinReady

@@ -10,10 +10,6 @@ internal sealed record RouteTable
 {
     private static readonly RouteTable Empty = new();
 
-    private RouteTable()
-    {
-    }
-
     public StateSnapshot State { get; private init; } = StateSnapshot.Empty;
 
     public Routes Routes { get; private init; } = Routes.None;
@@ -40,9 +36,13 @@ internal sealed record RouteTable
     }
 
     /// <summary>Whether a removed service's task still serves its hostnames, until another service has them.</summary>
-    public bool ServesDuringCutover(TaskId id) => !Cutovers.IsEmpty && State.Task(id) is { ServiceId: var service }
-        && State.Service(service) is null
-        && Routes.Services.GetValueOrDefault(service.Value)?.Tasks.GetValueOrDefault(id.Value) is { IsReady: true };
+    public bool ServesDuringCutover(TaskId id)
+    {
+        if (Cutovers.IsEmpty || State.Task(id) is not { } task || State.Service(task.ServiceId) is not null)
+            return false;
+        var routes = Routes.Services.GetValueOrDefault(task.ServiceId.Value);
+        return routes?.Tasks.GetValueOrDefault(id.Value) is { IsReady: true };
+    }
 
     /// <summary>Builds the table for a later state. The cost is proportional to the changes.</summary>
     /// <param name="now">null disables cutovers</param>
@@ -51,12 +51,12 @@ internal sealed record RouteTable
         var changes = new RouteChanges(State, state); // the IDs of the objects whose rows must be rebuilt
         var networks = UpdateRows(Routes.Networks, changes.Networks, id => ToRouted(state.Network(new(id))));
 
-        changes.AddServices(Routes.Gateway.AffectedBy(State, state)); // Routes.Gateway configures the ingress proxy
-        changes.AddServices(Cutovers.Keys); // a cutover can end without a change to its service
+        changes.Services.UnionWith(Routes.Gateway.AffectedBy(State, state)); // by secrets, certificates, settings
+        changes.Services.UnionWith(Cutovers.Keys); // a cutover can end without a change to its service
         var cutovers = now is null ? Empty.Cutovers : DomainCutover.After(this, changes.Services, state, now.Value);
         var services = UpdateRows(Routes.Services, changes.Services, EndpointsOf);
 
-        var routes = new Routes
+        var nextRoutes = new Routes
         {
             DataPort = state.Cluster?.Spec.DataPort ?? Defaults.DataPort,
             Nodes = UpdateRows(Routes.Nodes, changes.Nodes, id => ToRouted(state.Node(new(id)))),
@@ -70,11 +70,11 @@ internal sealed record RouteTable
             Names = UpdateRows(
                 Routes.Names, changes.Names, id => ToRouted(state.All(StoredKinds.ServiceNames).GetValueOrDefault(id))),
         };
-        var isSame = routes.AreSameAs(Routes);
+        var isSame = nextRoutes.AreSameAs(Routes);
         return new RouteTable
         {
             State = state,
-            Routes = isSame ? Routes : routes,
+            Routes = isSame ? Routes : nextRoutes,
             Version = isSame ? Version : Version + 1,
             Cutovers = cutovers,
             NetworksByNode = NetworksByNodeAfter(state, changes.NodesWithChangedNetworks),
@@ -84,8 +84,8 @@ internal sealed record RouteTable
         };
 
         ServiceRoutes? EndpointsOf(string id) => cutovers.TryGetValue(id, out var cutover)
-            ? ServiceRoutes.DuringCutover(
-                cutover, state, new(id), Routes.Services.GetValueOrDefault(id, ServiceRoutes.None))
+            ? CutoverRoutes.Of(
+                cutover.Phase, state, new(id), Routes.Services.GetValueOrDefault(id, ServiceRoutes.None))
             : ServiceRoutes.Of(state, new(id), Routes.Services.GetValueOrDefault(id));
     }
 
@@ -95,19 +95,18 @@ internal sealed record RouteTable
     {
         if (changed.Count == 0)
             return rows;
-        var (next, isSame) = (rows.ToBuilder(), true);
+        var next = rows.ToBuilder();
         foreach (var key in changed)
         {
-            var (before, after) = (rows.GetValueOrDefault(key), rowOf(key));
-            if (ReferenceEquals(before, after) || (before is not null && before.Equals(after)))
+            var after = rowOf(key);
+            if (Equals(rows.GetValueOrDefault(key), after))
                 continue;
-            isSame = false;
             if (after is null)
                 next.Remove(key);
             else
                 next[key] = after;
         }
-        return isSame ? rows : next.ToImmutable();
+        return next.ToImmutable(); // the same object if nothing has changed
     }
 
     private SortedMap<string> IndexByNetwork(SortedMap<ServiceRoutes> services)
@@ -125,7 +124,7 @@ internal sealed record RouteTable
     }
 
     private SortedMap<ImmutableArray<NetworkId>> NetworksByNodeAfter(
-        StateSnapshot state, IReadOnlyCollection<string> nodes)
+        StateSnapshot state, HashSet<string> nodes)
     {
         if (nodes.Count == 0)
             return NetworksByNode;

@@ -24,6 +24,6 @@ internal static class SingleReplicas
     }
 
     /// <summary>Also true while the task's container starts again after a backup.</summary>
-    public static bool IsStarting(ServiceTask task) => ServiceRoutes.ShouldRun(task)
+    public static bool IsStarting(ServiceTask task) => TaskRouting.ShouldRun(task)
         && task is { IsIsolated: false, Suspension: null, Status.CurrentState: < TaskState.Running };
 }

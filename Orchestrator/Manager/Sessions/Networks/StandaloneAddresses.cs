@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Store;
@@ -20,7 +19,7 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
     {
         var endpoint = request.Endpoint;
         if (endpoint.Length is 0 or > MaxEndpointLength || !endpoint.All(char.IsAsciiLetterOrDigit))
-            throw Rejected(StatusCodes.Status400BadRequest, "the container's network endpoint ID is not valid");
+            throw new RejectedException(400, "the container's network endpoint ID is not valid");
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             var state = context.Store.Current;
@@ -28,17 +27,15 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
             if (state.Containers.GetValueOrDefault(endpoint) is { } known)
             {
                 if (known.NodeId != node || known.Address.Network != network.Id)
-                    throw Rejected(
-                        StatusCodes.Status409Conflict, $"endpoint {endpoint} already belongs to another container");
+                    throw new RejectedException(409, $"endpoint {endpoint} already belongs to another container");
                 if (await TrySetNamesAsync(state, known, request.Names, ct))
                     return Assigned(network, known.Address);
                 continue;
             }
             if (!request.Names.IsEmpty) // names are sent only for an endpoint that already has an address
-                throw Rejected(StatusCodes.Status409Conflict, "the container has left the network");
+                throw new RejectedException(409, "the container has left the network");
             if (!FreeAddress.TryFind(state, network, endpoint, out var address))
-                throw Rejected(
-                    StatusCodes.Status409Conflict, $"network {network.Spec.Name} has no address left: remove "
+                throw new RejectedException(409, $"network {network.Spec.Name} has no address left: remove "
                     + "containers or services from it, or use one with a larger subnet");
             var container = new AttachedContainer
             {
@@ -91,9 +88,8 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
     {
         if (state.Node(node) is null)
             throw Admission.Removed(node);
-        var network = state.Network(id) ?? throw Rejected(StatusCodes.Status409Conflict, "this network was removed");
-        return network.Spec.Attachable ? network : throw Rejected(
-            StatusCodes.Status409Conflict,
+        var network = state.Network(id) ?? throw new RejectedException(409, "this network was removed");
+        return network.Spec.Attachable ? network : throw new RejectedException(409,
             $"network {network.Spec.Name} is not attachable: only service tasks can use it");
     }
 
@@ -104,9 +100,9 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
         if (names.IsEmpty || names.SequenceEqual(container.Names))
             return true;
         if (state.Format < Formats.Volumes)
-            throw Rejected(StatusCodes.Status409Conflict, "a manager runs an older version of swarmnet: upgrade it");
+            throw new RejectedException(409, "a manager runs an older version of swarmnet: upgrade it");
         if (names.Length > MaxNames || names.Any(string.IsNullOrEmpty))
-            throw Rejected(StatusCodes.Status400BadRequest, $"a container may have up to {MaxNames} non-empty names");
+            throw new RejectedException(400, $"a container may have up to {MaxNames} non-empty names");
         var named = Change.Update(container with { Names = names });
         return (await context.Proposer.ProposeAsync(Transaction.Of(named), ct)).Accepted;
     }
@@ -116,10 +112,8 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
         Network = RouteTable.ToRouted(network)!, Address = address.Address, Address6 = address.Address6,
     };
 
-    private static RejectedException Rejected(int status, string message) => new(status, message);
-
     private static RejectedException Busy() =>
-        Rejected(StatusCodes.Status503ServiceUnavailable, "the cluster's networks keep changing: try again");
+        new(503, "the cluster's networks keep changing: try again");
 
     [LoggerMessage(LogLevel.Information, "Detached {Count} containers of lost nodes from their networks")]
     private static partial void LogReleased(ILogger logger, int count);

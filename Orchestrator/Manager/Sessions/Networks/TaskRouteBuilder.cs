@@ -7,50 +7,61 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>Builds the routes to one service's tasks, like the endpoints of a Kubernetes EndpointSlice.</summary>
-/// <remarks>The nodes send new connections to the tasks that are <c>IsReady</c>. The other flags mark exceptions:
-/// <c>IsFallback</c>: an old task that keeps running during an update. The HTTP proxies use it last.
-/// <c>AwaitsMinReady</c>: a new task within minReadySeconds. Only the proxies use it, because they can retry.
-/// <c>IsSuspended</c>: a task that is stopped for a while, as for a backup. The proxies skip it.
-/// <c>IsTakingOver</c>: a starting replacement. The nodes may use it while the managers are unreachable.</remarks>
+/// <remarks>A task with a route can be reached at its address. Whether load balancing also sends it new connections
+/// is a separate decision: see <see cref="Traffic"/>. A live node is one that is not marked as down.</remarks>
+/// <param name="stored">the service in the cluster state; null once removed</param>
 /// <param name="effective">the stored service plus the paths and access rules of old tasks; null once removed</param>
 /// <param name="noneIsReady">no task on a live node is ready, so tasks on down nodes may get the traffic</param>
 internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Service? effective, bool noneIsReady)
 {
+    /// <summary>Old tasks that keep running during an update. The HTTP proxies use them last.</summary>
     private readonly HashSet<TaskId> _fallbacks = stored is null ? [] : FallbackTasks.Fallbacks(state, stored);
+
     private readonly HashSet<TaskId> _awaitingMinReady =
         stored is null ? [] : FallbackTasks.AwaitingMinReady(state, stored);
 
-    public (List<RoutedTask> Tasks, SortedSet<string> Networks, bool NeedAllNodes) Build(ServiceId id)
+    private enum Traffic
     {
-        var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
-        var needAllNodes = false;
-        foreach (var task in state.TasksOf(id).Values)
-        {
-            if (ToRoutedTask(task) is not { } routedTask)
-                continue;
-            tasks.Add(task.IsIsolated ? Isolated(routedTask) : SlotPorts.Restrict(routedTask, effective));
-            networks.UnionWith(routedTask.Addresses.Select(address => address.Network.Value));
-            needAllNodes |= NeedsAllNodes(state.SpecOf(task), isRemoved: effective is null);
-        }
-        return (tasks, networks, needAllNodes);
+        None,
+
+        /// <summary>For a new task within its minReadySeconds. Only the HTTP proxies use it: they can retry.</summary>
+        ProxiesOnly,
+
+        All,
     }
 
-    private static bool NeedsAllNodes(ServiceSpec taskSpec, bool isRemoved) =>
-        taskSpec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
-        || (isRemoved && GatewayOptions.Domains.IsSet(taskSpec));
-
-    private RoutedTask? ToRoutedTask(ServiceTask task)
+    public List<RoutedTask> Build(ServiceId id)
     {
-        if (task.Addresses.IsEmpty || !task.Status.State.HoldsResources())
-            return null;
-        if (task.NodeId is not { } id || state.Node(id) is not { } node)
-            return null;
-        if (!RouteChanges.IsReachable(node) && !StaysRoutedOnDownNode(task, node))
-            return null;
+        var routes = new List<RoutedTask>();
+        foreach (var task in state.TasksOf(id).Values)
+        {
+            if (task.Addresses.IsEmpty || !task.Status.State.HoldsResources())
+                continue;
+            if (task.NodeId is not { } nodeId || state.Node(nodeId) is not { } node || !HasRoute(task, node))
+                continue;
+            var route = ToRoutedTask(task, node);
+            routes.Add(task.IsIsolated ? Isolated(route) : TaskPorts.RestrictToSlots(route, effective));
+        }
+        return routes;
+    }
+
+    /// <summary>A down node may still forward packets, so its irreplaceable tasks keep their routes.</summary>
+    private bool HasRoute(ServiceTask task, Node node) =>
+        RouteChanges.IsReachable(node) || (RouteChanges.MayCarryTraffic(node) && IsIrreplaceable(task));
+
+    /// <summary>One of the last ready tasks, a database's primary, or a task with local or shared data.</summary>
+    private bool IsIrreplaceable(ServiceTask task)
+    {
+        if ((noneIsReady && TaskRouting.IsReady(task)) || task.Status.IsPrimary)
+            return true;
+        return TaskRouting.ShouldRun(task)
+            && (LocalData.Has(state, task) || WritableMounts.Of(state.SpecOf(task).Template).Any());
+    }
+
+    private RoutedTask ToRoutedTask(ServiceTask task, Node node)
+    {
         var spec = state.SpecOf(task);
-        var getsTraffic = noneIsReady ? IsLastResort(task) : ServiceRoutes.IsReadyOnLiveNode(state, task);
-        var isFallback = _fallbacks.Contains(task.Id);
-        var isProxiedOnly = getsTraffic && !noneIsReady && !isFallback && _awaitingMinReady.Contains(task.Id);
+        var traffic = TrafficOf(task);
         return new RoutedTask
         {
             Id = task.Id,
@@ -58,35 +69,38 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
             Name = state.NameOf(task),
             Namespace = spec.Namespace,
             Node = node.Number,
-            Addresses = WorkloadPorts.ReachableAddresses(state, task, effective, DefaultRouteFirst(task)),
+            Addresses = WorkloadPorts.ReachableAddresses(
+                state, task, effective, TaskPorts.DefaultRouteFirst(state, task)),
             Aliases = TaskAliases.Of(task, spec, node),
             Subdomain = IdentityOptions.Subdomain.Of(spec),
-            IsDesired = ServiceRoutes.ShouldRun(task), // DNS lists it if the service publishes unready addresses
+            IsDesired = TaskRouting.ShouldRun(task), // DNS lists it if the service publishes unready addresses
             Revision = task.Revision,
             HttpPort = effective is null ? 0 : TargetPorts.Of(state, effective, task),
             Targets = effective is null ? [] : TargetPorts.RouteOverridesOf(state, effective, task),
             Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
             HasEngineNetwork = spec.Template.Networks.Any( // also on a network of another driver, such as a bridge
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-            IsReady = getsTraffic && !isProxiedOnly,
-            IsFallback = isFallback,
-            AwaitsMinReady = isProxiedOnly,
-            IsSuspended = ServiceRoutes.MayResume(task) && !ServiceRoutes.IsReady(task)
-                && !task.Status.AwaitsLongRequest,
-            IsTakingOver = noneIsReady && ServiceRoutes.IsTakingOver(task),
-            Ports = effective is null || effective.TemplateRevision == task.Revision
-                ? []
-                : TargetOverrides(WorkloadPorts.Of(state, task, effective), effective.IngressPorts),
+            Ports = effective is null ? [] : TaskPorts.TargetOverrides(state, task, effective),
+            IsReady = traffic == Traffic.All,
+            AwaitsMinReady = traffic == Traffic.ProxiesOnly,
+            IsFallback = _fallbacks.Contains(task.Id),
+            IsSuspended = IsStoppedBySuspension(task), // the proxies skip it
+            IsTakingOver = noneIsReady && TaskRouting.IsTakingOver(task), // for use while the managers are unreachable
         };
     }
 
-    /// <summary>A down node may still forward packets, so its irreplaceable tasks keep their routes.</summary>
-    private bool StaysRoutedOnDownNode(ServiceTask task, Node node) => RouteChanges.MayCarryTraffic(node)
-        && ((noneIsReady && ServiceRoutes.IsReady(task)) || task.Status.IsPrimary
-            || (ServiceRoutes.ShouldRun(task) && IsStateful(task)));
+    private Traffic TrafficOf(ServiceTask task)
+    {
+        if (noneIsReady)
+            return IsLastResort(task) ? Traffic.All : Traffic.None;
+        if (!TaskRouting.IsReadyOnLiveNode(state, task))
+            return Traffic.None;
+        return _awaitingMinReady.Contains(task.Id) && !_fallbacks.Contains(task.Id) ? Traffic.ProxiesOnly : Traffic.All;
+    }
 
+    /// <summary>A ready task on a down node, a suspended task, or a task that has yet to stop.</summary>
     private bool IsLastResort(ServiceTask task) =>
-        ServiceRoutes.IsReady(task) || ServiceRoutes.MayResume(task) || IsFinishingLongRequest(task);
+        TaskRouting.IsReady(task) || TaskRouting.MayResume(task) || IsFinishingLongRequest(task);
 
     /// <summary>During the downtime of an update, drain, move or backup, a task that delays its stop for a long request
     /// keeps accepting other requests. They would otherwise be queued until the long request ends.</summary>
@@ -94,43 +108,13 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
         task.Status is { AwaitsLongRequest: true, State: TaskState.Running } && effective is not null
         && PlannedOutages.Interrupts(state, effective);
 
+    /// <summary>The task is stopped for a while, as for a backup. It has not resumed, nor delayed that stop.</summary>
+    private static bool IsStoppedBySuspension(ServiceTask task) =>
+        TaskRouting.MayResume(task) && !TaskRouting.IsReady(task) && !task.Status.AwaitsLongRequest;
+
     /// <summary>A task that restores a database dump keeps its outgoing routes, but clients cannot find it.</summary>
     private static RoutedTask Isolated(RoutedTask routed) => routed with
     {
         Name = $"isolated-{routed.Id}", Aliases = [], IsReady = false, IsDesired = false, IsTakingOver = false,
     };
-
-    /// <summary>The task has local data or writes to shared storage, so no other task can substitute for it.</summary>
-    private bool IsStateful(ServiceTask task) =>
-        LocalData.Has(state, task) || WritableMounts.Of(state.SpecOf(task).Template).Any();
-
-    /// <summary>Published ports and proxies use the first address, and replies must leave by the same interface:
-    /// otherwise <c>rp_filter</c> drops the request, and a UDP reply has the wrong source. Replies take the default
-    /// route, for which a node prefers a network that is not internal, then one with IPv6.</summary>
-    private ImmutableArray<NetworkAddress> DefaultRouteFirst(ServiceTask task)
-    {
-        if (task.Addresses.Length == 1)
-            return task.Addresses;
-        var publishes = state.SpecOf(task).Endpoint is { Ports.IsEmpty: false };
-        return
-        [
-            .. task.Addresses.OrderBy(address => state.Network(address.Network) is { Spec.Internal: true })
-                .ThenByDescending(address => address.Address6.Length > 0
-                    && (publishes || state.Network(address.Network) is { Spec.Ipv6: true })),
-        ];
-    }
-
-    /// <summary>When a published port gets a new target, older tasks still receive it on their old target.</summary>
-    private static ImmutableArray<PortConfig> TargetOverrides(
-        ImmutableArray<PortConfig> taskPorts, ImmutableArray<PortConfig> servicePorts)
-    {
-        return [.. servicePorts.Select(port => port with { Target = TargetOf(port) }).Except(servicePorts)];
-
-        uint TargetOf(PortConfig port)
-        {
-            var candidates = taskPorts.Where(old => old.Mode == port.Mode && old.Protocol == port.Protocol).ToArray();
-            var samePublishedPort = candidates.FirstOrDefault(old => old.Published == port.Published);
-            return (samePublishedPort ?? candidates.FirstOrDefault(old => old.Target == port.Target))?.Target ?? 0;
-        }
-    }
 }

@@ -5,66 +5,25 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Manager.Sessions.Volumes;
 
 /// <summary>Builds the volume part of the task assignments and removal requests that an agent receives. Pure.</summary>
+/// <remarks>A copy is the Docker volume that holds a volume's data on one node. Tasks use the node's active copy. A
+/// pinned folder is the source of a bind mount whose files keep the service on its node.</remarks>
 internal static class AssignedVolumes
 {
-    /// <summary>Points each volume mount at the node's active copy of the volume, whose Docker name may differ. The
-    /// managers do this, so that agents of every version mount the right Docker volume.</summary>
     public static Assignment AddTo(Assignment assignment, ServiceTask task, StateSnapshot state)
     {
         foreach (var (name, mount) in VolumeMounts.Of(state, task))
         {
-            var copies = state.Volumes.StartingWith($"{name}/{assignment.NodeId.Value}/").Select(pair => pair.Value);
-            // If the node's copy was replaced, a task that was evicted from it may still be starting, and create the
-            // Docker volume under its default name. That volume needs the ID label too, or it would look user-created.
-            var volume = copies.FirstOrDefault(copy => copy.IsActive)
-                ?? copies.FirstOrDefault(copy => task.Eviction is not null && copy.EngineName == name);
-            if (volume is null)
+            if (CopyToMount(name, task, state) is not { } copy)
                 continue;
-            var options = mount.Volume ?? new VolumeOptions();
-            var rewritten = mount with
-            {
-                Source = EngineNames.DisplayName(volume.EngineName), // the agent adds the namespace prefix
-                Volume = options with { Labels = options.Labels.SetItem(LabelNames.VolumeId, volume.Id) },
-            };
-            // The agent refuses to start a task whose required volume is missing.
-            var isRequired = volume is { IsActive: true, IsCreated: true }
-                && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always
-                && !assignment.RequiredVolumes.Contains(VolumeReference.To(volume));
-            assignment = assignment with
-            {
-                Template = assignment.Template.MapContainers(container => container with
-                {
-                    Mounts = [.. container.Mounts.Select(item => item == mount ? rewritten : item)],
-                }),
-                RequiredVolumes = isRequired
-                    ? assignment.RequiredVolumes.Add(VolumeReference.To(volume))
-                    : assignment.RequiredVolumes,
-            };
+            assignment = MapMounts(assignment, item => item == mount ? MountOfCopy(mount, copy) : item);
+            var reference = VolumeReference.To(copy);
+            if (IsRequired(copy, task, state) && !assignment.RequiredVolumes.Contains(reference))
+                assignment = assignment with { RequiredVolumes = assignment.RequiredVolumes.Add(reference) };
         }
         if (HostPathPins.Of(state, state.SpecOf(task)) is { } pin)
-            assignment = assignment with
-            {
-                Template = assignment.Template.MapContainers(container => container with
-                {
-                    Mounts = [.. container.Mounts.Select(mount => WithoutCreation(mount, pin, task, state))],
-                }),
-            };
+            assignment = MapMounts(assignment, mount => ProtectPinnedFolder(mount, pin, task, state));
         // A database that is loading a dump from a backup must get no traffic, so its host ports are not published.
         return DumpLoads.HasUnpublishedHostPorts(state, task) ? assignment with { HostPorts = [] } : assignment;
-    }
-
-    /// <summary>A pinned folder that a task has used is not created again: its disk may just not be mounted. The
-    /// rejections for it count as evidence too, because they push the task that ran out of the history.</summary>
-    private static Mount WithoutCreation(Mount mount, HostPathPin pin, ServiceTask task, StateSnapshot state)
-    {
-        if (mount is not { ReadOnly: false, Bind.CreateMountpoint: true }
-            || !pin.Overlaps(MountSources.Normalize(mount.Source)))
-            return mount;
-        var hasExisted = state.TasksOf(task.ServiceId).Values.Any(old =>
-            old.NodeId == task.NodeId && old.Meta.CreatedAt < task.Meta.CreatedAt
-            && (VolumeMounts.HasRun(old) || old.Status.CannotMount(mount.Source))
-            && state.SpecOf(old).Template.AllMounts().Any(used => used.Source == mount.Source));
-        return hasExisted ? mount with { Bind = mount.Bind with { CreateMountpoint = false } } : mount;
     }
 
     public static ImmutableArray<VolumeRemoval> RemovalsOn(StateSnapshot state, NodeId node) =>
@@ -72,4 +31,59 @@ internal static class AssignedVolumes
         .. state.VolumesOn(node).Where(volume => volume is { RemovalId.Length: > 0, IsTombstone: false })
             .Select(volume => new VolumeRemoval { Id = volume.RemovalId, Volume = VolumeReference.To(volume) }),
     ];
+
+    private static Volume? CopyToMount(string name, ServiceTask task, StateSnapshot state)
+    {
+        var copies = state.Volumes.StartingWith($"{name}/{task.NodeId?.Value}/").Select(pair => pair.Value);
+        if (copies.FirstOrDefault(copy => copy.IsActive) is { } active)
+            return active;
+        // For example, "volume reset" has evicted the task and deactivated its copy while the node was unreachable.
+        // The node may still be starting the task, and Docker then creates the volume under its default name. Mounting
+        // the inactive copy of that name adds the ID label. Without it, the volume would look as if a user created it.
+        return task.Eviction is null ? null : copies.FirstOrDefault(copy => copy.EngineName == name);
+    }
+
+    /// <summary>The copy's Docker name may differ from the volume's name. The managers rewrite the mount, so that
+    /// agents of every version mount the right Docker volume.</summary>
+    private static Mount MountOfCopy(Mount mount, Volume copy)
+    {
+        var options = mount.Volume ?? new VolumeOptions();
+        return mount with
+        {
+            Source = EngineNames.DisplayName(copy.EngineName), // the agent adds the namespace prefix
+            Volume = options with { Labels = options.Labels.SetItem(LabelNames.VolumeId, copy.Id) },
+        };
+    }
+
+    /// <summary>The agent refuses to start a task whose required volume is missing. With
+    /// <see cref="FailoverPolicy.Always"/>, the user has allowed the task to start without its data.</summary>
+    private static bool IsRequired(Volume copy, ServiceTask task, StateSnapshot state) =>
+        copy is { IsActive: true, IsCreated: true }
+        && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always;
+
+    /// <summary>Stops Docker from creating a pinned folder that has existed before. If it is missing now, its disk may
+    /// just not be mounted, so the node must reject the task instead of starting it on an empty folder.</summary>
+    private static Mount ProtectPinnedFolder(Mount mount, HostPathPin pin, ServiceTask task, StateSnapshot state)
+    {
+        if (mount is not { ReadOnly: false, Bind.CreateMountpoint: true })
+            return mount;
+        return pin.Overlaps(MountSources.Normalize(mount.Source)) && HasExisted(mount.Source, task, state)
+            ? mount with { Bind = mount.Bind with { CreateMountpoint = false } }
+            : mount;
+    }
+
+    /// <summary>Whether an earlier task on the node has run with the folder, or was rejected because it was missing.
+    /// The second case keeps the protection in force: each rejected task is replaced and the task history is limited,
+    /// so after a few rejections it no longer has the task that ran.</summary>
+    private static bool HasExisted(string folder, ServiceTask task, StateSnapshot state) =>
+        state.TasksOf(task.ServiceId).Values
+            .Where(old => old.NodeId == task.NodeId && old.Meta.CreatedAt < task.Meta.CreatedAt)
+            .Where(old => VolumeMounts.HasRun(old) || old.Status.CannotMount(folder))
+            .Any(old => state.SpecOf(old).Template.AllMounts().Any(mount => mount.Source == folder));
+
+    private static Assignment MapMounts(Assignment assignment, Func<Mount, Mount> map) => assignment with
+    {
+        Template = assignment.Template.MapContainers(
+            container => container with { Mounts = [.. container.Mounts.Select(map)] }),
+    };
 }

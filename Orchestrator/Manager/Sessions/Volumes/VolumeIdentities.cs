@@ -58,7 +58,8 @@ internal static class VolumeIdentities
         return isNewerThanState && IsAuthentic(state, identity) ? identity with { Successor = successor } : null;
     }
 
-    /// <summary>For a stale copy (one that was replaced, as in a failover), the next newer usable copy.</summary>
+    /// <summary>For a stale copy (one that was replaced, as in a failover), the next newer usable copy. The stale
+    /// copy's node records it, because the managers may be lost before the newer copy's own node has done so.</summary>
     private static VolumeSuccessor? SuccessorOf(StateSnapshot state, Volume copy)
     {
         if (state.Format < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)
@@ -88,7 +89,6 @@ internal static class VolumeIdentities
 
     private static VolumeIdentity Signed(StateSnapshot state, VolumeIdentity identity) => identity with
     {
-        // StoredDataId is the ID that the data had before a move or a restore.
         Signature = TagSignature.Sign(state.Cluster, string.Join(
             '\n', "volume identity", identity.Id, identity.Name, identity.StoredDataId, identity.Generation,
             identity.IsStale, identity.IsIncomplete, identity.IsPerNode, string.Join(' ', identity.Slots))),

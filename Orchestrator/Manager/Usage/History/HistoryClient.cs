@@ -18,14 +18,13 @@ internal sealed class HistoryClient(ClusterConnector connector, TimeProvider tim
     /// <exception cref="IOException">the manager is unreachable, too old or too slow</exception>
     public async Task<byte[]> FetchAsync(string manager, HistoryRequest request, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(CallTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(CallTimeout, time, ct);
         try
         {
             using var body = new ByteArrayContent(RecordSerializer.Serialize(request));
             using var response = await (_client ??= Connect()).PostAsync(
-                new Uri($"https://{manager}{HistoryExchange.Route}"), body, linked.Token);
-            return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(linked.Token);
+                new Uri($"https://{manager}{HistoryExchange.Route}"), body, deadline.Token);
+            return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(deadline.Token);
         }
         catch (Exception e) when (e is HttpRequestException or UriFormatException
             || (e is OperationCanceledException && !ct.IsCancellationRequested))

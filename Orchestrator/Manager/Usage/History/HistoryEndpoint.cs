@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
-using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Usage.History;
@@ -24,8 +23,8 @@ internal static class HistoryEndpoint
             throw new RejectedException(StatusCodes.Status503ServiceUnavailable, "this manager is not ready yet");
         if (!isManager(ClusterCall.PeerOf(http)))
             throw new RejectedException(StatusCodes.Status403Forbidden, "only managers may copy the usage history");
-        var body = await ClusterCall.ReadAsync(http, HistoryExchange.MaxRequestBytes, http.RequestAborted);
-        await HistoryExchange.RespondAsync(
-            history, RecordSerializer.Deserialize<HistoryRequest>(body), http.Response.Body, http.RequestAborted);
+        var ct = http.RequestAborted;
+        var request = await ClusterCall.ReadAsync<HistoryRequest>(http, HistoryExchange.MaxRequestBytes, ct);
+        await HistoryExchange.RespondAsync(history, request, http.Response.Body, ct);
     }
 }

@@ -83,6 +83,7 @@ internal sealed partial class HistoryReplication(
     private void Downsample(HistoryTier finer, HistoryTier coarser)
     {
         // A frame is stored up to one step late, so the data is complete only up to the newest stored frame.
+        // If no frames arrive, anything older than one coarse step counts as complete too.
         var now = Now;
         var newest = history.FrameStarts(HistoryTier.Finest).Where(start => start <= now).DefaultIfEmpty().Max();
         var completeUntil = Math.Max(newest + HistoryTier.Finest.Step, now - coarser.Step);

@@ -6,7 +6,8 @@ namespace Orchestrator.Manager.Usage.History;
 
 /// <summary>
 /// An append-only time series file for a fixed period at one resolution. It holds one frame per time step, in any
-/// order. A frame is a header followed by that step's samples, sorted by key. Every <c>start</c> is in Unix seconds.
+/// order. A frame is a header followed by that step's samples (rows), sorted by key. Times are Unix seconds:
+/// <see cref="Start"/> is the start of the file's period, and <c>start</c> that of a frame's time step.
 /// One writer and many readers may use the file. It is never fsynced: a sample with a bad checksum reads as missing.
 /// </summary>
 internal sealed class HistorySegment : IDisposable
@@ -80,8 +81,10 @@ internal sealed class HistorySegment : IDisposable
     {
         var (offset, high) = Locate(start);
         Span<HistoryRow> buffer = stackalloc HistoryRow[SearchWindow];
-        for (var low = 0; low < high; position = (low + high) / 2)
+        var low = 0;
+        while (low < high)
         {
+            // Read the window around the position, shifted to lie within the remaining range.
             var first = Math.Max(low, Math.Min(position - (SearchWindow / 2), high - SearchWindow));
             var rows = buffer[..Math.Min(SearchWindow, high - first)];
             var bytes = MemoryMarshal.AsBytes(rows);
@@ -99,6 +102,7 @@ internal sealed class HistorySegment : IDisposable
                 low = first + rows.Length;
             else
                 break;
+            position = (low + high) / 2;
         }
         return null;
     }

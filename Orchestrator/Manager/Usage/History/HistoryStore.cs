@@ -108,10 +108,12 @@ internal sealed partial class HistoryStore(string directory, TimeProvider time, 
         {
             for (var start = begin; start < end; start += source.Step)
             {
-                var isStored = Has(source, start);
-                if (isStored && Find(source, start, key, ref searchHint) is { } row)
-                    rowsInStep.Add(row);
-                if (!isStored && source.Finer is { } finer && now - start < finer.Retention + source.Step)
+                if (Has(source, start))
+                {
+                    if (Find(source, start, key, ref searchHint) is { } row)
+                        rowsInStep.Add(row);
+                }
+                else if (source.Finer is { } finer && now - start < finer.Retention + source.Step) // still retained
                     Collect(finer, start, start + source.Step);
             }
         }

@@ -1,0 +1,100 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Images;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Sessions.Networks;
+using Orchestrator.Manager.Sessions.Volumes;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>Builds a task's assignment: everything that the agent on its node needs to run it. Pure.</summary>
+internal static class AssignmentBuilder
+{
+    /// <param name="lacking">the capabilities that the agent does not have</param>
+    public static Assignment Of(ServiceTask task, TaskState desired, StateSnapshot state, AgentCapabilities lacking)
+    {
+        var assignment = AssignedVolumes.AddTo(WithoutVolumes(task, state), task, state);
+        var mustStop = desired < TaskState.Shutdown
+            && DowngradedAgents.CannotRun(task, assignment.Restrictions, lacking, state);
+        return assignment with { Desired = mustStop ? TaskState.Shutdown : desired };
+    }
+
+    private static Assignment WithoutVolumes(ServiceTask task, StateSnapshot state)
+    {
+        var (spec, node) = (state.SpecOf(task), task.NodeId!.Value);
+        // Settings outside the template come from the current service, also for tasks of older revisions.
+        var service = state.Service(task.ServiceId);
+        var ports = spec.Endpoint?.Ports ?? [];
+        return new Assignment
+        {
+            TaskId = task.Id,
+            ServiceId = task.ServiceId,
+            ServiceName = spec.Name,
+            Namespace = spec.Namespace,
+            ServiceLabels = LabelsOf(spec, state),
+            InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
+            Slot = task.Slot,
+            Restrictions = spec.Restrictions | (service?.Spec.Restrictions ?? HostRestrictions.None),
+            NodeId = node,
+            NodeAddress = state.Node(node)?.Status.Address ?? "",
+            Suspension = task.Suspension,
+            StartsAfter = task.StartsAfter,
+            StoredStatus = task.Status,
+            Template = spec.Template with
+            {
+                Container = spec.Template.Container with
+                {
+                    StopGracePeriod = state.StopGraceOf(task.ServiceId),
+                    Health = DatabaseImages.WithStartPeriod(spec.Template.Container)
+                        ?? DefaultHealthCheck(state, service),
+                },
+            },
+            HostPorts =
+            [
+                .. ports.Where(port => port.Mode == PublishMode.Host && !IsAllocatedByScheduler(port, task)),
+                .. task.Allocation?.Ports ?? [],
+            ],
+            Allocated = task.Allocation?.Generic ?? [], // generic resources, such as GPUs
+            Shared = task.Allocation?.Shared ?? [], // the tasks whose network or volumes this task shares
+            RegistryAuth = NeedsNoPull(task) || service is null
+                ? ""
+                : PullCredentials.For(state, service, spec.Template.AllImages()),
+            Pull = service is null ? PullPolicy.Always : ServiceOptions.Pull.Of(service.Spec),
+            OffersPeerImages = true,
+            Networks = AssignedNetworks.Of(task, spec, state),
+            NodeNetwork = spec.Template.Networks.FirstOrDefault(joined => NodeNetworks.Has(joined.Network))?.Network
+                ?? "",
+            IngressPorts = [.. ports.Where(port => port.Mode == PublishMode.Ingress)],
+            PortDetection =
+                PeerPorts.AppliesTo(state, task) ? PortDetection.Observed : PortDetectionInputs.ModeOf(state, task),
+            PeerPorts = PeerPorts.Of(state, task),
+            MinReady = MinReadyPeriods.Of(state, task),
+            HasFallback = service is not null && MinReadyPeriods.UsesFallbacks(state, service), // old tasks stay up
+            MustListen = task.IsIsolated, // isolated while a dump is restored, which needs the database to listen
+            HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],
+        };
+    }
+
+    /// <summary>The "exclusive" label makes a partitioned node fence (stop) the task. An old client may have added the
+    /// label implicitly, and <see cref="ExclusiveServices.RequestedLabels"/> removes it then. That must wait until all
+    /// managers are upgraded: a version 0.3 leader would assume that the task was fenced, and replace it.</summary>
+    private static ImmutableSortedDictionary<string, string> LabelsOf(ServiceSpec spec, StateSnapshot state) =>
+        state.Format >= Formats.DataSafety ? ExclusiveServices.RequestedLabels(spec) : spec.Labels;
+
+    /// <summary>A port range, or port 0 of a task with addresses. The task's allocation has the numbers.</summary>
+    private static bool IsAllocatedByScheduler(PortConfig port, ServiceTask task) =>
+        port.PublishedEnd != 0 || (port.Published == 0 && !task.Addresses.IsEmpty);
+
+    /// <summary>The task has its container or no longer needs one, so it needs no registry credentials.</summary>
+    private static bool NeedsNoPull(ServiceTask task) =>
+        task.Status.State >= TaskState.Ready || task.Desired >= TaskState.Shutdown;
+
+    /// <summary>A migration often shares its image with a server, whose HEALTHCHECK would kill it halfway.</summary>
+    private static HealthCheck? DefaultHealthCheck(StateSnapshot state, Service? service) =>
+        service is not null && OneShots.RunsToCompletion(service.Spec) && OneShots.IsMigration(state, service)
+            ? new() { Test = ["NONE"] }
+            : null;
+}

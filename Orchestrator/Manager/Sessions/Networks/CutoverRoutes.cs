@@ -1,0 +1,73 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Sessions.Networks;
+
+/// <summary>Builds the routes of a service that is in a <see cref="DomainCutover"/>. Pure.</summary>
+internal static class CutoverRoutes
+{
+    /// <param name="before">the service's routes in the previous route table</param>
+    public static ServiceRoutes Of(CutoverPhase phase, StateSnapshot state, ServiceId id, ServiceRoutes before)
+    {
+        var current = ServiceRoutes.Of(state, id, before) ?? ServiceRoutes.None;
+        var next = phase switch
+        {
+            CutoverPhase.AwaitingOwner => KeepDomains(current, before, state),
+            CutoverPhase.AwaitingTask => HoldRequests(current, state),
+        };
+        next = next with { Service = ServiceRoutes.ReuseUnchanged(before.Service, next.Service) };
+        return next.IsSameAs(before) ? before : next;
+    }
+
+    private static ServiceRoutes HoldRequests(ServiceRoutes current, StateSnapshot state)
+    {
+        if (current.Service is not { Http: { } http } service)
+            return current;
+        var hold = ActivationOptions.HoldPolicyOf(state.Service(service.Id)!.Spec, isInterrupted: true);
+        return current with { Service = service with { Http = http with { Hold = hold } } };
+    }
+
+    /// <summary>Keeps the previous domains, with their access rules, certificates and target ports.</summary>
+    private static ServiceRoutes KeepDomains(ServiceRoutes current, ServiceRoutes before, StateSnapshot state)
+    {
+        var service = current.Service;
+        // A removed service keeps no addresses or ports, because another service may already have them.
+        if (service is null && before.Service is not null)
+            service = before.Service with { Endpoints = [], Ports = [] };
+        if (service is null)
+            return current;
+        var http = WithPreviousRoutes(current.Service?.Http ?? new HttpService(), before.Service?.Http);
+        var tasks = current.Tasks.Values.Select(task => WithPreviousTarget(task, before, state));
+        return current with
+        {
+            Service = service with { Http = http },
+            Tasks = http.Routes.IsEmpty ? current.Tasks : ServiceRoutes.ReuseUnchanged(before.Tasks, [.. tasks]),
+            IsClusterWide = true,
+            Certificates = before.Certificates,
+            IndexPrefixes = before.IndexPrefixes,
+        };
+    }
+
+    private static HttpService WithPreviousRoutes(HttpService current, HttpService? before)
+    {
+        if (before is not { Routes.IsEmpty: false })
+            return current with { Routes = [] };
+        return before with
+        {
+            MeshPorts = current.MeshPorts, IsAuthServer = current.IsAuthServer, Hold = current.Hold ?? before.Hold,
+        };
+    }
+
+    private static RoutedTask WithPreviousTarget(RoutedTask task, ServiceRoutes before, StateSnapshot state)
+    {
+        if (!before.Tasks.TryGetValue(task.Id.Value, out var previous))
+            return task;
+        // The tasks of a removed service serve its domains until the cutover ends.
+        var stored = state.Task(task.Id)!;
+        var staysReady = state.Service(stored.ServiceId) is null && previous.IsReady && stored.Status.IsServing;
+        return task with
+        {
+            HttpPort = previous.HttpPort > 0 ? previous.HttpPort : task.HttpPort, IsReady = task.IsReady || staysReady,
+        };
+    }
+}

@@ -1,0 +1,45 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>Port detection makes an agent report the ports that a task listens on, so that the HTTP gateway can infer
+/// its target port. A task is resent when these inputs change. Pure.</summary>
+/// <param name="MinReadyRevision">the service's revision while an update applies <c>minReadySeconds</c> to the task,
+/// otherwise 0. Such a task becomes ready only once it listens on the gateway's port. Each change of the service raises
+/// the revision and so resends the task, because the change may have corrected that port</param>
+internal readonly record struct PortDetectionInputs(PortDetection Mode, ulong MinReadyRevision)
+{
+    public static ulong MinReadyRevisionOf(Service? service, ulong taskRevision) =>
+        service is not null && MinReadyPeriods.AppliesTo(service, taskRevision) ? service.Revision : 0;
+
+    /// <summary>A task without addresses may use the host's network, where open ports belong to others too.</summary>
+    public static PortDetection ModeOf(StateSnapshot state, ServiceTask task) => task.Addresses.IsEmpty
+        ? PortDetection.None
+        : TargetPorts.DetectionOf(state, task);
+
+    /// <param name="sent">the inputs that the agent has, by task ID. Omits tasks with the default inputs</param>
+    public static (SortedMap<PortDetectionInputs> ByTask, ImmutableHashSet<string> ChangedTasks) Diff(
+        SortedMap<PortDetectionInputs> sent, StateSnapshot state, SortedMap<ServiceTask> tasks)
+    {
+        if (sent.IsEmpty && !RouteIndex.HasRoutes(state))
+            return (sent, []);
+        var (byTask, changed) = (sent.ToBuilder(), ImmutableHashSet<string>.Empty);
+        foreach (var key in sent.Keys.Where(key => !tasks.ContainsKey(key)))
+            byTask.Remove(key);
+        foreach (var (key, task) in tasks)
+        {
+            var inputs = new PortDetectionInputs(
+                ModeOf(state, task), MinReadyRevisionOf(state.Service(task.ServiceId), task.Revision));
+            if (task.Status.State.IsTerminal() || inputs == sent.GetValueOrDefault(key))
+                continue;
+            changed = changed.Add(key);
+            if (inputs == default)
+                byTask.Remove(key);
+            else
+                byTask[key] = inputs;
+        }
+        return (byTask.ToImmutable(), changed);
+    }
+}

@@ -1,0 +1,73 @@
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>Makes a task status that an agent has reported safe to store. Pure.</summary>
+internal static class StatusSanitizer
+{
+    private const int MaxTextLength = 2048;
+    private const int MaxPorts = 256;
+
+    public static TaskStatus Sanitize(TaskStatus status, int format) => WithinLimits(WithoutNewFields(status, format));
+
+    /// <summary>Clears the fields that the oldest manager cannot read, according to the store's format.</summary>
+    private static TaskStatus WithoutNewFields(TaskStatus status, int format)
+    {
+        if (format < Formats.Images)
+            status = status with { Notice = "" };
+        if (format < Formats.Gateway)
+            status = status with { Detected = null };
+        if (format < Formats.Pods)
+            status = status with { Containers = [] };
+        if (format < Formats.DataSafety)
+            status = status with
+            {
+                Suspension = null, IsRestarting = false, IsPrimary = false, Restarts = 0, ImageVolumes = [],
+            };
+        if (format < Formats.Version05)
+            status = status with
+            {
+                Suspension = status.Suspension is null ? null : status.Suspension with { WasKilled = false },
+                StoredDetails = null, StoredMinReady = MinReadyKind.None, OutOfMemoryAt = null,
+                AwaitsLongRequest = false, HasUnappliedUploads = false,
+            };
+        return status;
+    }
+
+    /// <summary>Truncates long texts and lists, and drops unknown enum values and invalid ports.</summary>
+    private static TaskStatus WithinLimits(TaskStatus status) => status with
+    {
+        Notice = Truncate(status.Notice),
+        Message = Truncate(status.Message),
+        Error = Truncate(status.Error),
+        StoredDetails = status.StoredDetails is not { } details ? null : details with
+        {
+            Kind = Enum.IsDefined(details.Kind) ? details.Kind : TaskErrorKind.Other,
+            Container = Truncate(details.Container),
+            HostPath = Truncate(details.HostPath),
+        },
+        StoredMinReady = Enum.IsDefined(status.StoredMinReady) ? status.StoredMinReady : MinReadyKind.None,
+        ImageVolumes =
+            status.ImageVolumes.IsEmpty ? [] : [.. status.ImageVolumes.Take(ImageVolumes.MaxPaths).Select(Truncate)],
+        Ports = status.Ports.Length <= MaxPorts ? status.Ports : status.Ports[..MaxPorts],
+        Containers = status.Containers.IsEmpty ? [] :
+        [
+            .. status.Containers.Where(entry => Enum.IsDefined(entry.State)).Take(TaskContainers.MaxPodContainers)
+                .Select(entry => entry with { Name = Truncate(entry.Name), ContainerId = Truncate(entry.ContainerId) }),
+        ],
+        Detected = status.Detected is not { } detected ? null : new DetectedPorts
+        {
+            Exposed = IsPort(detected.Exposed) ? detected.Exposed : 0,
+            Listening = [.. detected.Listening.Where(IsPort).Take(DetectedPorts.MaxListening)],
+        },
+    };
+
+    private static bool IsPort(int number) => number is > 0 and <= ushort.MaxValue;
+
+    private static string Truncate(string text)
+    {
+        if (text.Length <= MaxTextLength)
+            return text;
+        return text[..(char.IsHighSurrogate(text[MaxTextLength - 1]) ? MaxTextLength - 1 : MaxTextLength)];
+    }
+}
