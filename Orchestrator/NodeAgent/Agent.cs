@@ -77,6 +77,7 @@ public sealed partial class Agent : IDisposable
             CloneCheck = _status.CloneCheck,
         };
         _runtimeCalls.Populator.Tasks = runners.Records;
+
         _volumes = new VolumeAgent(context, _engineMonitor);
         _meter = new TaskMeter(context, runners);
         _logSinks = LogSink.Loops(context, runners.Records);
@@ -89,7 +90,7 @@ public sealed partial class Agent : IDisposable
             context, storage, new EngineUseClient(this, context.Identity, context.Clock).ReadAsync);
         storage.Images?.Changed = () =>
         {
-            _engineMonitor.OnPushedImagesChanged();
+            _engineMonitor.OnNetworkingOrImagesChanged();
             _imageGuard.ImagesChanged();
         };
         _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
@@ -98,6 +99,7 @@ public sealed partial class Agent : IDisposable
         _managers = new ManagerList(context.Options.Managers, context.Options.BootstrapManagers);
         _stateFile = new AgentStateFile(
             context, () => new AgentState { Tasks = runners.Records(), Session = _managers.Settings });
+
         var networks = new KnownNetworks();
         _engineNetworks = new EngineNetworkReconciler(context, networks);
         _standalone = new StandaloneLoops(context, _managers, networks);
@@ -106,6 +108,7 @@ public sealed partial class Agent : IDisposable
             _engineNetworks.RequestSync(isUrgent: areNetworksChanged);
             _standalone.OnNetworksChanged();
         };
+
         var lease = new ManagerLease(
             Path.Combine(context.Options.DataDirectory, ManagerLease.FileName), context.Uptime,
             context.Loggers.For("Agents.ManagerLease"));
@@ -265,7 +268,7 @@ public sealed partial class Agent : IDisposable
 
     private void OnNetworkChanged()
     {
-        _engineMonitor.OnNetworkingChanged();
+        _engineMonitor.OnNetworkingOrImagesChanged();
         _sessions.Wake();
     }
 

@@ -11,11 +11,10 @@ internal static class Timed
     public static async Task<T> RunAsync<T>(
         Func<CancellationToken, Task<T>> call, TimeSpan timeout, TimeProvider clock, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(LongDelay.Capped(timeout), clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(timeout, clock, ct);
         try
         {
-            return await call(linked.Token).WaitAsync(linked.Token);
+            return await call(deadline.Token).WaitAsync(deadline.Token);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {

@@ -93,10 +93,6 @@ public sealed class NodeStream(Stream transport, CancellationToken aborted = def
     /// <summary>Every write is flushed already.</summary>
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public override int Read(Span<byte> buffer) => throw new NotSupportedException();
-
-    public override void Write(ReadOnlySpan<byte> buffer) => throw new NotSupportedException();
-
     protected override void Dispose(bool disposing)
     {
         _disposed.TrySetResult();

@@ -44,10 +44,6 @@ internal sealed class LocalTransport : ForwardStream
 
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public override int Read(Span<byte> buffer) => throw new NotSupportedException();
-
-    public override void Write(ReadOnlySpan<byte> buffer) => throw new NotSupportedException();
-
     protected override void Dispose(bool disposing)
     {
         _isClosed = Peer._isClosed = true;

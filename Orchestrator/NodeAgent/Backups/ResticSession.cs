@@ -148,29 +148,32 @@ internal sealed class ResticSession(
         await RequireNotEmptiedAsync(ct);
     }
 
-    /// <summary>Detects data loss: the volume was emptied if all its files were created since it had data.</summary>
     private async Task RequireNotEmptiedAsync(CancellationToken ct)
     {
+        if (await WasEmptiedAsync(ct))
+            throw new ResticException("all files were deleted and created again") { IsEmptied = true };
+    }
+
+    /// <summary>Detects data loss: all files were created after the last time that the volume had data.</summary>
+    private async Task<bool> WasEmptiedAsync(CancellationToken ct)
+    {
         if (request.HadDataAt is not { } since || volumes is null)
-            return;
+            return false;
+        // In a file backup, MinDumpBytes is the total size from which new files no longer indicate data loss. In a
+        // database dump (BackUpStream), it is the dump's minimum size instead, which the leader checks.
+        var hasLimit = request.Operation != ResticOperation.BackUpStream && request.MinDumpBytes > 0;
+        var limit = hasLimit ? request.MinDumpBytes : long.MaxValue;
         try
         {
-            // In a file backup, MinDumpBytes is the total size from which new files no longer indicate data loss. In a
-            // database dump (BackUpStream), it is the dump's minimum size instead, which the leader checks.
-            var limit = request is { Operation: not ResticOperation.BackUpStream, MinDumpBytes: > 0 }
-                ? request.MinDumpBytes
-                : long.MaxValue;
             if (await volumes.LocateVolumeAsync(request.Volume!, ct) is not { } directory)
-                return;
+                return false;
             var check = Task.Run(() => VolumeFiles.WasRecreated(directory, since, limit, request.MinFileBytes, ct), ct);
-            if (!await check.WaitAsync(ct))
-                return;
+            return await check.WaitAsync(ct);
         }
         catch (Exception e) when (e is RuntimeException or IOException or UnauthorizedAccessException)
         {
-            return; // a dump needs no access to the files, and other backups report the error themselves
+            return false; // a dump needs no access to the files, and other backups report the error themselves
         }
-        throw new ResticException("all files were deleted and created again") { IsEmptied = true };
     }
 
     private async Task SendOutputAsync(Stream source, CancellationToken ct)
@@ -184,8 +187,9 @@ internal sealed class ResticSession(
         {
             if (watched is not null && ResticProcess.IsAlmostFull(watched))
                 throw new ResticException("the disk is almost full: free some space, or choose another node");
-            _progress.Steps = _progress.BytesDone += count;
-            _progress.IsBlocked = true;
+            _progress.BytesDone += count;
+            _progress.Steps = _progress.BytesDone; // shows that restic has not stalled
+            _progress.IsBlocked = true; // nor does the wait for a slow receiver count as a stall
             await SendAsync(new ResticReport { Data = buffer.AsMemory(0, count), BytesDone = _progress.BytesDone }, ct);
             _progress.IsBlocked = false;
         }
@@ -197,10 +201,9 @@ internal sealed class ResticSession(
         {
             while (true)
             {
-                using var timeout = new CancellationTokenSource(ResticStreamRequest.HeartbeatTimeout, time);
-                using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+                using var deadline = new Deadline(ResticStreamRequest.HeartbeatTimeout, time, ct);
                 if (await FrameStream.ReadFrameAsync<ResticInput>(
-                    stream, ResticStreamRequest.MaxFrameBytes, linked.Token) is not { } frame)
+                    stream, ResticStreamRequest.MaxFrameBytes, deadline.Token) is not { } frame)
                     return;
                 if ((frame.IsEnd || !frame.Data.IsEmpty) && await _input.Writer.WaitToWriteAsync(ct))
                     _input.Writer.TryWrite(frame);

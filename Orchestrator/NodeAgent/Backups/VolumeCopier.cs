@@ -18,13 +18,13 @@ internal static class VolumeCopier
         var staging = $"{target}.restoring";
         try
         {
-            VolumeFiles.Delete(staging);
+            DurableFile.DeleteDirectory(staging);
             await RunAsync(["/bin/cp", "-a", "--reflink=auto", "-T", "--", source, staging], target, setPriv, time, ct);
             await Task.Run(() => VolumeFiles.Publish(staging, target), ct);
         }
         finally
         {
-            VolumeFiles.Delete(staging);
+            DurableFile.DeleteDirectory(staging);
         }
     }
 

@@ -41,9 +41,8 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             _refresh.Set();
     }
 
-    public void OnNetworkingChanged() => TryUpdateDescription();
-
-    public void OnPushedImagesChanged() => TryUpdateDescription();
+    /// <summary>Rebuilds the description without a call to the runtime.</summary>
+    public void OnNetworkingOrImagesChanged() => TryUpdateDescription();
 
     /// <param name="reason">empty without pressure</param>
     public void SetMemoryPressure(string reason)

@@ -20,7 +20,8 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
     {
         var status = task.Status;
         var mayHaveContainer = task.ContainerId.Length > 0 || status.State > TaskState.Ready; // Starting or later
-        if (status.State.IsTerminal() || (mayHaveContainer && !isDead))
+        var mayStillRun = mayHaveContainer && !isDead;
+        if (status.State.IsTerminal() || mayStillRun)
             return null;
         // An error takes the task out of the load balancer at once. Older managers recognize this error by its text.
         if (Duration < Grace || hasLiveSidecar)

@@ -1,7 +1,8 @@
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>Collects the activation requests that a node's proxies report, until the agent's session sends them to the
-/// leader.</summary>
+/// <summary>Part of scaling from zero. When a proxy holds an HTTP request for a service that has no ready task, it
+/// reports that service in an activation request. This class collects those services from the node's proxies, until the
+/// agent's session sends them to the leader, which starts a task.</summary>
 /// <param name="changed">called when there is something to <see cref="Take"/></param>
 internal sealed class ActivationWatch(ProxyControl control, TimeProvider time, Action changed)
 {
@@ -9,11 +10,11 @@ internal sealed class ActivationWatch(ProxyControl control, TimeProvider time, A
     private static readonly TimeSpan Recent = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<int, Task> _watches = [];
+    private readonly Dictionary<int, Task> _watches = []; // by the proxy's process id
     private readonly HashSet<ServiceId> _services = [];
     private long? _receivedAt;
 
-    /// <summary>A proxy probably has requests waiting.</summary>
+    /// <summary>A proxy probably holds requests, so new routes should be applied without the usual delay.</summary>
     public bool IsUrgent
     {
         get

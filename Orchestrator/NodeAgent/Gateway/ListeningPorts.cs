@@ -78,7 +78,8 @@ internal static class ListeningPorts
 
     private static bool IsLoopback(IPAddress address) => IPAddress.IsLoopback(ClientAddress.Unmap(address));
 
-    /// <summary>Proxies connect from 169.254.0.0/18, which the kernel writes in hex with its bytes reversed.</summary>
+    /// <summary>Proxies connect from 169.254.0.0/18. The kernel writes an address in hex with its bytes reversed, so
+    /// 169.254.1.2 is 0201FEA9.</summary>
     private static bool IsFromProxy(string line) =>
         line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, var remote, ..]
         && remote.Split(':')[0].Replace(Ipv4Mapped, "", StringComparison.Ordinal)
@@ -93,6 +94,8 @@ internal static class ListeningPorts
         return state == SynReceived || hasQueuedData;
     }
 
+    /// <summary>The local ports of the sockets whose state and queues pass the filter. Always omits loopback sockets,
+    /// and the connections that a proxy has closed, because it expects no response on them.</summary>
     private static IEnumerable<uint> PortsOf(IEnumerable<string> table, Func<string, string, bool> filter)
     {
         foreach (var line in table)
@@ -100,7 +103,6 @@ internal static class ListeningPorts
             var fields = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             if (fields is not [_, var local, _, var state, var queues, ..])
                 continue;
-            // A proxy that has closed its connection expects no response.
             if (!filter(state, queues) || (state == CloseWait && IsFromProxy(line)))
                 continue;
             if (local.Split(':') is [var address, var port] && !Loopback.Any(address.EndsWith))

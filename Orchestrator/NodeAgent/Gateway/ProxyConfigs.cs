@@ -10,8 +10,8 @@ namespace Orchestrator.NodeAgent.Gateway;
 internal static class ProxyConfigs
 {
     /// <param name="desired">the cluster state, and the tasks that this node is preparing to start</param>
-    /// <param name="before">the previous configuration. A service that has left the mesh keeps its virtual IPs in the
-    /// proxy, because its open connections still pass through the proxy</param>
+    /// <param name="before">the previous configuration. Open connections still pass through the proxy after their
+    /// target has left the mesh. A service then keeps its virtual IPs (retained), and an alias stays as former</param>
     internal static ProxyConfig Of(DesiredNetworkState desired, ProxyConfig? before = null)
     {
         var view = desired.View;
@@ -86,8 +86,10 @@ internal static class ProxyConfigs
             from service in view.Services.Values
             let isInMesh = service.Http is { MeshPorts.IsEmpty: false } || retained.Contains(service.Id)
             where isInMesh || service.Http is not null
-            let config = ConfigOf(service, isInMesh ? networks : []) with { Aliases = [.. aliases[service.Id]] }
-            where !config.Http.Routes.IsEmpty || !config.VirtualAddresses.IsEmpty || config.Http.IsAuthServer
+            let meshNetworks = isInMesh ? networks : [] // only its virtual IPs on these networks go to the proxy
+            let config = ConfigOf(service, meshNetworks) with { Aliases = [.. aliases[service.Id]] }
+            let hasMeshAddress = !config.VirtualAddresses.IsEmpty
+            where hasMeshAddress || !config.Http.Routes.IsEmpty || config.Http.IsAuthServer
             select config;
         return [.. configs];
     }
@@ -96,7 +98,7 @@ internal static class ProxyConfigs
     {
         var backends = new Lazy<NameBackends>(() => new NameBackends(view));
         return (
-            from kubeService in view.Names.Values
+            from kubeService in view.Names.Values // Names holds the Kubernetes Services
             where kubeService.Address is not null && networks.Contains(kubeService.Spec.Network)
             from service in backends.Value.ServicesOf(kubeService)
             from port in NameBackends.MeshPortsOf(kubeService, service)

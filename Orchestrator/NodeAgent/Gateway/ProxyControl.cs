@@ -47,15 +47,14 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
 
     private async Task<ProxyReport?> SendAsync(string path, ProxyRequest request, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(RequestTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(RequestTimeout, time, ct);
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), linked.Token);
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), deadline.Token);
             await using var stream = new NetworkStream(socket);
-            await FrameStream.WriteFrameAsync(stream, request, linked.Token);
-            return await FrameStream.ReadFrameAsync<ProxyReport>(stream, ProxyFiles.MaxFrameBytes, linked.Token);
+            await FrameStream.WriteFrameAsync(stream, request, deadline.Token);
+            return await FrameStream.ReadFrameAsync<ProxyReport>(stream, ProxyFiles.MaxFrameBytes, deadline.Token);
         }
         catch (Exception e) when (e is IOException or SocketException)
         {

@@ -64,25 +64,26 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
 
     private async Task<ProxyRecord> StartIfNeededAsync(ProxyLaunch launch)
     {
-        var (stored, fingerprint) = (ProxyRecord.Load(_pidFile), launch.Fingerprint());
-        var record = stored.Pid == 0 || ProxyProcesses.IsRunning(stored.Pid, directory) ? stored : stored.Exited(Now);
-        if (record.Pid != 0 && _replacedLibraries.AreUsedBy(record.Pid))
-            record = record with { Fingerprint = "" }; // a shared library was updated, so force a replacement
-        if (record.Pid != 0 && record.Fingerprint == fingerprint)
-            record = record.Running(Now);
+        var (onDisk, fingerprint) = (ProxyRecord.Load(_pidFile), launch.Fingerprint());
+        var hasExited = onDisk.HasProcess && !ProxyProcesses.IsRunning(onDisk.Pid, directory);
+        var record = hasExited ? onDisk.Exited(Now) : onDisk;
+        if (record.HasProcess && _replacedLibraries.AreUsedBy(record.Pid))
+            record = record with { Fingerprint = "" }; // matches no launch, so the library update forces a replacement
+        if (record.HasProcess && record.Fingerprint == fingerprint)
+            record = record.WithoutFailuresIfStable(Now);
         else if (record.MayStart(Now))
         {
             // A proxy that cannot be recorded must not start, because every later check would start another one.
             record.Save(_pidFile);
-            stored = record;
+            onDisk = record;
             record = await StartAsync(launch, fingerprint, record);
         }
 
         // Drain all other proxies, even one that was never recorded, but only once the current one listens.
-        if (record.Pid != 0)
+        if (record.HasProcess)
             foreach (var pid in ProxyProcesses.In(directory).Remove(record.Pid))
                 DetachedProgram.Terminate(pid);
-        if (record != stored)
+        if (record != onDisk)
             record.Save(_pidFile);
         return record;
     }

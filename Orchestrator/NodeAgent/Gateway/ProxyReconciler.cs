@@ -15,7 +15,6 @@ internal sealed partial class ProxyReconciler(
 {
     private const int MaxErrorLength = 1000;
     private const int MaxFailingRoutes = 50;
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
@@ -43,8 +42,8 @@ internal sealed partial class ProxyReconciler(
     private volatile string _error = "";
     private volatile bool _isShuttingDown;
 
-    /// <summary>The mesh traffic to redirect to the proxy. The instance changes only if the nftables rules must change
-    /// or a waiting task may start.</summary>
+    /// <summary>The mesh traffic to redirect to the proxy. A new task waits until it and its targets are listed here,
+    /// or the proxy has failed. Callers detect a change by reference, so an equal instance is not replaced.</summary>
     internal MeshRedirect Mesh => _mesh;
 
     /// <inheritdoc cref="NodeNetworking.ProxyError"/>
@@ -152,16 +151,16 @@ internal sealed partial class ProxyReconciler(
     private async Task<string> EnsureRunningAsync(CancellationToken ct)
     {
         Directory.CreateDirectory(settings.MemoryDirectory);
-        Directory.CreateDirectory(_directory, OwnerOnly);
+        Directory.CreateDirectory(_directory, DurableFile.OwnerOnlyDirectory);
         Directory.CreateDirectory(settings.Directory);
         var reports = (await ConfigureAsync(ct)).RemoveAll(report => report.IsDraining);
         var failing = reports.SelectMany(report => report.FailingRoutes).Distinct();
         FailingRoutes = [.. failing.Order(StringComparer.Ordinal).Take(MaxFailingRoutes)];
         var record = await _launcher.EnsureAsync(ProxyLaunch.Of(settings, router), ct);
-        if (record.Pid != _pid && record.Pid != 0)
+        if (record.Pid != _pid && record.HasProcess)
             LogRunning(logger, record.Pid);
         _pid = record.Pid;
-        if (record.Pid != 0)
+        if (record.HasProcess)
             await UpdateMeshAsync(_config, ct);
         else if (!_mesh.HasFailed || !_mesh.Targets.IsEmpty)
             _mesh = MeshRedirect.None with { HasFailed = true };
@@ -180,7 +179,7 @@ internal sealed partial class ProxyReconciler(
             // Written first: a starting proxy reads the file after it has opened its socket, so it misses nothing.
             DurableFile.Replace(_configFile, _serialized);
         }
-        finally
+        finally // the running proxies get the configuration even if the file cannot be written
         {
             reports = await SendAsync(new ProxyRequest { Config = _config }, ct);
         }

@@ -21,6 +21,8 @@ internal sealed record ProxyRecord(int Pid, string Fingerprint, TimeSpan Attempt
 
     internal static ProxyRecord None { get; } = new(0, "", TimeSpan.Zero, 0, "");
 
+    internal bool HasProcess => Pid != 0;
+
     internal bool MayStart(TimeSpan now) =>
         Failures < CrashLoopFailures || now - AttemptedAt >= Retry.Delay(Failures - CrashLoopFailures + 1, 0);
 
@@ -31,7 +33,7 @@ internal sealed record ProxyRecord(int Pid, string Fingerprint, TimeSpan Attempt
     internal ProxyRecord NotStarted(string reason, TimeSpan now) =>
         this with { AttemptedAt = now, Failures = Failures + 1, Error = $"the proxy failed to start: {reason}" };
 
-    internal ProxyRecord Running(TimeSpan now) =>
+    internal ProxyRecord WithoutFailuresIfStable(TimeSpan now) =>
         now - AttemptedAt >= StableAfter ? this with { Failures = 0, Error = "" } : this;
 
     internal ProxyRecord Exited(TimeSpan now) => now - AttemptedAt >= StableAfter ? None : this with

@@ -47,34 +47,35 @@ internal static class ProxyRules
     {
         var gateway = PlacementOf(view);
         var listener = port == gateway.HttpPort ? HttpPort : HttpsPort;
-        var rules = $"meta nfproto ipv4 meta l4proto tcp dnat {To("ip", listener)}\n"
+        var redirectAll = $"meta nfproto ipv4 meta l4proto tcp dnat {To("ip", listener)}\n"
             + $"meta nfproto ipv6 meta l4proto tcp dnat {To("ip6", listener)}";
         if (gateway.Constraints.IsEmpty) // every node is a gateway
-            return rules;
+            return redirectAll;
 
         // Tasks' connections to this port on any node pass these rules. A node that is no gateway may run another
         // program on the port, so redirect them only if they go to this node, and accept the others unchanged.
-        rules = $"iifname \"t*\" accept\n{rules}";
+        const string AcceptTasks = "iifname \"t*\" accept";
         if (!IPAddress.TryParse(view.Nodes.GetValueOrDefault(view.Self)?.Address, out var own))
-            return rules;
+            return $"{AcceptTasks}\n{redirectAll}";
         var ip = own.AddressFamily == AddressFamily.InterNetwork ? "ip" : "ip6";
-        return $"{ip} daddr {own} meta l4proto tcp dnat {To(ip, listener)}\n{rules}";
+        return $"{ip} daddr {own} meta l4proto tcp dnat {To(ip, listener)}\n{AcceptTasks}\n{redirectAll}";
     }
 
     /// <summary>Redirects only while the proxy listens. The <c>socket</c> match tests the packet's destination, so the
     /// first rule sets it to the listener. If none exists, the second rule restores it for normal balancing.</summary>
     /// <remarks><c>tproxy</c> is no substitute. It hands the SYN to the listener even if an earlier connection from the
     /// same port is in TIME_WAIT. That socket gets the rest of the handshake, and the new connection hangs.</remarks>
-    /// <param name="ip"><c>ip</c> or <c>ip6</c></param>
+    /// <param name="ip">the nftables keyword of the address family: <c>ip</c> or <c>ip6</c></param>
     internal static string MeshRules(int port, string ip, bool hasSocketMatch)
     {
         var router = ip == "ip" ? $"{OverlayAddresses.Router4}" : $"{OverlayAddresses.Router6}";
         var divert = $"dnat {To(ip, MeshPort)}\n";
-        return hasSocketMatch
-            ? $"tcp dport {port} {ip} daddr set {router} tcp dport set {MeshPort} socket transparent 1 {divert}"
-                + $"{ip} daddr {router} tcp dport {MeshPort} "
-                + $"{ip} daddr set ct original {ip} daddr tcp dport set {port}\n"
-            : $"tcp dport {port} {divert}";
+        if (!hasSocketMatch)
+            return $"tcp dport {port} {divert}";
+        var aimAtProxy = $"{ip} daddr set {router} tcp dport set {MeshPort}";
+        var restoreDestination = $"{ip} daddr set ct original {ip} daddr tcp dport set {port}";
+        return $"tcp dport {port} {aimAtProxy} socket transparent 1 {divert}"
+            + $"{ip} daddr {router} tcp dport {MeshPort} {restoreDestination}\n";
     }
 
     /// <exception cref="NetworkException">the kernel rejects the rules</exception>

@@ -1,4 +1,5 @@
 using Orchestrator.NodeAgent.Networks.HelperProcess;
+using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
@@ -20,15 +21,9 @@ internal sealed class ReplacedLibraries(TimeProvider time)
         if (_checkedAt is { } last && time.GetElapsedTime(last) < Interval)
             return false;
         _checkedAt = time.GetTimestamp();
-        string files;
-        try
-        {
-            files = string.Join(' ', In(File.ReadLines($"/proc/{pid}/maps")).Select(path => $"{FileStamp.Of(path)}"));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return false; // the process has exited
-        }
+        var files = FileErrors.OrElse(
+            () => string.Join(' ', In(File.ReadLines($"/proc/{pid}/maps")).Select(path => $"{FileStamp.Of(path)}")),
+            fallback: ""); // the process has exited
         if (files.Length == 0 || files == _handled)
             return false;
         _handled = files;

@@ -4,7 +4,8 @@ namespace Orchestrator.NodeAgent.Gateway;
 
 /// <summary>Implements Kubernetes' minReadySeconds. During that period, a new task is reported as running and gets
 /// traffic if it has a health check and an old task stays as a fallback. Otherwise it is reported as starting.
-/// <c>Status.MinReady</c>, set through <c>StoredMinReady</c>, records which of the two applies. Pure.</summary>
+/// <c>StoredMinReady</c> records which of the two applies. <c>MinReady</c> reads it or, in a status of an older
+/// version, derives it from the message. Pure.</summary>
 internal static class TaskMinReady
 {
     private const MinReadyKind ReportedAsRunning = MinReadyKind.WithFallback;

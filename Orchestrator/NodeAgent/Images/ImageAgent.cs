@@ -29,12 +29,11 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
     private async Task ServeAsync(
         IImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(OperationTimeout, agent.Clock);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(OperationTimeout, agent.Clock, ct);
         if (request.Operation == ImageOperation.Export)
-            await ExportAsync(images, request, stream, limit.Token);
+            await ExportAsync(images, request, stream, deadline.Token);
         else
-            await ReplyAsync(stream, () => RunAsync(images, request, stream, limit.Token), ct);
+            await ReplyAsync(stream, () => RunAsync(images, request, stream, deadline.Token), ct);
     }
 
     private static async Task ReplyAsync(NodeStream stream, Func<Task<ImageReply>> run, CancellationToken ct)

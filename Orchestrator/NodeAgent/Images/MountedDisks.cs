@@ -43,18 +43,20 @@ internal static class MountedDisks
         }
     }
 
-    /// <summary>Adds the earlier disks of services that have tasks here: a full disk often ends its task.</summary>
-    /// <param name="hostMounts">the daemon's own mountinfo, which leads to a disk without a running task</param>
+    /// <summary>Keeps the disks of the previous measurement whose services still have tasks here, because a full disk
+    /// often ends its task. Without a running task, such a disk is reached through the host's mount of it.</summary>
+    /// <param name="hostMounts">reads the daemon's own mountinfo</param>
     public static List<MountedDisk> WithEarlier(
         List<MountedDisk> current, List<MountedDisk> earlier, IEnumerable<TaskRecord> tasks, Func<string> hostMounts)
     {
+        const int DeviceField = 2, TargetField = 4;
         var services = tasks.Select(task => task.Assignment.ServiceId).ToHashSet();
         var idle = from disk in earlier.ExceptBy(current.Select(one => one.Device), one => one.Device)
                    where services.Contains(disk.Service)
                    let mount = hostMounts().Split('\n').Select(line => line.Split(' '))
-                       .FirstOrDefault(fields => fields.Length > 4 && fields[2] == disk.Device)
+                       .FirstOrDefault(fields => fields.Length > TargetField && fields[DeviceField] == disk.Device)
                    where mount is not null
-                   select disk with { Path = mount[4] };
+                   select disk with { Path = mount[TargetField] };
         return [.. current, .. idle];
     }
 }

@@ -92,15 +92,17 @@ internal sealed partial class LogStreams(AgentContext agent, RunnerTable runners
 internal sealed class LogCall(
     LogRequest request, ManagerConnection connection, TaskLogReader? reader, TimeProvider clock)
 {
+    private Task _upload = Task.CompletedTask; // writes the request's body, once the connection asks for it
+
     public string RequestId => request.RequestId;
 
-    /// <summary>Runs until the logs end or the manager ends the call.</summary>
+    /// <summary>Runs until the logs end or the manager ends the call. Cancellation stops the upload first, and the read
+    /// of the response only after that.</summary>
     public async Task RunAsync(DateTimeOffset now, CancellationToken ct)
     {
         using var stopUpload = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        using var stopResponse = new CancellationTokenSource(); // WriteBodyAsync cancels it only after the upload ends
+        using var stopResponse = new CancellationTokenSource(); // cancelled by WriteBodyAsync
         var path = $"{ClusterPaths.Logs}/{Uri.EscapeDataString(request.RequestId)}";
-        var upload = Task.CompletedTask;
         try
         {
             using var response = await connection.OpenAsync(path, StartUpload, EndAsync, ct);
@@ -113,13 +115,13 @@ internal sealed class LogCall(
             await EndAsync();
         }
 
-        Task StartUpload(Stream stream, CancellationToken closedByManager) => upload = PushContent.WriteBodyAsync(
+        Task StartUpload(Stream stream, CancellationToken closedByManager) => _upload = PushContent.WriteBodyAsync(
             token => WriteAsync(stream, token), stopResponse, closedByManager, stopUpload.Token);
 
         async Task EndAsync()
         {
             await stopUpload.CancelAsync();
-            await upload.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _upload.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         Task WriteAsync(Stream stream, CancellationToken stopWriting) => LogSender.SendAsync(

@@ -14,8 +14,7 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
     /// runtime would end its log stream immediately.</summary>
     public async Task WaitForMainAsync(TaskId task, CancellationToken ct)
     {
-        while (runners.Find(task)?.View is { } view && !view.Task.Status.State.IsTerminal()
-            && view.Observed is not InspectResult.Present { Container.State: not ContainerState.Created })
+        while (runners.Find(task)?.View is { Observed.HasStarted: false } view && !view.Task.Status.State.IsTerminal())
             await Task.Delay(CheckInterval, agent.Clock, ct);
     }
 
@@ -47,18 +46,18 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
         ContainerObservation container, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
     {
         options = await CopyAsync(container, options, output, ct);
-        while (options.Follow && runners.Find(container.TaskId)?.View is { } view && MayStartAgain(view.Task))
+        while (options.Follow && runners.Find(container.TaskId)?.View is { } view && view.Task.MayStartAgain())
             if (view.Observed is InspectResult.Present { Container: var latest }
                 && latest.StartedAt != container.StartedAt)
-                options = await CopyAsync(container = latest, options, output, ct);
+            {
+                container = latest;
+                options = await CopyAsync(container, options, output, ct);
+            }
             else if (view.Task.Status.State.IsTerminal())
                 return;
             else
                 await Task.Delay(CheckInterval, agent.Clock, ct);
     }
-
-    private static bool MayStartAgain(TaskRecord task) =>
-        task.Status.Suspension is not null || task.Assignment.InPlaceRestart is not null;
 
     /// <returns>the options for the lines of the container's next run</returns>
     private async Task<LogOptions> CopyAsync(
@@ -72,11 +71,12 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
                     ? line
                     : line with { TaskId = container.TaskId, Container = container.NameInPod },
                 ct);
-            var isBeforeSince = since > line.Timestamp; // false if null
-            if (line.Stream != LogStream.System && !isBeforeSince)
+            if (line.Stream != LogStream.System && (since is null || line.Timestamp >= since))
                 since = line.Timestamp.AddTicks(1);
         }
-        // A restarted container still has its earlier lines, including those that the tail option skipped.
-        return options with { Tail = -1, Since = since ?? (options.Tail < 0 ? null : began) };
+        // A restarted container still has its earlier lines, so the next read begins after the last copied one. If the
+        // tail option has skipped all lines, it begins at the time of this read instead.
+        var hasTail = options.Tail >= 0;
+        return options with { Tail = -1, Since = since ?? (hasTail ? began : null) };
     }
 }

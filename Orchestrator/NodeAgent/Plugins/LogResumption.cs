@@ -17,7 +17,7 @@ internal sealed class LogResumption(SinkPosition? from)
     /// <summary>Where to start reading: early enough to see the saved line again.</summary>
     public DateTimeOffset? Since => from?.Time - Skew;
 
-    public bool IsSeeking { get; private set; } = from is { Number: > 0 };
+    public bool IsSeeking { get; private set; } = from is { Number: > 0 }; // 0 is before the first line
 
     /// <param name="followsGap">the saved line has been rotated away, and perhaps later ones</param>
     /// <returns>the line's position; null if the line is not after <c>from</c></returns>
@@ -31,7 +31,8 @@ internal sealed class LogResumption(SinkPosition? from)
             followsGap = startsAfterSaved;
             return position;
         }
-        // The log can also be rotated during the search, or between the position and a line of the other stream.
+        // A later line shows that the saved one was rotated away. The two streams may be out of order, so a line of
+        // the other stream shows that only if it is later by more than the skew.
         var skipUntil = line.Stream == from!.Stream ? from.Time : from.Time + Skew;
         followsGap = startsAfterSaved || line.Timestamp > skipUntil;
         IsSeeking = !followsGap && position != from;

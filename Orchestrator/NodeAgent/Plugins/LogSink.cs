@@ -88,19 +88,24 @@ internal sealed class LogSink(
         foreach (var (id, run) in _runs.Where(pair => pair.Value.Work.IsCompleted).ToArray())
         {
             await run.Work;
-            // A finished reader restarts when its container's state changes, or on every scan once its task is gone.
+            // A finished reader restarts when its container's state changes. Once its task is gone, it restarts on
+            // every scan, because only the reader can detect the container's removal and report unread lines.
             var isTaskGone = !states.TryGetValue(id, out var state);
             if (run.Reader.IsRemoved && isTaskGone)
             {
                 // Through the queue, so that it follows the container's last lines.
-                if (_queue.Writer.TryWrite(new SinkEntry(run.Reader.Container, null) { IsContainerRemoved = true }))
+                if (_queue.Writer.TryWrite(new SinkEntry(run.Reader.Cursor, null) { IsContainerRemoved = true }))
                     _runs.Remove(id);
             }
-            else if ((isTaskGone || state != run.StateAtStart) && starts++ < MaxStartsPerScan)
+            else if ((isTaskGone || state != run.StateAtStart) && starts < MaxStartsPerScan)
+            {
+                starts++;
                 _runs[id] = run with { StateAtStart = state, Work = run.Reader.RunAsync(ct) };
+            }
         }
     }
 
+    /// <summary>A new reader counts as finished and has no state, so the next scan starts it.</summary>
     private void AddReader(SinkCursor cursor) => _runs[cursor.Id] =
         new ReaderRun(new SinkReader(cursor, runtime, checkpoints, _queue.Writer, clock), null, Task.CompletedTask);
 
@@ -126,12 +131,11 @@ internal sealed class LogSink(
     private async Task<SinkBatch> GatherAsync(CancellationToken ct)
     {
         var batch = new SinkBatch();
-        using var linger = new CancellationTokenSource(Linger, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, linger.Token);
+        using var deadline = new Deadline(Linger, clock, ct);
         try
         {
             while (!batch.IsFull)
-                batch.Add(_queue.Reader.TryRead(out var entry) ? entry : await _queue.Reader.ReadAsync(linked.Token));
+                batch.Add(_queue.Reader.TryRead(out var entry) ? entry : await _queue.Reader.ReadAsync(deadline.Token));
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -140,6 +144,6 @@ internal sealed class LogSink(
         return batch;
     }
 
-    /// <param name="StateAtStart">the container's state when the reader last started; null if unknown</param>
+    /// <param name="StateAtStart">the container's state when the reader last started; null for a new one</param>
     private sealed record ReaderRun(SinkReader Reader, string? StateAtStart, Task Work);
 }

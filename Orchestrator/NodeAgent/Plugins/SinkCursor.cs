@@ -28,7 +28,7 @@ public sealed record SinkCursor
     /// <summary>Null until a line has been read.</summary>
     [Key(8)] public SinkPosition? Position { get; init; }
 
-    /// <summary>The log was read to its end, so removing the container loses nothing.</summary>
+    /// <summary>Every line so far was read or reported as a gap, so removing the container needs no report.</summary>
     [Key(9)] public bool IsComplete { get; init; }
 
     /// <summary>The containers of a task that have started.</summary>

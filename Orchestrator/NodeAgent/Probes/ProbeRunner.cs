@@ -66,8 +66,7 @@ internal sealed class ProbeRunner(IContainerRuntime runtime, TimeProvider clock)
     private async Task<ProbeResult> ConnectAsync(
         TaskProbe probe, ProbeDialer dialer, TimeSpan timeout, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(timeout, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(timeout, clock, ct);
         var target = probe.Kind switch
         {
             ProbeKind.Http => $"GET {probe.Target}",
@@ -78,11 +77,11 @@ internal sealed class ProbeRunner(IContainerRuntime runtime, TimeProvider clock)
         {
             string? failure = null;
             if (probe.Kind == ProbeKind.Http)
-                failure = await HttpProbe.GetAsync(probe, dialer, linked.Token);
+                failure = await HttpProbe.GetAsync(probe, dialer, deadline.Token);
             else if (probe.Kind == ProbeKind.Grpc)
-                failure = await GrpcProbe.CheckAsync(probe.Target, dialer, linked.Token);
+                failure = await GrpcProbe.CheckAsync(probe.Target, dialer, deadline.Token);
             else
-                (await dialer.ConnectAsync(OptionTypes.ParsePort(probe.Target), linked.Token)).Dispose();
+                (await dialer.ConnectAsync(OptionTypes.ParsePort(probe.Target), deadline.Token)).Dispose();
             return failure is null ? ProbeResult.Success : ProbeResult.Failure($"{target}: {failure}");
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)

@@ -8,7 +8,10 @@ namespace Orchestrator.NodeAgent.Probes;
 
 /// <param name="Kind">readiness, liveness, or the role probe, which succeeds only on the primary replica</param>
 /// <param name="Reason">why the probe fails; empty if it succeeds</param>
-internal sealed record ProbeChange(ProbeOptions Kind, string Reason);
+internal sealed record ProbeChange(ProbeOptions Kind, string Reason)
+{
+    public bool IsSuccess => Reason.Length == 0;
+}
 
 /// <summary>Runs the probes from the service's labels periodically, while a task is running.</summary>
 /// <param name="report">called from any thread when a probe's status changes</param>
@@ -44,7 +47,8 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
         _pid = running.Pid;
         _stop.Dispose();
         _stop = new CancellationTokenSource();
-        // After a daemon restart, the startup probe is skipped for a container that has already been ready.
+        // After a daemon restart, the startup probe is skipped for a container that has already been ready. A running
+        // task with a readiness error was ready once, or it would still be starting.
         var wasReady = !_hasProbed
             && view.Task is ({ IsReady: true } or { Status.State: TaskState.Running, ReadinessError.Length: > 0 });
         _hasProbed = true;
@@ -156,16 +160,16 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
         await AwaitInitialDelayAsync(probe, run, ct);
         var tracker = new HealthTracker(probe.Timing, run.StartedAt) { RequiredSuccesses = probe.Successes };
         var (last, unrunnableCount) = (new LastReport("", agent.Now, ReasonDelay), 0);
-        for (var skipsDelay = kind == ServiceOptions.Readiness; ; skipsDelay = false)
+        var isReadiness = kind == ServiceOptions.Readiness;
+        for (var skipsDelay = isReadiness; ; skipsDelay = false)
         {
             if (!skipsDelay)
                 await LongDelay.DelayAsync(IntervalOf(kind, probe, tracker, run, agent.Now), agent.Clock, ct);
             var result = await run.Probe(probe);
-            if (result.IsSuccess is not { } isSuccess)
+            if (result.IsSuccess is not { } isSuccess) // the probe could not be run
             {
                 // Report why the task does not become ready. A task that is ready or live keeps its status.
-                if (kind == ServiceOptions.Readiness && !tracker.HasSucceeded
-                    && ++unrunnableCount == probe.Timing.Retries)
+                if (isReadiness && !tracker.HasSucceeded && ++unrunnableCount == probe.Timing.Retries)
                     report(new ProbeChange(kind, $"the probe could not be run: {result.Reason}"));
                 continue;
             }

@@ -17,7 +17,7 @@ namespace Orchestrator.NodeAgent.Secrets;
 /// <param name="root">a tmpfs folder, present only while it has content; empty if the host cannot provide one</param>
 internal sealed class TaskFileStore(string root)
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+    private const UnixFileMode OwnerOnly = DurableFile.OwnerOnlyDirectory;
 
     /// <summary>Lets other users traverse the root to reach their own folders.</summary>
     private const UnixFileMode Traversable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
@@ -152,7 +152,7 @@ internal sealed class TaskFileStore(string root)
             return folder.DetectNoExec();
         var (secrets, configs) = (SecretContents(container, task.TaskId), Contents("config", container.Configs));
         var context = task with { Lookups = LookupsOf(container, secrets, configs) };
-        Write(folder, [.. secrets.Concat(configs).Select(file => (file.Reference, Render(file, context)))]);
+        WriteFolder(folder, [.. secrets.Concat(configs).Select(file => (file.Reference, Render(file, context)))]);
         return folder.DetectNoExec();
     }
 
@@ -185,7 +185,7 @@ internal sealed class TaskFileStore(string root)
         var file = new FileReference { Id = default, Name = "program", Target = target, Mode = 0b101_101_101 };
         var folder = new TaskFolder(FolderOf(task) + ProgramSuffix, [], [file]);
         if (!Directory.Exists(folder.Path))
-            Write(folder, [(file, content)]);
+            WriteFolder(folder, [(file, content)]);
         return folder;
     }
 
@@ -200,11 +200,10 @@ internal sealed class TaskFileStore(string root)
         var context = task with { Lookups = LookupsOf(container, secrets, configs) };
         return [.. Variables("config", configs), .. Variables("secret", secrets)];
 
-        // A template can include a secret.
         IEnumerable<VariableSource> Variables(string kind, ImmutableArray<ReceivedFile> files) =>
             files.Where(file => file.Reference.IsVariable()).Select(file => new VariableSource(
                 file.Reference.VariableName()!, $"{kind} {file.Reference.Name}", Render(file, context),
-                IsSecret: kind == "secret" || file.Content.IsTemplate));
+                IsSecret: kind == "secret" || file.Content.IsTemplate)); // a template can include a secret
     }
 
     /// <summary>Values to redact from the output of a container with variables from secrets or configs.</summary>
@@ -235,26 +234,23 @@ internal sealed class TaskFileStore(string root)
             throw Lost("the task's secrets and configs were lost because the host restarted after it was prepared");
     }
 
-    public void Remove(TaskId task)
-    {
-        if (IsAvailable)
-            Remove(owner => owner == task);
-    }
+    public void Remove(TaskId task) => RemoveWhere(owner => owner == task);
 
     /// <summary>Removes the files of all other tasks, which a killed daemon may have left behind.</summary>
     public void RemoveAllExcept(IEnumerable<TaskId> tasks)
     {
         var kept = tasks.ToHashSet();
-        if (IsAvailable)
-            Remove(owner => !kept.Contains(owner));
+        RemoveWhere(owner => !kept.Contains(owner));
     }
 
     private bool LacksPluginSecret(TaskId task, FileReference secret) =>
         Volatile.Read(ref _received).GetValueOrDefault(secret.Id) is { Driver.Length: > 0 }
         && !PluginSecretsOf(task).Has(secret.Id);
 
-    private void Remove(Func<TaskId, bool> hasEnded)
+    private void RemoveWhere(Func<TaskId, bool> hasEnded)
     {
+        if (!IsAvailable)
+            return;
         foreach (var key in _pluginFailures.Keys.Where(key => hasEnded(key.Task)))
             _pluginFailures.TryRemove(key, out _);
         lock (_lock)
@@ -269,7 +265,8 @@ internal sealed class TaskFileStore(string root)
     }
 
     /// <summary>Atomic: the folder gets its final name only when it is complete.</summary>
-    private void Write(TaskFolder folder, ImmutableArray<(FileReference Reference, ReadOnlyMemory<byte> Data)> files)
+    private void WriteFolder(
+        TaskFolder folder, ImmutableArray<(FileReference Reference, ReadOnlyMemory<byte> Data)> files)
     {
         var staging = folder with { Path = folder.Path + StagingSuffix };
         lock (_lock)
@@ -279,7 +276,7 @@ internal sealed class TaskFileStore(string root)
                 TaskFolder.Delete(staging.Path);
                 Directory.CreateDirectory(staging.Path, OwnerOnly);
                 foreach (var (file, (reference, data)) in staging.Files.Zip(files))
-                    Write(file.Path, reference, data);
+                    WriteFile(file.Path, reference, data);
                 Directory.Move(staging.Path, folder.Path);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -315,15 +312,15 @@ internal sealed class TaskFileStore(string root)
     ];
 
     private ImmutableArray<ReceivedFile> SecretContents(ContainerSpec container, TaskId task) =>
-    [
-        .. Contents("secret", container.Secrets).Select(file => file.Content.Driver.Length == 0 ? file : file with
-        {
-            Content = file.Content with
-            {
-                Data = PluginSecretsOf(task).Find(file.Content.Id) ?? throw Missing(task, file)
-            },
-        }),
-    ];
+        [.. Contents("secret", container.Secrets).Select(file => WithPluginValue(task, file))];
+
+    private ReceivedFile WithPluginValue(TaskId task, ReceivedFile secret)
+    {
+        if (secret.Content.Driver.Length == 0)
+            return secret;
+        var value = PluginSecretsOf(task).Find(secret.Content.Id) ?? throw Missing(task, secret);
+        return secret with { Content = secret.Content with { Data = value } };
+    }
 
     private RuntimeException Missing(TaskId task, ReceivedFile file)
     {
@@ -359,7 +356,7 @@ internal sealed class TaskFileStore(string root)
         }
     }
 
-    private static void Write(string path, FileReference reference, ReadOnlyMemory<byte> data)
+    private static void WriteFile(string path, FileReference reference, ReadOnlyMemory<byte> data)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!, OwnerOnly);
         using (var file = new FileStream(path, new FileStreamOptions

@@ -19,8 +19,7 @@ internal sealed class UploadFolder(string path, ContainerSpec container)
     {
         var staging = path + ".new";
         TaskFolder.Delete(staging);
-        Directory.CreateDirectory(
-            staging, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(staging, DurableFile.OwnerOnlyDirectory);
         foreach (var (secret, archive) in Secrets.Zip(archives))
         {
             var entries = FileBundle.Unpack(archive.ToArray());

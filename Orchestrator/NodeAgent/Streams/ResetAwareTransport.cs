@@ -46,10 +46,6 @@ internal sealed class ResetAwareTransport(Stream inner, TimeProvider time) : For
 
     public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
 
-    public override int Read(Span<byte> buffer) => throw new NotSupportedException();
-
-    public override void Write(ReadOnlySpan<byte> buffer) => throw new NotSupportedException();
-
     /// <summary>Ends with the next input, or when the response is disposed.</summary>
     private async Task ProbeAsync()
     {

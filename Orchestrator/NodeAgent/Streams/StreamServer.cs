@@ -77,8 +77,7 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
     private async Task ServeAsync(
         StreamDialer dialer, DialBackMessage dialBack, bool isOverLimit, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
-        using var handshake = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var handshake = new Deadline(HandshakeTimeout, agent.Clock, ct);
         using var connection = agent.ConnectLocally(dialBack.StreamId) is { } local
             ? new StreamDialer.Connection(local, _ => local.Dispose())
             : await dialer.DialAsync(dialBack, handshake.Token);

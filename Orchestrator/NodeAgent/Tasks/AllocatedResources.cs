@@ -4,18 +4,12 @@ namespace Orchestrator.NodeAgent.Tasks;
 internal static class AllocatedResources
 {
     /// <summary><c>DOCKER_RESOURCE_GPU=uuid1,uuid2</c>, or the number where units have no names.</summary>
-    public static ContainerSpec AddTo(ContainerSpec container, ImmutableArray<GenericResource> allocated) =>
-        allocated.IsEmpty
-            ? container
-            : container with
-            {
-                Env =
-                [
-                    .. container.Env,
-                    .. allocated.GroupBy(resource => resource.Kind).Select(kind =>
-                        $"DOCKER_RESOURCE_{kind.Key.ToUpperInvariant()}={string.Join(',', kind.Select(Text))}"),
-                ],
-            };
+    public static ContainerSpec AddTo(ContainerSpec container, ImmutableArray<GenericResource> allocated)
+    {
+        var variables = allocated.GroupBy(resource => resource.Kind)
+            .Select(kind => $"DOCKER_RESOURCE_{kind.Key.ToUpperInvariant()}={string.Join(',', kind.Select(Text))}");
+        return container with { Env = container.Env.AddRange(variables) };
+    }
 
     public static ImmutableArray<string> DevicesOf(ImmutableArray<GenericResource> allocated) =>
         [.. allocated.Select(resource => resource.Unit).Where(DevicePath.IsValid)];

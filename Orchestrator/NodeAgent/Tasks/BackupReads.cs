@@ -20,7 +20,7 @@ internal sealed class BackupReads(Func<ImmutableArray<TaskRecord>> tasks)
         _reads[registration] = true;
         try
         {
-            if (tasks().Any(task => InPlaceStepper.HasResumed(task, volume)))
+            if (tasks().Any(task => SuspensionStepper.HasResumed(task, volume)))
                 throw new IOException($"a task that uses volume {volume} has started again");
             var reading = read(lifetime.Token);
             if (await Task.WhenAny(reading, registration.Cancelled.Task) != reading)
@@ -37,7 +37,7 @@ internal sealed class BackupReads(Func<ImmutableArray<TaskRecord>> tasks)
     /// <summary>Cancels the backups that are reading the task's volumes, and waits until they have stopped.</summary>
     public async Task CancelAsync(Assignment task, CancellationToken ct)
     {
-        var reads = _reads.Keys.Where(read => InPlaceStepper.VolumesOf(task).Contains(read.Volume)).ToArray();
+        var reads = _reads.Keys.Where(read => SuspensionStepper.VolumesOf(task).Contains(read.Volume)).ToArray();
         foreach (var read in reads)
             read.Cancelled.TrySetResult();
         await Task.WhenAll(reads.Select(read => read.Ended.Task)).WaitAsync(ct);

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Networks;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>Delays a container's stop until its connections finish, because many programs drop them on the stop
-/// signal. The managers have already stopped new connections. From its start, the drain waits:
+/// signal. The task has already left load balancing. From its start, the drain waits:
 /// 1. up to 2 s for any open connection,
 /// 2. up to 10 s for connections with unread data,
 /// 3. up to the stop grace period for HTTP requests that came through a proxy.</summary>
@@ -19,7 +19,8 @@ internal static class ConnectionDrain
     {
         if (observed.Container.Pid == 0 || !MayWait(task, now))
             return null;
-        // Proxies may queue new requests until the drain ends. During a slow request, the task therefore serves again.
+        // A service may have no other task, so proxies queue its new requests until the drain ends. If one request
+        // takes long, the task therefore rejoins load balancing meanwhile, and the drain is repeated afterwards.
         if (LongRequests.Next(task, observed, now) is { } longRequestStep)
             return longRequestStep;
         var waited = now - (task.DrainingSince ?? now);
@@ -29,9 +30,9 @@ internal static class ConnectionDrain
             WaitsForProxies = waited < task.StopGracePeriod,
             ExceptPeers = task.LongRequests?.Peers ?? [], // ignores the long requests that were already waited for
         };
-        if (task.DrainingSince is null || observed.ProbedAt is not { } lastCheck)
+        if (task.DrainingSince is null || observed.CheckedAt is not { } lastCheck)
             return connectionCheck;
-        if (!observed.IsActive) // the last check found no connection
+        if (!observed.HasConnections)
             return null;
         var nextCheck = lastCheck + (connectionCheck.OnlyProxied ? LongRequestPollInterval : SocketPollInterval);
         return nextCheck > now ? new Step.Wait(nextCheck) { IsWatching = true } : connectionCheck;

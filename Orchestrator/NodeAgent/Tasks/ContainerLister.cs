@@ -18,15 +18,8 @@ internal sealed class ContainerLister(IContainerRuntime runtime, TimeProvider cl
         Listing listing;
         lock (_lock)
             listing = _next ??= new Listing();
-        await _listLock.WaitAsync(ct);
-        try
-        {
-            return listing.Result ??= await ListNowAsync(ct);
-        }
-        finally
-        {
-            _listLock.Release();
-        }
+        using var permit = await _listLock.AcquireAsync(ct);
+        return listing.Result ??= await ListNowAsync(ct);
     }
 
     public void Dispose() => _listLock.Dispose();

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
@@ -25,10 +24,8 @@ internal sealed partial class ExclusiveTaskFiles(string directory, ILogger log)
     public void Save(IEnumerable<TaskRecord> tasks)
     {
         var text = string.Concat(tasks
-            .Where(task => !task.Status.State.IsTerminal()
-                && ServiceOptions.Exclusive.Read(task.Assignment.ServiceLabels))
-            .Select(task =>
-                FormattableString.Invariant($"{task.Assignment.TaskId.Value} {task.StopGracePeriod.Ticks}\n"))
+            .Where(task => !task.Status.State.IsTerminal() && task.IsExclusive())
+            .Select(task => FormattableString.Invariant($"{task.TaskId.Value} {task.StopGracePeriod.Ticks}\n"))
             .Order(StringComparer.Ordinal));
         if (text != _saved && ((text.Length == 0 && !File.Exists(_tasks)) || TryWrite(_tasks, text)))
             _saved = text;

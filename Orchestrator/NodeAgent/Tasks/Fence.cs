@@ -53,7 +53,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
         var files = new ExclusiveTaskFiles(agent.Options.DataDirectory, _log);
         while (true)
         {
-            files.Save(runners.All().Select(runner => runner.View.Task));
+            files.Save(runners.Records());
             var running = runners.All().Where(runner => NeedsLease(runner.View.Task)).ToArray();
             if (lease.SetNeeded(running.Length > 0 || !_held.IsEmpty))
                 OnLeaseNeeded();
@@ -74,9 +74,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     private static bool NeedsLease(TaskRecord task) => task is { IsDeleted: false, Fenced.Length: 0 }
         && !task.Status.State.IsTerminal()
         // After a crash, the saved state may lag behind the actual state.
-        && (IsExclusiveToRun(task.Assignment)
-            || (task.Status.State >= TaskState.Starting
-                && ServiceOptions.Exclusive.Read(task.Assignment.ServiceLabels)));
+        && (IsExclusiveToRun(task.Assignment) || (task.Status.State >= TaskState.Starting && task.IsExclusive()));
 
     private static bool IsExclusiveToRun(Assignment assigned) =>
         assigned.Desired is > TaskState.Ready and <= TaskState.Complete

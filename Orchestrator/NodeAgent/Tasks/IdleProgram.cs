@@ -21,10 +21,10 @@ internal static class IdleProgram
         var program = PauseProgram.For(RuntimeInformation.OSArchitecture)
             ?? throw new RuntimeException(RuntimeFailure.Rejected, $"{OneOffLabels.Feature} needs x86-64 or arm64");
         var programFolder = files.PrepareProgram(task, ProgramPath, program);
-        // A folder's Files are its Secrets, Configs and Uploads, and the program is this folder's only config.
-        // Only Uploads may lie outside their folder, so the program is moved there to join the client's files.
-        var folder = mounted ?? programFolder with { Configs = [] };
-        folder = folder with { Uploads = [.. mounted?.Uploads ?? [], .. programFolder.Files] };
+        // The container has one TaskFolder for both the client's uploads and the program. The program is added as
+        // another upload, because only uploads may have a path outside of their folder.
+        var folder = mounted ?? new TaskFolder(programFolder.Path, Secrets: [], Configs: []);
+        folder = folder with { Uploads = [.. folder.Uploads, .. programFolder.Files] };
         return (container with { Command = [ProgramPath], Args = [] }, folder.DetectNoExec()); // detects a noexec mount
     }
 }

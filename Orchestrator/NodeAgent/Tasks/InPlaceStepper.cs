@@ -1,4 +1,3 @@
-using Orchestrator.Core.Options;
 using Orchestrator.NodeAgent.Pods;
 using Orchestrator.NodeAgent.Runtime;
 
@@ -13,11 +12,14 @@ public sealed record RestartTask : Step.Call;
 
 /// <summary>Chooses the agent's next step for a task whose containers restart in place, without a replacement task.
 /// As with a kubelet, they restart after an exit or a failed health check. They also stop and restart for a
-/// <see cref="Suspension"/>, while a backup, restore or move needs the task's volumes. A suspension takes precedence,
-/// because a restart would use the volumes. Pure.</summary>
+/// <see cref="SuspensionStepper">suspension</see>, which takes precedence: a restart would use the volumes.</summary>
+/// <remarks>Pure. A restart has three stages:
+/// 1. The containers stop or exit. The status gets <c>IsRestarting</c>, and the task gets a time in <c>RestartAt</c>.
+/// 2. At that time, <see cref="RestartTask"/> starts them, and <see cref="Restarted"/> clears <c>RestartAt</c>.
+/// 3. The task passes its checks like a new one, which clears <c>IsRestarting</c>.</remarks>
 internal static class InPlaceStepper
 {
-    private const string RestartingError = "not ready: starting again";
+    public const string RestartingError = "not ready: starting again";
 
     /// <param name="defaultStep">the step that the main container would take otherwise</param>
     /// <returns>null if the default step applies</returns>
@@ -25,23 +27,19 @@ internal static class InPlaceStepper
     {
         if (!CanRestart(task))
             return null;
-        if (task.Assignment is { Suspension: { } requested, DefersSuspension: false } // the managers allow it now
-            && requested.PhaseIn(task.Status) is null) // and it has not begun yet
-            return new Step.Report(Restarting(task, now).WithError($"stopped: {requested.Reason}") with
-            {
-                Suspension = new() { Number = requested.Number, Since = now },
-            });
+        if (SuspensionStepper.Begin(task, now) is { } beginSuspension)
+            return beginSuspension;
         // Unless all containers were observed, the default step inspects them or reports their removal.
         if (observed is not InspectResult.Present found || (task.IsPod && observed.PodContainers is null))
             return null;
         // A host or engine shutdown has removed the container, so there is nothing to restart.
         if (found.Container is { Interruption: not null, StartedAt: null }) // Interruption names that shutdown
             return null;
-        if (IsSuspended(task))
-            return WhileSuspended(task, found, now);
+        if (SuspensionStepper.IsSuspended(task))
+            return SuspensionStepper.Continue(task, found, now);
         if (task.RestartAt is { } due)
             return RestartWhenDue(task, due, now);
-        return AfterFailure(task, found, defaultStep, now);
+        return MayRestartAfterFailure(task, found) ? AfterFailure(task, found.Container, defaultStep, now) : null;
     }
 
     /// <summary>A task cannot restart if it is terminating, deleted by the managers, or fenced by its node.</summary>
@@ -51,17 +49,7 @@ internal static class InPlaceStepper
 
     /// <summary>The task is stopping or stopped, and will start again.</summary>
     public static bool IsDown(TaskRecord task) =>
-        !task.Status.State.IsTerminal() && (IsSuspended(task) || task.RestartAt is not null);
-
-    /// <summary>The task's latest suspension is over, so it may write to the volume.</summary>
-    public static bool HasResumed(TaskRecord task, string engineName) =>
-        task.Status.Suspension?.Phase == SuspensionPhase.Resumed && !task.Status.State.IsTerminal()
-        && VolumesOf(task.Assignment).Contains(engineName);
-
-    /// <summary>The Docker names of the task's volumes, whose backups must be cancelled before it restarts. A former
-    /// leader's backup may still be reading after its suspension ended, so all required volumes count.</summary>
-    public static IEnumerable<string> VolumesOf(Assignment task) =>
-        task.RequiredVolumes.Select(volume => volume.EngineName).Concat(task.Suspension?.Volumes ?? []);
+        !task.Status.State.IsTerminal() && (SuspensionStepper.IsSuspended(task) || task.RestartAt is not null);
 
     /// <summary>Resets the task for its new run, discarding the probe results of the previous run.</summary>
     public static TaskRecord Restarted(TaskRecord task) => task with
@@ -70,7 +58,7 @@ internal static class InPlaceStepper
         Unhealthy = false, IsReady = false, ReadinessError = "", LivenessError = "", IsPrimary = false,
     };
 
-    private static TaskStatus Restarting(TaskRecord task, DateTimeOffset now) => task.Status with
+    public static TaskStatus RestartingStatus(TaskRecord task, DateTimeOffset now) => task.Status with
     {
         IsRestarting = true,
         IsPrimary = false,
@@ -79,78 +67,41 @@ internal static class InPlaceStepper
         Timestamp = now > task.Status.Timestamp ? now : task.Status.Timestamp,
     };
 
-    private static bool IsSuspended(TaskRecord task) =>
-        task.Status.Suspension is { Phase: not SuspensionPhase.Resumed };
-
-    private static Step WhileSuspended(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
-    {
-        var progress = task.Status.Suspension!;
-        var isRunning = (observed.PodContainers ?? []).Append(observed.Container)
-            .Any(container => container is { State: ContainerState.Running, NameInPod: not PodRole.Pause });
-        // The suspension's time limit does not shorten the grace period: a database must be able to shut down cleanly.
-        if (isRunning && progress.Phase == SuspensionPhase.Stopping)
-            return TaskStepper.Drain(task, observed, now) ?? new SuspendTask();
-        // The suspension ends at its deadline, or if a container runs again although it had stopped.
-        var deadline = ResumeTimeOf(task, progress, now);
-        if (isRunning || deadline <= now)
-            return ReportPhase(SuspensionPhase.Resumed, RestartingError) with { RestartAt = now };
-        return progress.Phase == SuspensionPhase.Stopping
-            ? ReportPhase(SuspensionPhase.Stopped, task.Status.Error)
-            : new Step.Wait(deadline) { IsWatching = true }; // a container event also ends the wait
-
-        Step.Report ReportPhase(SuspensionPhase phase, string error) => new(task.Status.WithError(error) with
-        {
-            Suspension = progress with
-            {
-                Phase = phase,
-                WasKilled = progress.WasKilled
-                    || observed.Container is { ExitCode: ContainerStatus.SigkillExitCode, OutOfMemory: false },
-            },
-            Container = new ContainerStatus { ContainerId = task.ContainerId },
-            Containers = new PodView(task, observed).Statuses,
-        });
-    }
-
-    /// <returns>null for an exclusive task (at most one per replica), which only a manager may resume</returns>
-    private static DateTimeOffset? ResumeTimeOf(TaskRecord task, SuspensionStatus progress, DateTimeOffset now)
-    {
-        if (task.Assignment.Suspension is not { } requested)
-            return now;
-        if (IsExclusive(task))
-            return null;
-        // If the clock was set back, the time that has passed is unknown.
-        return now < progress.Since ? now : progress.Since + requested.Limit;
-    }
-
     private static Step RestartWhenDue(TaskRecord task, DateTimeOffset due, DateTimeOffset now)
     {
-        if (IsExclusive(task) && task.Assignment.Desired <= TaskState.Ready)
+        // An exclusive task may have been replaced on another node. Its desired state is therefore held at Ready while
+        // the node has no lease from the leader, and after an agent restart until the assignments arrive.
+        if (task.IsExclusive() && task.Assignment.Desired <= TaskState.Ready)
             return new Step.Wait(null);
         // A due time beyond the longest backoff means that the clock was set back.
         return due > now && due <= now + PodProgress.RestartBackoff.Cap ? new Step.Wait(due) : new RestartTask();
     }
 
+    /// <summary>The restart policy must have attempts left. A pod also needs its pause container's network.</summary>
+    private static bool MayRestartAfterFailure(TaskRecord task, InspectResult.Present observed) =>
+        task.Assignment.InPlaceRestart is { } policy && (ulong)task.Status.Restarts < policy.MaxAttempts
+        && (!task.IsPod || new PodView(task, observed).Pause?.State == ContainerState.Running);
+
+    /// <summary>Replaces a step that would end the task with one that leads to a restart.</summary>
     private static Step? AfterFailure(
-        TaskRecord task, InspectResult.Present observed, Step defaultStep, DateTimeOffset now)
+        TaskRecord task, ContainerObservation container, Step defaultStep, DateTimeOffset now) => defaultStep switch
     {
-        if (task.Assignment.InPlaceRestart is not { } policy || (ulong)task.Status.Restarts >= policy.MaxAttempts)
+        Step.Stop { Unhealthy: true } => new SuspendTask(Unhealthy: true),
+        Step.Report end when container.State == ContainerState.Exited => AfterExit(task, container, end.Status, now),
+        _ => null,
+    };
+
+    private static Step.Report? AfterExit(
+        TaskRecord task, ContainerObservation exited, TaskStatus finalStatus, DateTimeOffset now)
+    {
+        var restartsOnlyFailures = task.Assignment.InPlaceRestart!.Condition == RestartCondition.OnFailure;
+        if (restartsOnlyFailures && finalStatus.State == TaskState.Complete)
             return null;
-        if (task.IsPod && new PodView(task, observed).Pause?.State != ContainerState.Running)
-            return null; // the pause container owns the pod's network
-        if (defaultStep is Step.Stop { Unhealthy: true })
-            return new SuspendTask(Unhealthy: true);
-        if (observed.Container is not { State: ContainerState.Exited } exited
-            || defaultStep is not Step.Report { Status: var finalStatus })
-            return null;
-        if (finalStatus.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure)
-            return null;
-        // A host or engine shutdown does not count as a restart.
-        if (exited.Interruption is not null && !task.Unhealthy)
-        {
-            var status = Restarting(task, now).WithError(RestartingError) with { Container = finalStatus.Container };
-            return new Step.Report(status) { RestartAt = now + PodProgress.RestartBackoff.Delay(1, random: 0) };
-        }
-        return ScheduleRestart(task, exited, finalStatus, now);
+        if (exited.Interruption is null || task.Unhealthy)
+            return ScheduleRestart(task, exited, finalStatus, now);
+        // A host or engine shutdown has ended the container, which does not count as a restart.
+        var status = RestartingStatus(task, now).WithError(RestartingError) with { Container = finalStatus.Container };
+        return new Step.Report(status) { RestartAt = now + PodProgress.RestartBackoff.Delay(1, random: 0) };
     }
 
     private static Step.Report ScheduleRestart(
@@ -161,7 +112,7 @@ internal static class InPlaceStepper
         var shortRuns = ranStably ? 1 : task.ShortRuns + 1;
         var reason = finalStatus.Error.Length > 0 ? finalStatus.Error : "the container has exited";
         var errorDetails = (finalStatus.StoredDetails ?? TaskError.Other) with { Kind = TaskErrorKind.Restarting };
-        var status = Restarting(task, now).WithError($"restarting: {reason}", errorDetails) with
+        var status = RestartingStatus(task, now).WithError($"restarting: {reason}", errorDetails) with
         {
             Container = finalStatus.Container,
             Restarts = task.Status.Restarts + 1,
@@ -171,6 +122,4 @@ internal static class InPlaceStepper
             RestartAt = now + PodProgress.RestartBackoff.Delay(shortRuns, random: 0), ShortRuns = shortRuns,
         };
     }
-
-    private static bool IsExclusive(TaskRecord task) => ServiceOptions.Exclusive.Read(task.Assignment.ServiceLabels);
 }

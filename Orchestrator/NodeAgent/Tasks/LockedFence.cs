@@ -29,9 +29,8 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
         var graces = _files.Load();
         try
         {
-            using var timeout = new CancellationTokenSource(CallTimeout, time);
-            using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-            var running = (await runtime.ListAsync(linked.Token))
+            using var deadline = new Deadline(CallTimeout, time, ct);
+            var running = (await runtime.ListAsync(deadline.Token))
                 .Where(task => task.State == ContainerState.Running && graces.ContainsKey(task.TaskId)).ToArray();
             _files.AddFenced(running.Select(task => task.TaskId));
             await Task.WhenAll(running.GroupBy(container => container.TaskId)
@@ -53,13 +52,12 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
         IContainerRuntime runtime, IGrouping<TaskId, ContainerObservation> task, TimeSpan grace, CancellationToken ct)
     {
         LogFenced(task.Key.Value);
-        using var timeout = new CancellationTokenSource(grace < MaxGrace ? grace + CallTimeout : MaxGrace, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(grace < MaxGrace ? grace + CallTimeout : MaxGrace, time, ct);
         var (start, left) = (time.GetTimestamp(), grace);
         foreach (var stage in task.GroupBy(item => item.NameInPod switch { "" => 0, PodRole.Pause => 2, _ => 1 })
             .OrderBy(stage => stage.Key))
         {
-            await Task.WhenAll(stage.Select(container => runtime.StopAsync(container.ContainerId, left, linked.Token)));
+            await Task.WhenAll(stage.Select(item => runtime.StopAsync(item.ContainerId, left, deadline.Token)));
             left = TimeSpan.FromTicks(Math.Max(0, (grace - time.GetElapsedTime(start)).Ticks));
         }
     }

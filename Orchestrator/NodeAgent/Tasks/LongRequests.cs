@@ -2,12 +2,13 @@ using MessagePack;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Keeps one slow request from stalling a service. A draining task is out of load balancing, and proxies may
-/// queue all other requests until the drain ends. A slow drain therefore has three phases. Pure.
+/// <summary>Keeps one long request from stalling a service. A draining task is out of load balancing, and proxies may
+/// queue all other requests until the drain ends. A long drain therefore has three phases. Pure.
 /// 1. The task drains for <see cref="Threshold"/>.
-/// 2. It rejoins load balancing (<see cref="TaskStatus.AwaitsLongRequest"/>) until the slow requests end, or
+/// 2. It rejoins load balancing (<see cref="TaskStatus.AwaitsLongRequest"/>) until the long requests end, or
 ///    its stop grace period expires.
-/// 3. It leaves load balancing again, and drains the newer requests with a new grace period.</summary>
+/// 3. It leaves load balancing again, and drains the newer requests with a new grace period. If one of those is long
+///    too, phase 2 repeats, but only within a grace period from the start of phase 1.</summary>
 [MessagePackObject]
 public sealed record LongRequests
 {
@@ -19,7 +20,7 @@ public sealed record LongRequests
     /// <summary>When the task first left load balancing. It rejoins only within a grace period from then.</summary>
     [Key(0)] public DateTimeOffset Since { get; init; }
 
-    /// <summary>The proxy-side addresses of the slow requests. Phase 2 waits for them; phase 3 ignores them.</summary>
+    /// <summary>The proxy-side addresses of the long requests. Phase 2 waits for them; phase 3 ignores them.</summary>
     [Key(1)] public ImmutableArray<string> Peers { get; init; } = [];
 
     /// <returns>the step that enters or continues phase 2, or that begins phase 3; null to drain as usual</returns>
@@ -35,24 +36,24 @@ public sealed record LongRequests
         if (isInPhase3 && now >= drainStart && now < drainStart + TaskStepper.PropagationDelay)
             return new Step.Wait(drainStart + TaskStepper.PropagationDelay);
         var phase1Start = task.LongRequests?.Since ?? drainStart;
-        var hasSlowRequest = !inspected.Requests.IsEmpty && now - drainStart >= Threshold;
+        var hasLongRequest = !inspected.Requests.IsEmpty && now - drainStart >= Threshold;
         // Near the end of the grace period, rejoining and leaving again would take longer than waiting.
-        if (!hasSlowRequest || now + Threshold > phase1Start + task.StopGracePeriod)
+        if (!hasLongRequest || now + Threshold > phase1Start + task.StopGracePeriod)
             return null;
         var awaited = new LongRequests { Since = phase1Start, Peers = inspected.Requests };
         return Report(task, isAwaiting: true, now) with { LongRequests = awaited }; // enters phase 2
     }
 
-    /// <summary>Polls the slow requests' connections. A backward clock step also ends the phase.</summary>
+    /// <summary>Polls the long requests' connections. A backward clock step also ends the phase.</summary>
     private static Step ContinuePhase2(
         TaskRecord task, InspectResult.Present inspected, DateTimeOffset drainStart, DateTimeOffset now)
     {
-        var haveRequestsEnded = inspected.ProbedAt is not null && !inspected.IsActive; // a poll found no connection
+        var haveRequestsEnded = inspected.CheckedAt is not null && !inspected.HasConnections;
         if (now < drainStart || now >= drainStart + task.StopGracePeriod || haveRequestsEnded)
             return Report(task, isAwaiting: false, now) with { DrainingSince = now }; // enters phase 3
-        if (inspected.ProbedAt + PollInterval is { } nextPoll && nextPoll > now)
+        if (inspected.CheckedAt + PollInterval is { } nextPoll && nextPoll > now)
             return new Step.Wait(nextPoll) { IsWatching = true }; // a container event also ends the wait
-        // Check whether the slow requests' connections are still open. OnlyUnread is required, but has no effect here.
+        // Check whether the long requests' connections are still open. With OnlyProxied, OnlyUnread is ignored.
         return new Step.Drain(inspected.Container, now, OnlyUnread: true)
         {
             OnlyProxied = true, WaitsForProxies = true, OnlyPeers = task.LongRequests?.Peers ?? [],

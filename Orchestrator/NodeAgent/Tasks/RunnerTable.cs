@@ -7,10 +7,9 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Owns a <see cref="TaskRunner"/> (control loop) for each task on this node. The containers that the runtime
-/// has listed are kept in <see cref="_containersWithoutRunner"/> until their task gets a runner.</summary>
-/// <remarks>A runner's <c>View</c> is its task and the observed state of the containers. A task's dependencies,
-/// <c>Assignment.Shared</c>, are the tasks whose network or volumes it joins.</remarks>
+/// <summary>Owns a <see cref="TaskRunner"/> (control loop) for each task on this node, from the task's assignment until
+/// it is cleaned up. A new runner adopts the containers that the runtime has already listed for its task.</summary>
+/// <remarks>A runner's <c>View</c> is its task and the observed state of the containers.</remarks>
 internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events) : IDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
@@ -25,7 +24,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private readonly ILogger _log = agent.Loggers.For("Agents.RunnerTable");
     private BackupReads? _backupReads;
     private bool _wasListedAtStartup;
-    private volatile bool _hasDependents; // set once any task has a dependency; avoids needless searches
+    private volatile bool _hasSharing; // set once any task shares another's network or volumes; avoids searches
 
     /// <summary>Completes once no other host, such as a cloned VM, uses this node's ID. Restarts wait for it.</summary>
     public Task CloneCheck { get; init; } = Task.CompletedTask;
@@ -111,7 +110,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         if (task.Boot.Length == 0)
             task = task with { Boot = agent.Uptime().Boot }; // the host's boot ID, which reveals a reboot
         var view = AdoptContainers(task, isAtStartup);
-        _hasDependents |= !task.Assignment.Shared.IsEmpty;
+        _hasSharing |= !task.Assignment.Shared.IsEmpty;
         var runner = new TaskRunner(view, agent, calls, events with { StatusChanged = StatusChanged })
         {
             ReasonToWait = ReasonToWait, BeforeRestart = BeforeRestartAsync,
@@ -123,16 +122,20 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         return view.Task;
     }
 
-    /// <summary>Pairs the task with its listed containers. Their listed state is trusted (fresh) only at startup, and
-    /// only if it is as expected. Otherwise the runner inspects them, to detect a host or engine shutdown.</summary>
+    /// <summary>Pairs the task with its listed containers. If their state is left unknown, the runner inspects them,
+    /// which also detects whether a host or engine shutdown has ended or removed one.</summary>
     private TaskAndContainer AdoptContainers(TaskRecord task, bool isAtStartup)
     {
-        var hasContainers = _containersWithoutRunner.Remove(task.TaskId, out var found);
-        var containers = hasContainers ? found : ImmutableArray<ContainerObservation>.Empty;
-        if (!hasContainers && !_wasListedAtStartup) // the runtime did not respond
-            return TaskProgress.Initial(task, listed: null, isFresh: false);
-        if (!containers.Any(task.IsMain) && Interruptions.NeedsCheck(task, container: null)) // container vanished
-            return TaskProgress.Initial(task, listed: null, isFresh: false);
+        if (!_containersWithoutRunner.Remove(task.TaskId, out var containers))
+        {
+            if (!_wasListedAtStartup)
+                return new(task, InspectResult.Unknown); // the runtime did not respond, so containers may exist
+            containers = [];
+        }
+        var hasVanished = !containers.Any(task.IsMain) && Interruptions.NeedsCheck(task, container: null);
+        if (hasVanished)
+            return new(task, InspectResult.Unknown);
+        // After startup, the listing is outdated, and gives only the container's ID.
         var hasStoppedUnexpectedly = containers.Any(container => Interruptions.NeedsCheck(task, container));
         return TaskProgress.Initial(task, containers, isFresh: isAtStartup && !hasStoppedUnexpectedly);
     }
@@ -166,7 +169,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         }
     }
 
-    /// <summary>When a task ends, starts its replacement. When it runs, wakes the tasks that depend on it.</summary>
+    /// <summary>When a task ends, starts its replacement. When it runs, notifies its dependents.</summary>
     private void StatusChanged(TaskId task, TaskStatus status)
     {
         events.StatusChanged(task, status);
@@ -176,24 +179,9 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             agent.Network.MarkEnded(task);
             StartReplacement(task);
         }
-        if (status.State != TaskState.Running || !_hasDependents)
-            return;
-        foreach (var runner in All())
-            if (Find(task)?.View is { } owner && HasOutdatedNetwork(runner.View, owner))
-                runner.Fence(RestartReason(owner.Task));
-            else if (runner.View.Task.Assignment.Shared.Any(shared => shared.TaskId == task))
-                runner.Retry();
+        if (status.State == TaskState.Running && _hasSharing)
+            TaskSharing.OnSourceRunning(this, task);
     }
-
-    /// <summary>The owner got a new network namespace without the agent, as by <c>docker restart</c>.</summary>
-    private static bool HasOutdatedNetwork(TaskAndContainer dependent, TaskAndContainer owner) =>
-        !owner.Task.IsPod && LosesNetwork(dependent, owner.Task.TaskId) && StartOf(dependent) < StartOf(owner);
-
-    private static DateTimeOffset? StartOf(TaskAndContainer view) =>
-        (view.Observed as InspectResult.Present)?.Container.StartedAt;
-
-    private static string RestartReason(TaskRecord owner) =>
-        $"{owner.Assignment.TaskName}, whose network this task shares, has restarted";
 
     private void StartReplacement(TaskId predecessor)
     {
@@ -201,31 +189,18 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             Find(replacement)?.StartAfter(old.View.Task);
     }
 
-    private string? ReasonToWait(Assignment task)
-    {
-        if (StrayTasks.BlockStart(All().Select(runner => runner.View), task)) // ended tasks that may still run
-            return "waiting for the previous task's container to stop";
-        var restarting = task.Shared.FirstOrDefault(
-            shared => Find(shared.TaskId) is { } dependency && InPlaceStepper.IsDown(dependency.View.Task));
-        return restarting is null ? null : $"waiting for the task of {restarting.Service} to start again";
-    }
+    private string? ReasonToWait(Assignment task) =>
+        StrayTasks.BlockStart(All().Select(runner => runner.View), task) // ended tasks that may still run
+            ? "waiting for the previous task's container to stop"
+            : TaskSharing.ReasonToWait(this, task);
 
     private async Task BeforeRestartAsync(TaskRecord task, CancellationToken ct)
     {
         await CloneCheck.WaitAsync(ct);
-        // Without a pause container, the task gets a new network namespace, so tasks that joined the old one must stop.
-        foreach (var runner in _hasDependents && !task.IsPod ? All() : [])
-            if (LosesNetwork(runner.View, task.TaskId))
-                runner.Fence(RestartReason(task));
+        if (_hasSharing)
+            TaskSharing.BeforeSourceRestarts(this, task);
         await VolumeReads.CancelAsync(task.Assignment, ct);
     }
-
-    private static bool LosesNetwork(TaskAndContainer view, TaskId dependency) =>
-        view.Observed.AnyRunning && SharesNetwork(view.Task.Assignment, dependency)
-        && (view.Task.IsPod || !InPlaceStepper.IsDown(view.Task)); // IsDown: awaiting an in-place restart
-
-    private static bool SharesNetwork(Assignment task, TaskId dependency) =>
-        RuntimeCalls.SourcesOf(task).Any(shared => shared.TaskId == dependency && shared.Dependency.Network);
 
     private void Remove(TaskRunner runner)
     {

@@ -1,9 +1,7 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using Orchestrator.Core.Primitives.Templates;
 using Orchestrator.Core.Templating;
 using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Networks;
@@ -39,7 +37,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     /// <summary>Scratch volumes, like Kubernetes' emptyDir.</summary>
     public TaskScratch Scratch { get; } = new(agent);
 
-    /// <summary>Returns the container after an inspection, a preparation or a start; otherwise null.</summary>
+    /// <summary>Returns the container after an inspection, a preparation or a start. A port check returns it only if it
+    /// listens, and a drain only if it has connections to wait for. Other calls return null.</summary>
     /// <exception cref="RuntimeException">the runtime rejected the call or did not respond</exception>
     public async Task<ContainerObservation?> ExecuteAsync(TaskRecord task, Step.Call call, CancellationToken ct) =>
         call switch
@@ -63,8 +62,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private async Task<ContainerObservation?> ExecuteThrottledAsync(
         TaskRecord task, Step.Call call, CancellationToken ct)
     {
-        var semaphore = SemaphoreOf(call);
-        await semaphore.WaitAsync(ct);
+        using var permit = await SemaphoreOf(call).AcquireAsync(ct);
         using var span = AgentInstruments.Begin(call, task.Assignment);
         try
         {
@@ -85,25 +83,14 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             // A transient error that is neither the task's nor the runtime's fault, so the task waits.
             throw new RuntimeException(RuntimeFailure.Pending, $"network: {e.Message}", e);
         }
-        finally
-        {
-            semaphore.Release();
-        }
     }
 
     /// <inheritdoc cref="PodInspector.InspectAsync"/>
     /// <exception cref="RuntimeException">the runtime did not respond</exception>
     public async Task<ImmutableArray<ContainerObservation>> InspectPodAsync(TaskRecord task, CancellationToken ct)
     {
-        await _changes.WaitAsync(ct);
-        try
-        {
-            return await Timed.RunAsync(token => _pods.InspectAsync(task, token), InspectTimeout, agent.Clock, ct);
-        }
-        finally
-        {
-            _changes.Release();
-        }
+        using var permit = await _changes.AcquireAsync(ct);
+        return await Timed.RunAsync(token => _pods.InspectAsync(task, token), InspectTimeout, agent.Clock, ct);
     }
 
     /// <summary>Releases a task's files, networks and scratch space after its containers are removed.</summary>
@@ -188,10 +175,11 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private async Task<string> PrepareAsync(TaskRecord record, Action<string> notify, CancellationToken ct)
     {
         var task = record.Assignment;
-        var main = ToRuntimeTask(task, podContainer: null);
+        var builder = new RuntimeTaskBuilder(agent, node, Scratch);
+        var main = builder.Build(task, podContainer: null);
         // All containers are resolved before any is created: each may be rejected, or lack a secret.
         var others = task.Template.PodContainers()
-            .Select(item => (item.Name, Spec: WithNamedErrors(item.Name, () => ToRuntimeTask(task.ViewOf(item), item))))
+            .Select(item => (item.Name, Spec: WithNamedErrors(item.Name, () => builder.Build(task.ViewOf(item), item))))
             .ToArray();
         foreach (var container in others.Select(other => other.Spec).Prepend(main))
             await _disks.RequireMountedAsync(container.Container, ct);
@@ -348,79 +336,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             DriverOptions = assigned.DriverOptions,
         };
 
-    /// <summary>Docker rejects a CPU limit above the host's CPU count. Lowering it to that count is harmless.</summary>
-    private ResourceLimits CapToNode(ResourceLimits limits) =>
-        node().Resources.NanoCpus is > 0 and var cpus && limits.NanoCpus > cpus
-            ? limits with { NanoCpus = cpus }
-            : limits;
-
-    private long OomScoreOf(Assignment task) => OomScores.Of(
-        task.Template.Resources?.Reservations?.MemoryBytes ?? 0, node().Resources.MemoryBytes, agent.CanLowerOomScore);
-
-    /// <param name="task">the assignment as it applies to this container</param>
-    /// <param name="podContainer">null for the main container</param>
-    private RuntimeTask ToRuntimeTask(Assignment task, PodContainer? podContainer)
-    {
-        var hasOwnAddress = LocalPorts.HasOverlayAddress(task);
-        try
-        {
-            var context = TemplateContext.Of(task, node());
-            var container = ResolveContainer(task, context);
-            var uploaded = agent.Files.PrepareUploads(container, task.TaskId, podContainer?.Name ?? "");
-            if (task.ServiceLabels.ContainsKey(OneOffLabels.Source)) // exec --new: the task only waits for commands
-                (container, uploaded) = IdleProgram.Install(task.TaskId, container, uploaded, node(), agent.Files);
-            return new RuntimeTask(
-                task.TaskId, agent.Identity.Current.ClusterId, task.NodeId, task.ServiceId, task.ServiceName,
-                task.TaskName, AllocatedResources.AddTo(container, task.Allocated))
-            {
-                Limits = CapToNode(task.Template.Resources?.Limits ?? new()),
-                HostPorts = hasOwnAddress ? [] : task.HostPorts,
-                NetworkPorts = hasOwnAddress ? [.. task.HostPorts, .. task.IngressPorts] : [],
-                Namespace = task.Namespace,
-                NodeNetwork = task.NodeNetwork,
-                Domain = IdentityOptions.DomainOf(task),
-                Devices = AllocatedResources.DevicesOf(task.Allocated),
-                LogDriver = task.Template.LogDriver,
-                Shared = SourcesOf(task),
-                Privileges = PrivilegePolicy.Grant(agent, task),
-                Files = agent.Files.Prepare(container, context, podContainer?.Name ?? ""),
-                Uploaded = uploaded,
-                Scratch = Scratch.Plan(task, podContainer, context),
-                RegistryAuth = task.RegistryAuth,
-                Pull = task.Pull,
-                OffersPeerImages = task.OffersPeerImages, // other nodes may supply an image that cannot be pulled
-                RequiredVolumes = task.RequiredVolumes,
-            };
-        }
-        catch (TemplateException e)
-        {
-            throw new RuntimeException(RuntimeFailure.Rejected, $"template: {e.Message}", e);
-        }
-    }
-
-    private ContainerSpec ResolveContainer(Assignment task, TemplateContext context)
-    {
-        var container = TemplateExpander.Expand(task.Template.Container, context);
-        container = container with { Mounts = container.Mounts.RemoveAll(PodFeatures.IsScratch) };
-        container = ContainerSetup.Apply(TaskIsolation.Apply(task, container), context, agent.Files);
-        if (container.OomScoreAdj == 0)
-            container = container with { OomScoreAdj = OomScoreOf(task) };
-        if (agent.Sockets is { } sockets)
-            container = sockets.Redirect(container, ServiceOptions.DockerSocket.Read(task.ServiceLabels));
-        return container;
-    }
-
-    /// <summary>The tasks on this node whose network or volumes the task shares.</summary>
-    public static ImmutableArray<SharedSource> SourcesOf(Assignment task)
-    {
-        if (task.Shared.IsEmpty)
-            return [];
-        var named = Dependencies.Of(task.ServiceLabels, task.Template.Container.Labels)
-            .ToDictionary(dependency => dependency.Service, StringComparer.Ordinal);
-        return [.. task.Shared.Select(shared => new SharedSource(shared.TaskId, named[shared.Service]))];
-    }
-
-    /// <summary>Connection draining: returns null once the container has no connection to wait for.</summary>
+    /// <inheritdoc cref="Step.Drain"/>
     private static ContainerObservation? FindOpenConnections(Step.Drain drain)
     {
         var pid = drain.Container.Pid;

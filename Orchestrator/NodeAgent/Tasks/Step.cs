@@ -3,6 +3,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
+/// <summary>The next thing that a <see cref="TaskRunner"/> does for its task.</summary>
 public abstract record Step
 {
     private Step()
@@ -38,19 +39,20 @@ public abstract record Step
     }
 
     /// <summary>One poll of a <see cref="ConnectionDrain"/>: checks for inbound connections, and closes none.</summary>
+    /// <remarks>Two kinds of connection keep the drain waiting, and each has its own filters:
+    /// 1. HTTP requests from a proxy, if <see cref="WaitsForProxies"/>. The two lists of peers filter them.
+    /// 2. Any open connection, unless <see cref="OnlyProxied"/>. <see cref="OnlyUnread"/> filters them.</remarks>
     /// <param name="OnlyUnread">count only unaccepted or unread connections; others may stay idle forever</param>
     public sealed record Drain(ContainerObservation Container, DateTimeOffset At, bool OnlyUnread) : Call
     {
-        /// <summary>Count only the HTTP requests that came through a proxy.</summary>
         public bool OnlyProxied { get; init; }
 
-        /// <summary>Count requests that came through a proxy, although their connections look idle.</summary>
-        public bool WaitsForProxies { get; init; }
+        public bool WaitsForProxies { get; init; } // their connections look idle while the task works on a request
 
         /// <summary>Unless it is empty, only the proxied requests from these remote addresses count.</summary>
         public ImmutableArray<string> OnlyPeers { get; init; } = [];
 
-        public ImmutableArray<string> ExceptPeers { get; init; } = [];
+        public ImmutableArray<string> ExceptPeers { get; init; } = []; // remote addresses that do not count
     }
 
     /// <summary>Find the container whose id is not known, if there is one.</summary>
@@ -64,7 +66,7 @@ public abstract record Step
 
         public int? ShortRuns { get; init; } // consecutive early exits, for the restart backoff
 
-        public LongRequests? LongRequests { get; init; }
+        public LongRequests? LongRequests { get; init; } // the long requests that the drain waits for
 
         public DateTimeOffset? DrainingSince { get; init; }
     }
@@ -74,9 +76,11 @@ public abstract record Step
     {
         /// <summary>The runtime is responsive, so a container event ends the wait with an inspection.</summary>
         public bool IsWatching { get; init; }
+
+        public bool EndsOnContainerEvent() => Until is null || IsWatching;
     }
 
-    public sealed record Forget : Step;
+    public sealed record Forget : Step; // the task is deleted and nothing is left to clean up, so its runner ends
 }
 
 /// <summary>The last observation of a task's container.</summary>
@@ -93,6 +97,8 @@ public abstract record InspectResult
 
     /// <summary>The other containers of a pod; null unless they were inspected together with the main one.</summary>
     public ImmutableArray<ContainerObservation>? PodContainers { get; init; }
+
+    public bool HasStarted => this is Present { Container.State: not ContainerState.Created };
 
     public bool AnyRunning => this is Present { Container.State: ContainerState.Running }
         || (PodContainers is { } others && others.Any(container => container.State == ContainerState.Running));
@@ -114,10 +120,14 @@ public abstract record InspectResult
     public sealed record Present(ContainerObservation Container) : InspectResult
     {
         /// <summary>The time of the last port check or connection check; null if there was none.</summary>
-        public DateTimeOffset? ProbedAt { get; init; }
+        public DateTimeOffset? CheckedAt { get; init; }
 
-        /// <summary>That check's result: the container is listening or, while it drains, has connections.</summary>
-        public bool IsActive { get; init; }
+        /// <summary>That check's result, which the next two properties name for each kind of check.</summary>
+        public bool CheckResult { private get; init; }
+
+        public bool IsListening => CheckResult;
+
+        public bool HasConnections => CheckResult;
 
         /// <summary>The remote addresses of the proxied requests that the last connection check has found.</summary>
         public ImmutableArray<string> Requests { get; init; } = [];

@@ -49,11 +49,10 @@ public static class TaskProgress
     {
         if (prior.Task.Unhealthy)
             return prior;
-        var isSuccess = change.Reason.Length == 0;
         if (change.Kind == ServiceOptions.Primary) // the role probe, which succeeds only on the primary replica
-            return prior with { Task = prior.Task with { IsPrimary = isSuccess } };
+            return prior with { Task = prior.Task with { IsPrimary = change.IsSuccess } };
         if (change.Kind == ServiceOptions.Readiness)
-            return prior with { Task = prior.Task with { IsReady = isSuccess, ReadinessError = change.Reason } };
+            return prior with { Task = prior.Task with { IsReady = change.IsSuccess, ReadinessError = change.Reason } };
         return prior with { Task = prior.Task with { LivenessError = change.Reason } };
     }
 
@@ -66,10 +65,11 @@ public static class TaskProgress
         _ => prior,
     };
 
+    /// <param name="result">see <see cref="RuntimeCalls.ExecuteAsync"/></param>
     public static TaskAndContainer ApplySuccess(TaskAndContainer prior, Step.Call call, ContainerObservation? result) =>
         call switch
         {
-            ScanPorts scan => PortDetector.WithScanResult(prior, scan, result?.Listening ?? []),
+            ScanPorts scan => PortScanner.WithScanResult(prior, scan, result?.Listening ?? []),
             Step.Probe portCheck => AfterPortCheck(prior, portCheck.At, isListening: result is not null),
             Step.Drain drain => AfterDrainCheck(prior, drain, inUse: result), // null if no connection remains
             _ => AfterContainerCall(WithMessage(WithoutBackoff(prior.Task, call), call, result), call, result),
@@ -77,7 +77,7 @@ public static class TaskProgress
 
     private static TaskAndContainer AfterPortCheck(TaskAndContainer prior, DateTimeOffset at, bool isListening) =>
         prior.Observed is InspectResult.Present present
-            ? prior with { Observed = present with { ProbedAt = at, IsActive = isListening } }
+            ? prior with { Observed = present with { CheckedAt = at, CheckResult = isListening } }
             : prior;
 
     private static TaskAndContainer AfterDrainCheck(
@@ -85,7 +85,7 @@ public static class TaskProgress
     {
         Task = prior.Task with { DrainingSince = prior.Task.DrainingSince ?? drain.At },
         Observed = prior.Observed is InspectResult.Present present
-            ? present with { ProbedAt = drain.At, IsActive = inUse is not null, Requests = inUse?.Requests ?? [] }
+            ? present with { CheckedAt = drain.At, CheckResult = inUse is not null, Requests = inUse?.Requests ?? [] }
             : prior.Observed,
     };
 
@@ -94,8 +94,8 @@ public static class TaskProgress
     {
         var isStartingOrStopping = task.Status.State < TaskState.Running || task.Unhealthy
             || InPlaceStepper.IsDown(task); // suspended, or restarting in place
-        var isRetrying = isStartingOrStopping && call is Step.Inspect or Step.Locate; // Locate inspects without an ID
-        return task with { Failures = isRetrying ? task.Failures : 0, RetryAt = null };
+        var isInspection = call is Step.Inspect or Step.Locate; // Locate inspects without an ID
+        return task with { Failures = isInspection && isStartingOrStopping ? task.Failures : 0, RetryAt = null };
     }
 
     /// <summary>Stores the call's message for the user. A start returns one only if files that the client uploaded
@@ -129,20 +129,21 @@ public static class TaskProgress
 
     /// <summary>Applies a failed call. A permanent error (a rejection) fails the task; others are retried.</summary>
     public static TaskAndContainer ApplyFailure(
-        TaskAndContainer prior, Step.Call call, RuntimeException error, Moment moment) =>
-        error.Failure switch
-        {
-            // A pod stops its other containers first. NotFound is permanent, even if a dead container is still listed.
-            RuntimeFailure.Rejected or RuntimeFailure.NotFound
-                when call is Step.Start or StartPodContainer or RestartTask && prior.Task.IsPod => new TaskAndContainer(
-                    PodProgress.End(prior.Task, TerminalStatus.OnError(prior.Task, error, moment.Now)),
-                    InspectResult.Unknown),
-            RuntimeFailure.NotFound when call is not Step.Prepare && !prior.Task.IsPod => // the container is gone
-                prior with { Observed = InspectResult.Absent },
-            RuntimeFailure.Rejected when call is Step.Prepare or Step.Start or RestartTask && !prior.Task.IsDeleted =>
-                prior with { Task = prior.Task.WithStatus(TerminalStatus.OnError(prior.Task, error, moment.Now)) },
-            _ => ScheduleRetry(prior, call, error, moment),
-        };
+        TaskAndContainer prior, Step.Call call, RuntimeException error, Moment moment)
+    {
+        var task = prior.Task;
+        var isRejected = error.Failure == RuntimeFailure.Rejected;
+        var isNotFound = error.Failure == RuntimeFailure.NotFound;
+        var isStart = call is Step.Start or StartPodContainer or RestartTask;
+        // A pod stops its other containers first. NotFound is permanent, even if a dead container is still listed.
+        if (task.IsPod && isStart && (isRejected || isNotFound))
+            return new(PodProgress.End(task, TerminalStatus.OnError(task, error, moment.Now)), InspectResult.Unknown);
+        if (isNotFound && call is not Step.Prepare && !task.IsPod) // the container is gone
+            return prior with { Observed = InspectResult.Absent };
+        if (isRejected && !task.IsDeleted && call is (Step.Prepare or Step.Start or RestartTask))
+            return prior with { Task = task.WithStatus(TerminalStatus.OnError(task, error, moment.Now)) };
+        return ScheduleRetry(prior, call, error, moment);
+    }
 
     private static TaskAndContainer ScheduleRetry(
         TaskAndContainer prior, Step.Call call, RuntimeException error, Moment moment)

@@ -6,6 +6,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
+/// <summary>The agent's stored state of one task: its assignment, its status, and the progress of its steps.</summary>
 [MessagePackObject]
 public sealed record TaskRecord
 {
@@ -20,14 +21,14 @@ public sealed record TaskRecord
     /// <summary>The runtime has accepted a start, so the task must not be started again.</summary>
     [Key(3)] public bool Started { get; init; }
 
-    [Key(4)] public bool Stopped { get; init; }
+    [Key(4)] public bool Stopped { get; init; } // a stop call has succeeded
 
-    [Key(5)] public bool Unhealthy { get; init; }
+    [Key(5)] public bool Unhealthy { get; init; } // a stop for a failed health check or probe has begun
 
     /// <summary>The managers have deleted the task, so its containers and files are removed.</summary>
     [Key(6)] public bool IsDeleted { get; init; }
 
-    [Key(7)] public int Failures { get; init; }
+    [Key(7)] public int Failures { get; init; } // consecutive failed runtime calls, for the backoff
 
     /// <summary>The earliest time for the next runtime call.</summary>
     [Key(8)] public DateTimeOffset? RetryAt { get; init; }
@@ -68,7 +69,7 @@ public sealed record TaskRecord
     /// <summary>A volume did not get the files that were uploaded for it. <see cref="Notice"/> names it.</summary>
     [Key(21)] public bool HasUnappliedUploads { get; init; }
 
-    /// <summary>Null unless the draining task has rejoined load balancing. It does so while slow requests finish,
+    /// <summary>Null unless the draining task has rejoined load balancing. It does so while long requests finish,
     /// because proxies may otherwise queue all of the service's other requests until the drain ends.</summary>
     [Key(22)] public LongRequests? LongRequests { get; init; }
 
@@ -117,14 +118,21 @@ public sealed record TaskRecord
     /// twice, also waits for the assignments before it restarts its containers.</summary>
     public TaskRecord AfterRestart() =>
         Assignment.Desired is >= TaskState.Ready and <= TaskState.Complete
-        && (Status.State <= TaskState.Starting || IsExclusiveAndMayRestart())
+        && (Status.State <= TaskState.Starting || (MayStartAgain() && IsExclusive()))
             ? this with { Assignment = Assignment with { Desired = TaskState.Ready, StartsAfter = null } }
             : this;
 
-    // Containers start again after a suspension (a stop for a volume backup or move), or by the restart policy.
-    private bool IsExclusiveAndMayRestart() => (Status.Suspension is not null || Assignment.InPlaceRestart is not null)
-        && ServiceOptions.Exclusive.Read(Assignment.ServiceLabels);
+    /// <summary>The containers may start again after a stop for a backup or move, or by the restart policy.</summary>
+    public bool MayStartAgain() => Status.Suspension is not null || Assignment.InPlaceRestart is not null;
 
+    /// <summary>An exclusive task must never run at the same time as its replacement.</summary>
+    public bool IsExclusive() => ServiceOptions.Exclusive.Read(Assignment.ServiceLabels);
+
+    /// <summary>The time since the container's start. It is negative if the clock was set back.</summary>
+    public TimeSpan AgeOf(ContainerObservation running, DateTimeOffset now) =>
+        now - (running.StartedAt ?? Status.Timestamp);
+
+    /// <summary>Lets a prepared replacement start without a manager once its predecessor has ended.</summary>
     public TaskRecord AfterPredecessor(TaskRecord other) =>
         Assignment.Desired == TaskState.Ready && Assignment.StartsAfter == other.TaskId
         && other.Status.State.IsTerminal()
@@ -173,7 +181,10 @@ public sealed record TaskRecord
     public bool IsMain(ContainerObservation container) =>
         container.NameInPod.Length == 0 && (ContainerId.Length == 0 || container.ContainerId == ContainerId);
 
-    public bool HasPodContainer(ContainerObservation container) => IsPod && container.NameInPod.Length > 0
+    /// <summary>Whether this is any of the task's containers, and not a duplicate.</summary>
+    public bool Owns(ContainerObservation container) => IsMain(container) || HasPodContainer(container);
+
+    private bool HasPodContainer(ContainerObservation container) => IsPod && container.NameInPod.Length > 0
         && (Pod?.Find(container.NameInPod)?.ContainerId is not { Length: > 0 } id || id == container.ContainerId);
 
     /// <summary>The IDs of init containers and sidecars. Only the status has them until the first inspection.</summary>
@@ -188,6 +199,8 @@ public sealed record TaskRecord
     public bool HasContainer(string id) =>
         ContainerId == id || (Pod is { } pod && pod.Containers.Any(container => container.ContainerId == id));
 
+    /// <summary>Whether to report the status again, because the managers' copy (<c>known</c>) lacks something. Each
+    /// change is reported when it happens, so that is needed only where an earlier report may have been lost.</summary>
     public bool NeedsReport(TaskStatus known, bool isCompleteSet) => !AddsNothingTo(known)
         && (isCompleteSet // the agent has reconnected, and received all of its assignments
             || !Status.ImageVolumes.IsEmpty // managers of version 0.3 do not store this field

@@ -57,8 +57,7 @@ internal sealed class TaskRunner(
     /// <summary>Removes a task that the managers have deleted.</summary>
     public void MarkDeleted() => ApplyCommand(state => state with { Task = state.Task with { IsDeleted = true } });
 
-    /// <summary>Stops the task because the host is shutting down.</summary>
-    public void EndWithHost() => ApplyCommand(state => state with { Task = state.Task.AtHostShutdown() });
+    public void StopForHostShutdown() => ApplyCommand(state => state with { Task = state.Task.AtHostShutdown() });
 
     public void Fence(string reason) => ApplyCommand(state =>
         state with { Task = state.Task with { Fenced = reason, RetryAt = null } });
@@ -108,7 +107,7 @@ internal sealed class TaskRunner(
                 case Step.Report report:
                     if (MustSaveBefore(report, state.Task))
                         events.SaveNow();
-                    Update(now => ReferenceEquals(now, state) ? TaskProgress.ApplyReport(now, report) : now);
+                    Update(latest => ReferenceEquals(latest, state) ? TaskProgress.ApplyReport(state, report) : latest);
                     break;
                 case Step.Call call:
                     await CallAsync(call, ct);
@@ -190,8 +189,13 @@ internal sealed class TaskRunner(
     private TaskRecord RecordCallStart(Step.Call call, CancellationTokenSource abort)
     {
         Update(state => TaskProgress.Begin(state, call));
-        if (call is Step.Start or StartPodContainer && agent.Uptime().Boot is var boot && boot != View.Task.Boot)
-            Update(state => state with { Task = state.Task with { Boot = boot } });
+        if (call is Step.Start or StartPodContainer)
+        {
+            // The host may have rebooted since the assignment. Only a reboot after the start interrupts the task.
+            var boot = agent.Uptime().Boot;
+            if (boot != View.Task.Boot)
+                Update(state => state with { Task = state.Task with { Boot = boot } });
+        }
         lock (_lock)
         {
             _retryRequested = false;
@@ -219,11 +223,11 @@ internal sealed class TaskRunner(
     private async Task WaitAsync(Step.Wait wait, CancellationToken ct)
     {
         var (now, until, inspectAt) = (agent.Now, wait.Until, _inspectedAt + Debounce);
-        // An inspection may cut a timed wait short only if the wait is watching for container events.
         bool mustInspect;
         lock (_lock)
-            mustInspect = _inspectionRequested && (until is null || wait.IsWatching);
-        if (mustInspect && (now >= inspectAt || now < _inspectedAt)) // the clock may have been set back
+            mustInspect = _inspectionRequested && wait.EndsOnContainerEvent();
+        var isDebouncing = now >= _inspectedAt && now < inspectAt; // not if the clock was set back
+        if (mustInspect && !isDebouncing)
         {
             lock (_lock)
                 _inspectionRequested = false;
@@ -238,6 +242,7 @@ internal sealed class TaskRunner(
             await _signal.WaitAsync(until.Value - now, ct);
     }
 
+    /// <summary>Applies a change from outside the runner, and wakes it. It reports no status.</summary>
     private void ApplyCommand(Func<TaskAndContainer, TaskAndContainer> change)
     {
         lock (_lock)
@@ -252,9 +257,7 @@ internal sealed class TaskRunner(
     /// <summary>Completes <see cref="ContainerCreated"/> and cancels an obsolete call. Requires the lock.</summary>
     private void NotifyWaitersAndAbortCall()
     {
-        var hasContainer = _state.Task.IsPod
-            ? _state.Observed is InspectResult.Present { Container.State: not ContainerState.Created }
-            : _state.Task.ContainerId.Length > 0;
+        var hasContainer = _state.Task.IsPod ? _state.Observed.HasStarted : _state.Task.ContainerId.Length > 0;
         if (hasContainer || _state.Task.IsDeleted || _state.Task.Status.State.IsTerminal())
             _hasContainer.TrySetResult();
         var isOver = _state.Task.Fenced.Length > 0 || _state.Task.Status.State.IsTerminal();

@@ -61,7 +61,7 @@ public static class TaskStepper
             task.Stopped || ConnectionDrain.MayWait(task, now) ? Inspect(task) : Stop(task),
         InspectResult.NotInspected when task.Status.State >= TaskState.Preparing => Inspect(task),
         InspectResult.Present { Container.State: ContainerState.Running } running =>
-            Drain(task, running, now) ?? Stop(task),
+            ConnectionDrain.Next(task, running, now) ?? Stop(task),
         _ => new Step.Report(TerminalStatus.OnShutdown((observed as InspectResult.Present)?.Container, now)),
     };
 
@@ -73,9 +73,6 @@ public static class TaskStepper
         InspectResult.Present { Container.State: ContainerState.Running } => Stop(task),
         _ => new Step.Report(TerminalStatus.OnFenced(task, (observed as InspectResult.Present)?.Container, now)),
     };
-
-    internal static Step? Drain(TaskRecord task, InspectResult.Present observed, DateTimeOffset now) =>
-        ConnectionDrain.Next(task, observed, now);
 
     private static Step Advance(TaskRecord task, InspectResult observed, DateTimeOffset now) => task.Status.State switch
     {

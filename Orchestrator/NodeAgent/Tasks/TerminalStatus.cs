@@ -34,9 +34,10 @@ internal static class TerminalStatus
                 .WithError(UnhealthyReason(task) + (task.LivenessError.Length > 0 ? "" : Suffix(ended.LastLine)));
         if (Interrupted(ended, now) is { } interrupted)
             return interrupted;
-        return ended.ExitCode == 0
-            ? Status(TaskState.Complete, "finished", ended, now)
-            : Failed(ended, now).WithError(Reason(ended), new() { IsOutOfMemory = ended.OutOfMemory });
+        if (ended.ExitCode == 0)
+            return Status(TaskState.Complete, "finished", ended, now);
+        var reason = $"task: non-zero exit ({CodeOf(ended)}){Details(ended)}";
+        return Failed(ended, now).WithError(reason, new() { IsOutOfMemory = ended.OutOfMemory });
     }
 
     /// <returns>null unless the host or the engine has ended the container</returns>
@@ -55,14 +56,12 @@ internal static class TerminalStatus
     public static TaskStatus NotStarted(ContainerObservation created, DateTimeOffset now) => Interrupted(created, now)
         ?? Failed(created, now).WithError("the runtime did not start the container" + Suffix(created.Error));
 
-    public static TaskStatus Vanished(TaskRecord task, DateTimeOffset now) => new()
-    {
-        State = TaskState.Failed,
-        Timestamp = now,
-        Message = "failed",
-        Error = "container was removed outside of swarmnet",
-        Container = new ContainerStatus { ContainerId = task.ContainerId },
-    };
+    public static TaskStatus Vanished(TaskRecord task, DateTimeOffset now) =>
+        Failed("container was removed outside of swarmnet", now)
+            with { Container = new ContainerStatus { ContainerId = task.ContainerId } };
+
+    public static TaskStatus Failed(string error, DateTimeOffset now) =>
+        new() { State = TaskState.Failed, Timestamp = now, Message = "failed", Error = error };
 
     /// <summary>A permanent runtime error: the task is Rejected before its start, and Failed afterwards.</summary>
     public static TaskStatus OnError(TaskRecord task, RuntimeException error, DateTimeOffset now) => new()
@@ -83,9 +82,6 @@ internal static class TerminalStatus
 
     private static string TextOf(TaskErrorKind interruption) =>
         interruption == TaskErrorKind.HostEvent ? LegacyMessages.HostShutdown : LegacyMessages.EngineShutdown;
-
-    private static string Reason(ContainerObservation ended) =>
-        $"task: non-zero exit ({CodeOf(ended)}){Details(ended)}";
 
     private static string CodeOf(ContainerObservation ended) =>
         ended.ExitCode?.ToString(CultureInfo.InvariantCulture) ?? "unknown";

@@ -105,8 +105,9 @@ internal sealed partial class Worker(
             outage.Apply(engine, runners, agent.Now);
     }
 
-    /// <summary>Reports that tasks here take no new connections, until <see cref="RejoinLoadBalancing"/>.</summary>
-    /// <param name="tasks">null for all. The others are included from their next status on</param>
+    /// <summary>Until <see cref="RejoinLoadBalancing"/>, reports every running task with the reason as its error. Load
+    /// balancers send no new connections to a task with an error.</summary>
+    /// <param name="tasks">those to report now; null for all. Any other gets the error with its next status</param>
     /// <returns>false if none of them receives connections</returns>
     public bool LeaveLoadBalancing(string reason, HashSet<TaskId>? tasks = null)
     {
@@ -161,7 +162,7 @@ internal sealed partial class Worker(
             if (LeaveLoadBalancing(HostShutdown.Reason, due))
                 await Task.Delay(TaskStepper.PropagationDelay, agent.Clock, ct);
             foreach (var runner in running.Where(runner => due.Contains(runner.TaskId)))
-                runner.EndWithHost();
+                runner.StopForHostShutdown();
             await Task.Delay(ShutdownPoll, agent.Clock, ct);
         }
         for (var start = agent.Clock.GetTimestamp();
@@ -231,10 +232,10 @@ internal sealed partial class Worker(
             {
                 // Read before reconciling: only with a complete assignment set does every container get a runner.
                 var isSynced = Volatile.Read(ref _hasAllAssignments);
-                var ended = runners.All().Select(runner => runner.TaskId).ToHashSet();
+                var before = runners.All().Select(runner => runner.TaskId).ToArray();
                 var listed = await lister.ListAsync(ct);
                 // A runner that has ended during the listing has removed its container already.
-                ended.RemoveWhere(task => runners.Find(task) is not null);
+                var ended = before.Where(task => runners.Find(task) is null).ToHashSet();
                 Reconcile([.. listed.Where(container => !ended.Contains(container.TaskId))]);
                 if (isSynced)
                     await runners.Scratch.DeleteUnknownAsync(task => runners.Find(task) is not null, ct);
@@ -256,11 +257,10 @@ internal sealed partial class Worker(
         foreach (var runner in runners.All())
         {
             var (task, observed) = runner.View;
-            var byOwnership = containers[runner.TaskId]
-                .ToLookup(container => task.IsMain(container) || task.HasPodContainer(container));
-            if (NeedsInspection(task, observed, byOwnership[true]))
+            var labelled = containers[runner.TaskId];
+            if (NeedsInspection(task, observed, labelled.Where(task.Owns)))
                 runner.RequestInspection();
-            duplicates.AddRange(byOwnership[false].Where(container => container.State == ContainerState.Running)
+            duplicates.AddRange(labelled.Where(other => other.State == ContainerState.Running && !task.Owns(other))
                 .Select(container => new DuplicateContainer(task, container.ContainerId)));
         }
         _duplicates.Update(duplicates.DrainToImmutable());

@@ -13,43 +13,35 @@ internal sealed class TaskMeter(AgentContext agent, RunnerTable runners)
     public async Task<ImmutableArray<TaskResourceUsage>> ReadAsync(CancellationToken ct)
     {
         var found = new ConcurrentBag<TaskResourceUsage>();
-        using var timer = new CancellationTokenSource(ReadTimeout, agent.Clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(ReadTimeout, agent.Clock, ct);
         var running = runners.Records()
             .Where(task => task is { Status.State: TaskState.Running, ContainerId.Length: > 0 });
         var options = new ParallelOptions
         {
-            MaxDegreeOfParallelism = agent.Options.Parallelism, CancellationToken = linked.Token,
+            MaxDegreeOfParallelism = agent.Options.Parallelism, CancellationToken = deadline.Token,
         };
         try
         {
-            await System.Threading.Tasks.Parallel.ForEachAsync(running, options, async (task, token) =>
-            {
-                if (await TryReadAsync(task, token) is { } stats)
-                    found.Add(new TaskResourceUsage(
-                        task.TaskId, task.Assignment.ServiceName, task.Assignment.TaskName, stats)
-                    {
-                        Namespace = task.Assignment.Namespace,
-                    });
-            });
+            await Parallel.ForEachAsync(running, options, AddUsageAsync);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
             // Return the partial result.
         }
         return [.. found.OrderBy(use => use.TaskName, StringComparer.Ordinal)];
-    }
 
-    /// <returns>null if the task has just ended or the runtime call fails</returns>
-    private async Task<ContainerStats?> TryReadAsync(TaskRecord task, CancellationToken ct)
-    {
-        try
+        async ValueTask AddUsageAsync(TaskRecord task, CancellationToken token)
         {
-            return await PodUsage.ReadAsync(agent.Runtime, task, ct);
-        }
-        catch (RuntimeException)
-        {
-            return null;
+            try
+            {
+                var (assigned, stats) = (task.Assignment, await PodUsage.ReadAsync(agent.Runtime, task, token));
+                var usage = new TaskResourceUsage(task.TaskId, assigned.ServiceName, assigned.TaskName, stats);
+                found.Add(usage with { Namespace = assigned.Namespace });
+            }
+            catch (RuntimeException)
+            {
+                // The task has just ended, or the runtime call has failed.
+            }
         }
     }
 }

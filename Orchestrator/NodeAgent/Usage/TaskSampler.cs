@@ -58,13 +58,12 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
         var pidLookups = unresolved.Where(pair => !pair.Value.NeedsStatsCall);
         var statsCalls = unresolved.Where(pair => pair.Value.NeedsStatsCall)
             .Take((int)Math.Ceiling(period.TotalSeconds * RuntimeReadsPerSecond));
-        using var timer = new CancellationTokenSource(RuntimeTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(RuntimeTimeout, time, ct);
         try
         {
             await Parallel.ForEachAsync(
                 pidLookups.Concat(statsCalls).OrderBy(pair => pair.Value.CalledAt),
-                new ParallelOptions { MaxDegreeOfParallelism = ConcurrentCalls, CancellationToken = linked.Token },
+                new ParallelOptions { MaxDegreeOfParallelism = ConcurrentCalls, CancellationToken = deadline.Token },
                 (pair, token) => CallAsync(pair.Key, pair.Value, token));
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
@@ -132,7 +131,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
         .Where(container => container is { State: PodContainerState.Running, ContainerId.Length: > 0 })
         .Select(container => container.ContainerId);
 
-    /// <summary>An engine reports a pod's traffic only for its pause container.</summary>
+    /// <summary>An engine's stats call reports a pod's traffic only for its pause container.</summary>
     private string NetworkOwnerOf(TaskRecord task) =>
         task.Pod?.Find(PodRole.Pause) is { ContainerId: [_, ..] pause }
         && _containers.GetValueOrDefault(task.ContainerId) is { NeedsStatsCall: true }
@@ -144,7 +143,10 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
         && (task.Shared.IsEmpty
             || !Dependencies.Of(task.ServiceLabels, task.Template.Container.Labels).Any(shared => shared.Network));
 
-    /// <summary>A container's sampling state. Its PID is looked up first, and then its kernel counters.</summary>
+    /// <summary>A container's sampling state. Each round, it is in one of three states:
+    /// 1. Neither <see cref="Counters"/> nor <see cref="NeedsStatsCall"/>: its PID and then its counters are looked up.
+    /// 2. With <see cref="Counters"/>: they are read. If that fails, it returns to state 1.
+    /// 3. With <see cref="NeedsStatsCall"/>: no counters were found, so the runtime measures it from now on.</summary>
     private sealed class TrackedContainer
     {
         public CounterRates Rates { get; } = new();

@@ -9,34 +9,21 @@ namespace Orchestrator.NodeAgent.Usage;
 /// Samples the node at the interval that the leader has requested, and not at all for a leader of version 0.2. It
 /// continues between sessions, so that a new leader gets rates within one period.
 /// </summary>
-internal sealed partial class UsageSampler
+internal sealed partial class UsageSampler(AgentContext agent, Func<IEnumerable<TaskRecord>> records)
 {
     private static readonly TimeSpan MinPeriod = TimeSpan.FromMilliseconds(500);
 
-    private readonly AgentContext _agent;
-    private readonly Func<IEnumerable<TaskRecord>> _records;
-    private readonly TaskSampler _tasks;
-    private readonly HostCounters _host;
+    private readonly TaskSampler _tasks = new(agent.Runtime, new KernelFiles(agent.Options.KernelRoot), agent.Clock);
+    private readonly HostCounters _host = new(new KernelFiles(agent.Options.KernelRoot));
     private readonly CounterRates _hostRates = new();
-    private readonly MemoryMonitor _memory;
-    private readonly Signal _periodChanged;
-    private readonly ILogger _log;
-    private readonly long _started;
+    private readonly MemoryMonitor _memory = new(agent.Options.MinFreeMemory);
+    private readonly Signal _periodChanged = new(agent.Clock);
+    private readonly ILogger _log = agent.Loggers.For("Agents.Sampling.UsageSampler");
+    private readonly long _started = agent.Clock.GetTimestamp();
     private volatile UsageReport? _latest;
     private long _periodTicks;
     private string _reported = "";
     private string _lastError = "";
-
-    public UsageSampler(AgentContext agent, Func<IEnumerable<TaskRecord>> records)
-    {
-        var files = new KernelFiles(agent.Options.KernelRoot);
-        (_agent, _records, _started) = (agent, records, agent.Clock.GetTimestamp());
-        _tasks = new TaskSampler(agent.Runtime, files, agent.Clock);
-        _host = new HostCounters(files);
-        _memory = new MemoryMonitor(agent.Options.MinFreeMemory);
-        _periodChanged = new Signal(agent.Clock);
-        _log = agent.Loggers.For("Agents.Sampling.UsageSampler");
-    }
 
     public required Action Sampled { private get; init; }
 
@@ -45,7 +32,7 @@ internal sealed partial class UsageSampler
 
     public UsageReport? Latest => _latest;
 
-    private TimeSpan Now => _agent.Clock.GetElapsedTime(_started);
+    private TimeSpan Now => agent.Clock.GetElapsedTime(_started);
 
     /// <param name="period">zero stops the sampling</param>
     public void SetPeriod(TimeSpan period)
@@ -73,7 +60,7 @@ internal sealed partial class UsageSampler
             else
             {
                 // Jitter: all nodes learn of a new period at once, and should not report in lockstep.
-                due = Now + (requested == period ? requested : requested * (0.5 + (_agent.Randomness.Next() / 2)));
+                due = Now + (requested == period ? requested : requested * (0.5 + (agent.Randomness.Next() / 2)));
                 period = requested;
                 await TrySampleAsync(period, ct);
             }
@@ -97,8 +84,8 @@ internal sealed partial class UsageSampler
 
     private async Task SampleAsync(TimeSpan period, CancellationToken ct)
     {
-        var requests = _agent.Traffic is { } traffic ? await traffic.Rates.SampleAsync(ct) : [];
-        var tasks = await _tasks.SampleAsync(_records(), period, ct);
+        var requests = agent.Traffic is { } traffic ? await traffic.Rates.SampleAsync(ct) : [];
+        var tasks = await _tasks.SampleAsync(records(), period, ct);
         // After the tasks: an evicted task that is absent from a report has released its memory.
         var shortage = SampleHost();
         _latest = new UsageReport

@@ -102,8 +102,6 @@ public sealed class ArchivePacker
             return count > 0 || requested == 0 ? count : throw new IOException($"{_path} shrank during the copy");
         }
 
-        public override void Write(ReadOnlySpan<byte> buffer) => throw new NotSupportedException();
-
         protected override void Dispose(bool disposing)
         {
             if (disposing)

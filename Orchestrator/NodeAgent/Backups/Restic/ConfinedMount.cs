@@ -1,5 +1,6 @@
 using Microsoft.Win32.SafeHandles;
 using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
@@ -47,13 +48,6 @@ internal sealed class ConfinedMount(string nsenter, SafeFileHandle mountNs) : ID
             || LibC.mount(directory, directory, null, LibC.MS_BIND, null) != 0
             || LibC.mount("", directory, null, LibC.MS_REMOUNT | LibC.MS_BIND | Restrictions, null) != 0)
             return null;
-        try
-        {
-            return File.OpenHandle("/proc/thread-self/ns/mnt");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
+        return FileErrors.OrElse<SafeFileHandle?>(() => File.OpenHandle("/proc/thread-self/ns/mnt"), fallback: null);
     }
 }

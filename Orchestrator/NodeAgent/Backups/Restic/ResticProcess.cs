@@ -50,12 +50,12 @@ internal sealed class ResticProcess(
     /// <exception cref="ResticException">restic could not be started, or stalled</exception>
     public async Task<ResticExit> RunAsync(ResticCall call, CancellationToken ct)
     {
-        Directory.CreateDirectory(home, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(home, DurableFile.OwnerOnlyDirectory);
         // The cache's size depends on the repository, so it could fill the disk.
         var hasCache = !IsAlmostFull(home);
         if (!hasCache)
         {
-            VolumeFiles.Delete(Cache);
+            DurableFile.DeleteDirectory(Cache);
             call = call with { Arguments = ["--no-cache", .. call.Arguments] };
         }
         // The file is unlinked at once, and read through this process's descriptor, so a crash leaves nothing behind.
@@ -81,9 +81,10 @@ internal sealed class ResticProcess(
         var exit = await errors with { Code = process.ExitCode };
         if (!isStalled)
             return exit;
+        var firstError = exit.Errors.IsEmpty ? "" : $" ({exit.Errors[0]})";
         throw new ResticException(
-            $"restic made no progress for {DurationSyntax.Format(stallLimit.Ticks * 100)}: check that this node can "
-            + $"reach {access.Location}{(exit.Errors is [var first, ..] ? $" ({first})" : "")}");
+            $"restic made no progress for {DurationSyntax.Format(stallLimit.Ticks * TimeSpan.NanosecondsPerTick)}: "
+            + $"check that this node can reach {access.Location}{firstError}");
 
         async Task WriteAsync()
         {
@@ -121,6 +122,7 @@ internal sealed class ResticProcess(
         return start;
     }
 
+    /// <summary>Waits for the exit. Checks the pipes, the disk and the progress at least every second.</summary>
     /// <returns>false if the process stalled</returns>
     private async Task<bool> WatchAsync(
         ChildProcess process, ResticCall call, bool hasCache, List<Task> pipes, CancellationToken ct)
@@ -130,8 +132,9 @@ internal sealed class ResticProcess(
         while (!exited.IsCompleted)
         {
             var first = await Task.WhenAny([exited, Task.Delay(PollInterval, time, CancellationToken.None), .. pipes]);
-            // A broken pipe means that restic is exiting, and its own error gives the reason.
-            if (pipes.Remove(first) && first.Exception?.InnerException is not IOException)
+            var hasPipeEnded = pipes.Remove(first);
+            // Rethrow a pipe's failure, unless it is broken: restic is then exiting, and its error gives the reason.
+            if (hasPipeEnded && first.Exception?.InnerException is not IOException)
                 await first;
             call.OnBytesWritten?.Invoke(ReadIoCounter(process.Id, "wchar:"));
             if (hasCache && IsAlmostFull(home))

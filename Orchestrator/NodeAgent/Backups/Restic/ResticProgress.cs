@@ -4,11 +4,7 @@ namespace Orchestrator.NodeAgent.Backups.Restic;
 internal sealed class ResticProgress
 {
     /// <summary>restic is waiting for the consumer of its output, which does not count as a stall.</summary>
-    public bool IsBlocked
-    {
-        get => Volatile.Read(ref field);
-        set => Volatile.Write(ref field, value);
-    }
+    public volatile bool IsBlocked;
 
     public long BytesDone
     {

@@ -30,8 +30,6 @@ internal sealed class ResticRecordStream(Stream output) : ForwardStream
 
     public override int Read(Span<byte> buffer) => CountBytes(output.Read(buffer));
 
-    public override void Write(ReadOnlySpan<byte> buffer) => throw new NotSupportedException();
-
     private int CountBytes(int count) => (_bytesInRecord += count) <= MaxBytes
         ? count
         : throw new ResticException($"restic wrote a message of over {MaxBytes >> 20} MiB: run restic check");

@@ -58,9 +58,10 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     public async Task<ResticResult> BackUpAsync(string directory, CancellationToken ct)
     {
         var isPrecopy = request.Operation == ResticOperation.Precopy;
+        var isLive = request.Operation == ResticOperation.BackUpLive; // the only pass, while the tasks keep running
         // A running task could redirect a root restic to host files with a symlink. This mount disables symlinks.
         using var mount = ConfinedMount.Create(directory);
-        if (mount is null && Environment.IsPrivilegedProcess && request.Operation != ResticOperation.BackUpStopped)
+        if (mount is null && Environment.IsPrivilegedProcess && (isPrecopy || isLive))
             return isPrecopy
                 ? new ResticResult { Snapshot = request.Snapshot, Warning = $"no first pass: {CannotReadSafely}" }
                 : throw new ResticException($"{CannotReadSafely}: use --consistency stop, or a dump command");
@@ -68,9 +69,9 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         // restic detects changes by timestamps, which a write to a mapped file may not update.
         if (isPrecopy)
             await Task.Run(() => VolumeFiles.Flush(directory), ct).WaitAsync(ct);
-        if (request.RereadSince is { } since)
+        if (request.RereadSince is { } since) // the final pass must not miss a write that followed the precopy
             await Task.Run(() => VolumeFiles.MarkChanged(directory, since, ct), ct);
-        var vanished = request.Operation == ResticOperation.BackUpLive ? new VanishedFiles(directory, startedAt) : null;
+        var vanished = isLive ? new VanishedFiles(directory, startedAt) : null;
         var (exit, result) = await RunBackupAsync(
             isPrecopy ? PrecopyHost : request.Host, await SourceArgumentsAsync(directory, ct),
             call => call with { Directory = Path.GetDirectoryName(directory)!, Mount = mount, DeletedFiles = vanished },
@@ -78,7 +79,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         // A nonzero exit code here means an incomplete snapshot, which is acceptable for a precopy.
         if (exit.Code == 0 || isPrecopy)
             return result with { StartedAt = startedAt };
-        return request.Operation == ResticOperation.BackUpLive && !exit.HasReadErrors
+        return isLive && !exit.HasReadErrors
             ? result with { Warning = "some files were deleted while they were backed up" }
             : await ForgetIncompleteAsync(result, $"some files could not be read. {exit.Message}", ct);
     }
@@ -128,7 +129,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         var (exit, precopies) = await SnapshotsAsync(PrecopyHost, request.Tags, "", ct);
         exit.EnsureSuccess();
         string[] ids = [.. precopies.Select(item => item.Id), .. request.Forget.Where(ResticOutput.IsSnapshotId)];
-        if (ids.Length > 0)
+        if (ids.Length > 0) // only the last forget command prunes, which covers both
             await RunAsync(["forget", "--cleanup-cache", $"--prune={rules.Length == 0}", .. ids], ct);
         // By default restic also groups by path, which changes with a move or a restore.
         if (rules.Length > 0)
@@ -154,9 +155,8 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         var staging = $"{directory}.restoring";
         try
         {
-            VolumeFiles.Delete(staging);
-            Directory.CreateDirectory(
-                staging, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            DurableFile.DeleteDirectory(staging);
+            Directory.CreateDirectory(staging, DurableFile.OwnerOnlyDirectory);
             using var mount = ConfinedMount.Create(staging);
             string[] sparse = await VersionAsync(ct) >= SparseVersion ? ["--sparse"] : [];
             var call = new ResticCall(
@@ -166,7 +166,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         }
         finally
         {
-            VolumeFiles.Delete(staging);
+            DurableFile.DeleteDirectory(staging);
         }
         return new ResticResult { Bytes = listing.Bytes };
 
@@ -210,7 +210,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             output, line => onLine(ResticOutput.Parse(line) ?? new ResticLine { Message = line }), ct);
 
     private static int TagBytesOf(ResticSnapshot snapshot) =>
-        snapshot.Tags.Sum(tag => System.Text.Encoding.UTF8.GetByteCount(tag) + 3);
+        snapshot.Tags.Sum(tag => System.Text.Encoding.UTF8.GetByteCount(tag) + 3); // MessagePack adds up to 3 bytes
 
     private async Task<Version?> VersionAsync(CancellationToken ct)
     {

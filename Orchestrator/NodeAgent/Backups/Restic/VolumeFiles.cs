@@ -94,11 +94,5 @@ internal static class VolumeFiles
         Flush(directory);
     }
 
-    public static void Delete(string directory)
-    {
-        if (Directory.Exists(directory))
-            Directory.Delete(directory, recursive: true);
-    }
-
     private static IOException Failure(string what) => new($"{what}: {Errno.Message}");
 }

@@ -20,7 +20,7 @@ internal sealed class Exchange
     public Exchange(ClientConnection connection, ProxyLimits limits, TimeProvider time)
     {
         (Connection, Time, Client) = (connection, time, connection.Peer);
-        Attempt = new ForwardAttempt(this, limits);
+        (Outgoing, Selector, Attempt) = (new(this, limits), new(this), new(this));
     }
 
     public ClientConnection Connection { get; }
@@ -28,6 +28,10 @@ internal sealed class Exchange
     public TimeProvider Time { get; }
 
     public HttpContext Http => _http;
+
+    public OutgoingRequest Outgoing { get; }
+
+    public BackendSelector Selector { get; }
 
     public ForwardAttempt Attempt { get; }
 
@@ -73,10 +77,13 @@ internal sealed class Exchange
     /// <summary>The task of the last attempt.</summary>
     public Backend? Backend { get; set; }
 
+    /// <summary>Follows the service's configuration while it is null. The first policy is then kept.</summary>
+    public HoldPolicy? HoldPolicy { get => field ??= Upstream!.Service.Http.Hold; private set; }
+
     /// <summary>The request's queue state; null unless it has had to wait for a ready task.</summary>
     public RequestHold? Hold { get; set; }
 
-    public int Attempts { get; set; }
+    public int AttemptCount { get; set; }
 
     public int Status { get; private set; }
 
@@ -108,9 +115,9 @@ internal sealed class Exchange
     {
         _http.Uninitialize();
         Target = ForwardedTarget = "";
-        (Hold, Approval) = (null, null);
+        (HoldPolicy, Hold, Approval) = (null, null, null);
         (Upstream, Route, Caller, Alias, Backend, User, Error) = (null, null, null, null, null, null, null);
-        (Attempts, Status, IsFromTrustedProxy, HasFailedLate, IsLimited) = (0, 0, false, false, false);
+        (AttemptCount, Status, IsFromTrustedProxy, HasFailedLate, IsLimited) = (0, 0, false, false, false);
     }
 
     /// <summary>Announces the end of the connection: by <c>Connection: close</c>, or by a GOAWAY frame.</summary>

@@ -96,8 +96,10 @@ internal static class GatewayRequests
         var port = "";
         if (table.Placement is { } placement)
         {
-            var usedPort = (uint?)exchange.Http.Request.Host.Port ?? GatewayPlacement.Default.PortOf(exchange.IsHttps);
-            port = usedPort == placement.PortOf(exchange.IsHttps) ? placement.UrlPort(toHttps) : "";
+            var standardPort = GatewayPlacement.Default.PortOf(exchange.IsHttps); // 80 or 443
+            var dialledPort = (uint?)exchange.Http.Request.Host.Port ?? standardPort;
+            if (dialledPort == placement.PortOf(exchange.IsHttps))
+                port = placement.UrlPort(toHttps);
         }
         return LocalReply.Redirect($"{(toHttps ? "https" : "http")}://{host}{port}{exchange.Target}");
     }

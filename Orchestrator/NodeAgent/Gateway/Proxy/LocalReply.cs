@@ -35,20 +35,10 @@ internal sealed record LocalReply(int Status, string Text)
         Header = ("WWW-Authenticate", "Basic realm=\"Restricted\", charset=\"UTF-8\""),
     };
 
-    public static readonly LocalReply TooManyLogins = new(429, "too many login attempts")
-    {
-        Header = ("Retry-After", "1"), IsLimit = true,
-    };
-
-    public static readonly LocalReply Overloaded = new(503, "too many concurrent requests")
-    {
-        Header = ("Retry-After", "1"), IsLimit = true,
-    };
-
-    public static readonly LocalReply TooManyHeld = new(503, "too many requests are waiting for a task")
-    {
-        Header = ("Retry-After", "5"), IsLimit = true,
-    };
+    public static readonly LocalReply TooManyLogins = Limit(429, "too many login attempts", retrySeconds: 1);
+    public static readonly LocalReply Overloaded = Limit(503, "too many concurrent requests", retrySeconds: 1);
+    public static readonly LocalReply TooManyHeld =
+        Limit(503, "too many requests are waiting for a task", retrySeconds: 5);
 
     public static readonly LocalReply HoldTimeout = new(504, "no task became ready in time")
     {
@@ -65,11 +55,14 @@ internal sealed record LocalReply(int Status, string Text)
     /// <summary>The request exceeded a rate or concurrency limit.</summary>
     public bool IsLimit { get; init; }
 
+    public bool IsServerError => Status >= 500;
+
     /// <summary>308, because clients repeat the method and the body.</summary>
     public static LocalReply Redirect(string location) => new(308, "") { Header = ("Location", location) };
 
-    public static LocalReply RateLimited(TimeSpan wait) => new(429, "rate limit exceeded")
-    {
-        Header = ("Retry-After", $"{(long)Math.Ceiling(wait.TotalSeconds)}"), IsLimit = true,
-    };
+    public static LocalReply RateLimited(TimeSpan wait) =>
+        Limit(429, "rate limit exceeded", retrySeconds: (long)Math.Ceiling(wait.TotalSeconds));
+
+    private static LocalReply Limit(int status, string text, long retrySeconds) =>
+        new(status, text) { Header = ("Retry-After", $"{retrySeconds}"), IsLimit = true };
 }

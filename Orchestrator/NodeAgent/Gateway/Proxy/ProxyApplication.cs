@@ -48,7 +48,7 @@ internal sealed class ProxyApplication(
         if (context.Upstream is { } upstream)
         {
             upstream.Counters.Count(context);
-            if (context is { Route: { } route, Attempts: > 0 })
+            if (context is { Route: { } route, AttemptCount: > 0 })
                 upstream.Failures.Record(route.Spec, context.Status, context.Duration);
             if (upstream.Service.Http.LogsRequests)
                 log?.Add(context);

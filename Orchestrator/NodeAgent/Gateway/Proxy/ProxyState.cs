@@ -4,20 +4,15 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
 internal sealed class ProxyState(string instance, TimeProvider time)
 {
+    public volatile bool IsDraining;
+
     private readonly Lock _applying = new();
     private volatile ProxyTable _table = ProxyTable.Empty;
-    private volatile bool _isDraining;
     private long _unrouted;
 
     public ProxyTable Table => _table;
 
     public HealthEndpoint Health { get; } = new(time);
-
-    public bool IsDraining
-    {
-        get => _isDraining;
-        set => _isDraining = value;
-    }
 
     public void Apply(ProxyConfig config)
     {

@@ -4,7 +4,8 @@ internal enum TreeEntryKind : byte
 {
     Directory = 0,
 
-    /// <summary>A regular file at its first path. No two such entries share an inode on the receiver.</summary>
+    /// <summary>A regular file. Its further hard links are <see cref="Link"/> entries, so no two files of this kind
+    /// share an inode on the receiver.</summary>
     File = 1,
 
     Special = 2,
@@ -14,7 +15,8 @@ internal enum TreeEntryKind : byte
 }
 
 /// <param name="Depth">1 for the root's children; 0 ends the index</param>
-/// <param name="Stamp">the file's inode, size and times when sent; default if a change might not alter them</param>
+/// <param name="Stamp">the file's inode, size and times when it was sent. Default, which matches no file, if it could
+/// change unnoticed, for example because it was modified within one tick of its timestamps</param>
 internal readonly record struct TreeEntry(int Depth, string Name, TreeEntryKind Kind, TreeStamp Stamp);
 
 internal readonly record struct TreeBlock(long Offset, int Length, UInt128 Hash);
@@ -61,7 +63,7 @@ internal sealed class TreeIndex
     /// <summary>Ends the blocks of an entry, or the index.</summary>
     public static void WriteEnd(BinaryWriter writer) => writer.Write(0);
 
-    public void NextBlock() => Block = _reader!.ReadCount(TreeWire.BlockBytes) is var length and > 0
+    public void NextBlock() => Block = _reader!.ReadCount(max: TreeWire.BlockBytes) is var length and > 0
         ? new TreeBlock(_reader!.ReadInt64(), length, _reader.ReadHash())
         : null;
 
@@ -100,7 +102,7 @@ internal sealed class TreeIndex
     private void ReadEntry()
     {
         var reader = _reader!;
-        var depth = reader.ReadCount(Entry.Depth + 1);
+        var depth = reader.ReadCount(max: Entry.Depth + 1); // at most a child of the previous entry
         Entry = depth > 0
             ? new(depth, reader.ReadName(), (TreeEntryKind)reader.ReadByte(),
                 new TreeStamp(reader.ReadUInt64(), reader.ReadInt64(), reader.ReadTime(), reader.ReadTime()))

@@ -21,13 +21,10 @@ internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, Bina
 {
     private readonly byte[] _buffer = new byte[TreeWire.BlockBytes];
     private readonly TreeSummary _summary = new();
-    private readonly List<string> _path = [];
+    private readonly TreeOutput _output = new(output);
 
     /// <summary>By device and inode: a hard-linked file's first path, and the number of its unvisited links.</summary>
     private readonly Dictionary<(ulong, ulong), (string Path, uint Unseen)> _hardLinks = [];
-
-    /// <summary>How many directories of the current path the receiver has entered. It skips unchanged ones.</summary>
-    private int _receiverDepth;
 
     private bool _tracksMappedWrites;
 
@@ -48,11 +45,11 @@ internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, Bina
             _tracksMappedWrites = TreeSyscalls.TracksMappedWrites(root);
             _summary.Add(0, "", status);
             VisitChildren(root);
-            CloseDirectory(root, status);
+            _output.LeaveDirectory(root, status, _buffer);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw TreeWire.ErrorAt(_path, e);
+            throw TreeWire.ErrorAt(_output.Path, e);
         }
         TreeIndex.WriteEnd(newIndex); // ends the list of entries
         output.Write(pass.IsFinal);
@@ -63,19 +60,19 @@ internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, Bina
 
     private void VisitChildren(SafeFileHandle directory)
     {
-        var depth = _path.Count + 1;
+        var depth = _output.Path.Count + 1;
         foreach (var name in TreeSyscalls.List(directory))
         {
             while (oldIndex.Entry.Depth == depth && string.CompareOrdinal(oldIndex.Entry.Name, name) < 0)
                 SendDeletion();
-            _path.Add(name);
+            _output.Path.Add(name);
             TreeWire.RequireDepth(depth);
             pass.Progress(0);
             // If the file has just vanished, its old entry remains, and a later call of SendDeletion removes it.
             using (var file = TreeSyscalls.Find(directory, name))
                 if (file is not null)
                     Visit(file, name, depth);
-            _path.RemoveAt(depth - 1);
+            _output.Path.RemoveAt(depth - 1);
         }
         while (oldIndex.Entry.Depth == depth)
             SendDeletion();
@@ -83,7 +80,7 @@ internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, Bina
 
     private void SendDeletion()
     {
-        WriteOperation(TreeOperation.Delete, oldIndex.Entry.Name, oldIndex.Entry.Depth);
+        _output.Delete(oldIndex.Entry.Name);
         oldIndex.SkipSubtree();
     }
 
@@ -92,34 +89,44 @@ internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, Bina
         var cutoff = pass.Clock.GetUtcNow() - pass.MinStampAge;
         var status = TreeSyscalls.StatusOf(file);
         _summary.Add(depth, name, status);
-        var linkTarget = status.Type == TreeStatus.Directory ? null : FirstLinkOf(status);
+        var linkTarget = EarlierLinkOf(status);
         var kind = linkTarget is not null ? TreeEntryKind.Link : KindOf(status);
         if (OldIndexIsAt(name, depth) && oldIndex.Entry.Kind != kind)
             oldIndex.SkipSubtree(); // an entry that changed its kind is sent as a new one
-        var wasSent = OldIndexIsAt(name, depth);
-        var isUnchanged = wasSent && oldIndex.Entry.Stamp == status.Stamp;
+        var isOnReceiver = OldIndexIsAt(name, depth);
+        var isUnchanged = isOnReceiver && oldIndex.Entry.Stamp == status.Stamp;
         if (isUnchanged && kind is TreeEntryKind.File or TreeEntryKind.Special)
         {
             oldIndex.CopyEntry(newIndex); // nothing is sent
             return;
         }
-        var isReliable = IsStampReliable(status, kind, cutoff);
         // An unreliable stamp is not recorded, so the next pass reads the file again.
+        var isReliable = IsStampReliable(status, kind, cutoff);
         TreeIndex.Write(newIndex, new TreeEntry(depth, name, kind, isReliable ? status.Stamp : default));
         if (kind == TreeEntryKind.File)
-            SendFile(file, status, wasSent, isReliable);
-        TreeIndex.WriteEnd(newIndex); // ends this entry's list of blocks, which only SendFile fills
-        if (wasSent)
-            oldIndex.Next();
+        {
+            SendFile(file, status, isOnReceiver, isReliable);
+            EndIndexEntry(isOnReceiver);
+            return;
+        }
+        EndIndexEntry(isOnReceiver); // the other kinds have no blocks, and a directory's children follow its entry
         if (kind == TreeEntryKind.Directory)
             SendDirectory(file, status, isUnchanged);
         else if (kind == TreeEntryKind.Special)
-            SendSpecial(file, status);
-        else if (linkTarget is not null)
-            SendLink(linkTarget);
+            _output.WriteSpecial(file, status, _buffer);
+        else
+            _output.WriteLink(linkTarget!); // sent in every pass, because its target may have been replaced
     }
 
     private bool OldIndexIsAt(string name, int depth) => oldIndex.Entry.Depth == depth && oldIndex.Entry.Name == name;
+
+    /// <summary>Ends the entry's list of blocks in the new index, and moves the old index past the entry.</summary>
+    private void EndIndexEntry(bool isInOldIndex)
+    {
+        TreeIndex.WriteEnd(newIndex);
+        if (isInOldIndex)
+            oldIndex.Next();
+    }
 
     private static TreeEntryKind KindOf(TreeStatus status) => status.Type switch
     {
@@ -138,13 +145,16 @@ internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, Bina
     }
 
     /// <returns>the path under which a hard-linked file was first seen; null for its first name</returns>
-    private string? FirstLinkOf(TreeStatus status)
+    private string? EarlierLinkOf(TreeStatus status)
     {
-        if (status.Links < 2)
+        if (status.Type == TreeStatus.Directory || status.Links < 2)
             return null;
         if (!_hardLinks.Remove(status.Identity, out var first))
-            _hardLinks.Add(status.Identity, (string.Join('/', _path), status.Links - 1));
-        else if (first.Unseen > 1)
+        {
+            _hardLinks.Add(status.Identity, (string.Join('/', _output.Path), status.Links - 1));
+            return null;
+        }
+        if (first.Unseen > 1)
             _hardLinks.Add(status.Identity, first with { Unseen = first.Unseen - 1 });
         return first.Path;
     }
@@ -152,71 +162,49 @@ internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, Bina
     private void SendDirectory(SafeFileHandle directory, TreeStatus status, bool isUnchanged)
     {
         if (!isUnchanged)
-            EnterDirectories(_path.Count);
+            _output.EnterDirectory();
         VisitChildren(directory);
-        if (_receiverDepth < _path.Count)
-            return;
-        CloseDirectory(directory, status);
-        _receiverDepth--;
+        _output.LeaveDirectory(directory, status, _buffer);
     }
 
-    private void SendSpecial(SafeFileHandle file, TreeStatus status)
-    {
-        WriteOperation(TreeOperation.Special, _path[^1], _path.Count);
-        output.Write(status.Type);
-        output.Write(status.Device);
-        output.WriteText(status.Type == TreeStatus.SymbolicLink ? TreeSyscalls.ReadLink(file, _buffer) : "");
-        TreeMetadata.Send(output, file, status, _buffer);
-    }
-
-    /// <summary>A hard link is sent in every pass, because its target may have been replaced.</summary>
-    private void SendLink(string target)
-    {
-        WriteOperation(TreeOperation.Link, _path[^1], _path.Count);
-        var names = target.Split('/');
-        output.Write(names.Length);
-        foreach (var name in names)
-            output.WriteText(name);
-    }
-
-    private void SendFile(SafeFileHandle file, TreeStatus status, bool wasSent, bool isReliable)
+    private void SendFile(SafeFileHandle file, TreeStatus status, bool isOnReceiver, bool isReliable)
     {
         using var content = TreeSyscalls.OpenForReading(file);
         // After the writeback, a write through mmap causes a page fault, which updates the file's timestamps.
         if (isReliable)
             TreeSyscalls.WriteBack(content);
-        WriteOperation(wasSent ? TreeOperation.Patch : TreeOperation.Create, _path[^1], _path.Count);
+        _output.Begin(isOnReceiver ? TreeOperation.Patch : TreeOperation.Create);
         foreach (var block in ReadBlocks(content, status.Stamp.Size))
         {
             TreeIndex.Write(newIndex, block);
-            if (!wasSent || !ConsumeOldBlocks(block))
-            {
-                output.Write((byte)TreeOperation.Write);
-                TreeIndex.Write(output, block);
-                output.Write(_buffer, 0, block.Length);
-            }
+            var receiverHasBlock = isOnReceiver && ConsumeOldBlocks(block);
+            if (!receiverHasBlock)
+                _output.WriteBlock(block, _buffer);
             pass.Progress(block.Length);
         }
-        if (wasSent)
+        if (isOnReceiver)
             ConsumeOldBlocks(new TreeBlock(long.MaxValue, 0, 0)); // erases all remaining old blocks
-        output.Write((byte)TreeOperation.Close);
-        output.Write(status.Stamp.Size);
-        TreeMetadata.Send(output, file, status, _buffer);
+        _output.CloseFile(file, status, _buffer);
     }
 
     /// <summary>Reads each block into the buffer. Blocks end at holes and at multiples of the block size.</summary>
     private IEnumerable<TreeBlock> ReadBlocks(SafeFileHandle content, long size)
     {
-        for (long offset = 0; offset < size && TreeSyscalls.NextExtent(content, offset) is var (start, end);)
-            for (offset = start; offset < Math.Min(end, size);)
+        var offset = 0L;
+        while (offset < size && TreeSyscalls.NextExtent(content, offset) is { } extent) // a range between two holes
+        {
+            var end = Math.Min(extent.End, size);
+            offset = extent.Start;
+            while (offset < end)
             {
-                var toRead = Math.Min(Math.Min(end, size) - offset, _buffer.Length - (offset % _buffer.Length));
+                var toRead = Math.Min(end - offset, _buffer.Length - (offset % _buffer.Length));
                 var length = RandomAccess.Read(content, _buffer.AsSpan(0, (int)toRead), offset);
                 if (length == 0)
                     yield break; // truncated meanwhile
                 yield return new(offset, length, TreeWire.Hash(_buffer.AsSpan(0, length)));
                 offset += length;
             }
+        }
     }
 
     /// <summary>Advances the old index to the end of this block. Punches a hole for each old block on the way that this
@@ -225,37 +213,13 @@ internal sealed class TreeSender(TreeIndex oldIndex, BinaryWriter newIndex, Bina
     private bool ConsumeOldBlocks(TreeBlock block)
     {
         var (end, isPresent) = (block.Offset + block.Length, false);
-        for (; oldIndex.Block is { } previous && previous.Offset < end; oldIndex.NextBlock())
+        for (; oldIndex.Block is { } old && old.Offset < end; oldIndex.NextBlock())
         {
-            isPresent |= previous == block;
-            if (previous.Offset >= block.Offset && previous.Offset + previous.Length <= end)
-                continue;
-            output.Write((byte)TreeOperation.Punch);
-            output.Write(previous.Length);
-            output.Write(previous.Offset);
+            isPresent |= old == block;
+            var isOverwritten = old.Offset >= block.Offset && old.Offset + old.Length <= end;
+            if (!isOverwritten)
+                _output.PunchHole(old);
         }
         return isPresent;
-    }
-
-    private void WriteOperation(TreeOperation operation, string name, int depth)
-    {
-        EnterDirectories(depth - 1);
-        output.Write((byte)operation);
-        output.WriteText(name);
-    }
-
-    private void EnterDirectories(int depth)
-    {
-        for (; _receiverDepth < depth; _receiverDepth++)
-        {
-            output.Write((byte)TreeOperation.Enter);
-            output.WriteText(_path[_receiverDepth]);
-        }
-    }
-
-    private void CloseDirectory(SafeFileHandle directory, TreeStatus status)
-    {
-        output.Write((byte)TreeOperation.Close);
-        TreeMetadata.Send(output, directory, status, _buffer);
     }
 }

@@ -83,7 +83,8 @@ internal sealed class SimulatedRestic(DataScenario scenario)
         if (needsStop && node.Storage.IsMounted(volume))
             return () => Failure("a container is using the volume");
         var atStart = volume.Content;
-        return () => needsStop && node.Host.Agent!.Tasks.Any(task => InPlaceStepper.HasResumed(task, volume.Entry.Name))
+        return () => needsStop
+            && node.Host.Agent!.Tasks.Any(task => SuspensionStepper.HasResumed(task, volume.Entry.Name))
             ? Failure("the node resumed the task")
             : Save(node.Host, request, volume, isTorn: volume.Content != atStart);
     }

@@ -39,6 +39,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
             {
                 while (reply == LocalReply.NoTask)
                 {
+                    // The current tasks have just been tried, so wasRefused makes the wait begin with a pause.
                     if (await hold.WaitAsync(now => ChooseBackend([], now), wasRefused: true) is null)
                         return hold.Rejection;
                     reply = await SendAsync(exchange);
@@ -52,12 +53,12 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
         return reply == LocalReply.NoTask ? LocalReply.AuthUnavailable : reply;
     }
 
-    /// <returns><see cref="LocalReply.NoTask"/> if no task has received the request</returns>
+    /// <summary>Sends the request to up to <see cref="MaxAttempts"/> tasks, until one is reachable.</summary>
+    /// <returns>null for an approval, <see cref="LocalReply.NoTask"/> if no task is reachable, or a denial</returns>
     private async Task<LocalReply?> SendAsync(Exchange exchange)
     {
         var aborted = exchange.Http.RequestAborted;
-        using var limit = new CancellationTokenSource(AuthTimeout, exchange.Time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, limit.Token);
+        using var deadline = new Deadline(AuthTimeout, exchange.Time, aborted);
         ForwardingHeaders.RemoveForged(exchange);
         List<Backend> tried = [];
         while (tried.Count < MaxAttempts && ChooseBackend(tried, exchange.Time.GetTimestamp()) is { } backend)
@@ -68,20 +69,19 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
             {
                 if (backend.Enter() is not { } client)
                     continue;
-                using var response = await client.SendAsync(request, linked.Token);
-                await response.Content.LoadIntoBufferAsync(MaxBodyBytes, linked.Token);
+                using var response = await client.SendAsync(request, deadline.Token);
+                await response.Content.LoadIntoBufferAsync(MaxBodyBytes, deadline.Token);
                 if ((int)response.StatusCode is < 200 or >= 500)
                     return Failed(backend);
                 backend.Breaker.RecordSuccess();
-                return ReplyFor(exchange, response, await response.Content.ReadAsByteArrayAsync(linked.Token));
+                return ReplyFor(exchange, response, await response.Content.ReadAsByteArrayAsync(deadline.Token));
             }
             catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException
                 or ObjectDisposedException)
             {
                 if (!MayRetry(request, e))
                     return aborted.IsCancellationRequested ? LocalReply.ClientClosed : Failed(backend);
-                _server!.Pool.RecordFailure(
-                    backend, _server.Service.Http.Policy, isUnreachable: true, exchange.Time.GetTimestamp());
+                _server!.RecordFailure(backend, isUnreachable: true);
             }
             finally
             {
@@ -89,18 +89,17 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
             }
         }
         return LocalReply.NoTask;
+    }
 
-        LocalReply Failed(Backend backend)
-        {
-            var now = exchange.Time.GetTimestamp();
-            _server!.Pool.RecordFailure(backend, _server.Service.Http.Policy, isUnreachable: false, now);
-            return LocalReply.AuthUnavailable;
-        }
+    private LocalReply Failed(Backend backend)
+    {
+        _server!.RecordFailure(backend, isUnreachable: false);
+        return LocalReply.AuthUnavailable;
     }
 
     /// <summary>A request that was sent may have crashed the task, so no other task receives it.</summary>
-    private static bool MayRetry(HttpRequestMessage request, Exception e) => !SentRequests.Contains(request)
-        && e is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } or ObjectDisposedException;
+    private static bool MayRetry(HttpRequestMessage request, Exception e) =>
+        !SentRequests.Contains(request) && ForwardFailures.IsConnectFailure(e);
 
     /// <summary>Normalized as for route matching, so that no spelling bypasses the rules for the host.</summary>
     private static string AuthorityOf(Exchange exchange)
@@ -118,6 +117,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
     private static bool IsForwarded(string name) => RouteOptions.IsRequestHeader(name) && !WithheldPrefixes.Any(
         prefix => ReservedHeaders.Normalize(name).StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
 
+    /// <summary>A task that its circuit breaker has ejected is the last resort.</summary>
     private Backend? ChooseBackend(List<Backend> tried, long now)
     {
         var backend = _server?.Pool.Choose(new BackendQuery { Tried = tried, Now = now }, evenEjected: true);
@@ -165,6 +165,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
                 auth.SignIn, exchange.Http.Request.Method, SchemeOf(exchange), AuthorityOf(exchange), exchange.Target);
             return new LocalReply(302, "") { Relayed = new([("Location", location), (SetCookie, cookies)], []) };
         }
+        // Despite its name, IsRequestHeader suits a response too: it drops the headers of the connection and the body.
         var headers = response.Headers.NonValidated.Where(header => RouteOptions.IsRequestHeader(header.Key))
             .Concat(response.Content.Headers.NonValidated.Where(header => header.Key != "Content-Length"))
             .Select(header => (header.Key, new StringValues([.. header.Value])));

@@ -113,15 +113,13 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
         var closing = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
 
         // A connection pool of a calling service may connect long before its first request.
-        using var limit = new CancellationTokenSource(
-            client.Kind == ListenerKind.Mesh ? limits.KeepAliveTimeout : limits.HeadersTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(
-            limit.Token, closing.ConnectionClosedRequested);
+        var timeout = client.Kind == ListenerKind.Mesh ? limits.KeepAliveTimeout : limits.HeadersTimeout;
+        using var deadline = new Deadline(timeout, time, closing.ConnectionClosedRequested);
         try
         {
-            if (expectsProxyHeader && !await TryReadProxyHeaderAsync(connection, client, linked.Token))
+            if (expectsProxyHeader && !await TryReadProxyHeaderAsync(connection, client, deadline.Token))
                 return false;
-            return client.Kind == ListenerKind.Https || await TryDetectHttp2Async(connection, linked.Token);
+            return client.Kind == ListenerKind.Https || await TryDetectHttp2Async(connection, deadline.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or IOException or SocketException)
         {
@@ -140,8 +138,9 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
                 FirstBytes(read.Buffer, ProxyProtocolHeader.MaxBytes), out var length, out var source);
             if (status == OperationStatus.InvalidData || (status == OperationStatus.NeedMoreData && read.IsCompleted))
                 return false;
-            var end = read.Buffer.GetPosition(length);
-            connection.Transport.Input.AdvanceTo(end, status == OperationStatus.Done ? end : read.Buffer.End);
+            var headerEnd = read.Buffer.GetPosition(length); // the buffer's start while the header is incomplete
+            var examined = status == OperationStatus.Done ? headerEnd : read.Buffer.End; // the latter waits for more
+            connection.Transport.Input.AdvanceTo(consumed: headerEnd, examined);
             if (source is not null)
                 client.Peer = new RemoteClient(source);
             if (status == OperationStatus.Done)
@@ -156,12 +155,16 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
         {
             var read = await connection.Transport.Input.ReadAsync(ct);
             var start = FirstBytes(read.Buffer, CleartextHttp2.Preface.Length);
-            var isUndecided = start.Length < CleartextHttp2.Preface.Length;
-            if (CleartextHttp2.Preface.SequenceEqual(start))
-                CleartextHttp2.Select(connection.Features);
-            connection.Transport.Input.AdvanceTo(read.Buffer.Start, isUndecided ? read.Buffer.End : read.Buffer.Start);
-            if (!isUndecided || read.IsCompleted)
-                return !isUndecided;
+            if (start.Length == CleartextHttp2.Preface.Length)
+            {
+                if (CleartextHttp2.Preface.SequenceEqual(start))
+                    CleartextHttp2.Select(connection.Features);
+                connection.Transport.Input.AdvanceTo(consumed: read.Buffer.Start);
+                return true;
+            }
+            connection.Transport.Input.AdvanceTo(read.Buffer.Start, examined: read.Buffer.End); // waits for more bytes
+            if (read.IsCompleted)
+                return false;
         }
     }
 

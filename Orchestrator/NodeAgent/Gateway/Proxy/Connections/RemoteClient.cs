@@ -4,17 +4,11 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
-internal sealed class RemoteClient
+internal sealed class RemoteClient(IPAddress address)
 {
-    public RemoteClient(IPAddress address)
-    {
-        Address = ClientAddress.Unmap(address);
-        Text = Address.ToString();
-    }
+    public IPAddress Address { get; } = ClientAddress.Unmap(address);
 
-    public IPAddress Address { get; }
-
-    public string Text { get; }
+    public string Text => field ??= Address.ToString();
 
     /// <summary>The key for per-client limits. One IPv6 client controls a whole /64 prefix.</summary>
     public string Key => field ??= Address.AddressFamily == AddressFamily.InterNetwork

@@ -19,12 +19,12 @@ internal sealed class HostTable<T>
     }
 
     /// <summary>A Host header or a TLS server name, without its port and final dot.</summary>
-    public static ReadOnlySpan<char> NameOf(ReadOnlySpan<char> authority) =>
-        (authority.IndexOf(':') is >= 0 and var colon ? authority[..colon] : authority) switch
-        {
-            [.. var name, '.'] => name,
-            var name => name,
-        };
+    public static ReadOnlySpan<char> NameOf(ReadOnlySpan<char> authority)
+    {
+        var colon = authority.IndexOf(':');
+        var name = colon < 0 ? authority : authority[..colon];
+        return name.EndsWith('.') ? name[..^1] : name;
+    }
 
     public T? Exact(ReadOnlySpan<char> name) => _exact.TryGetValue(name, out var value) ? value : null;
 

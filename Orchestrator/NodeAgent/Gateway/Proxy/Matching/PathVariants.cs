@@ -3,7 +3,8 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
 /// <summary>Models how servers may interpret a path: they may decode it repeatedly, ignore case, split at backslashes,
-/// drop parameters, blanks and final dots, or treat the segment after <c>//</c> as a host. Pure.</summary>
+/// drop parameters, blanks and final dots, or treat the segment after <c>//</c> as a host. Pure. It keeps a client
+/// from bypassing the access rules of <c>/admin</c> with <c>/ADMIN;x</c> or <c>//a/admin</c>.</summary>
 /// <param name="segments">the normalized segments, none of them empty</param>
 /// <param name="fixedCount">the number of leading segments that every interpretation has at the same position</param>
 internal sealed class PathVariants(List<string> segments, int fixedCount)

@@ -30,9 +30,9 @@ internal sealed class ProxyTable
         foreach (var service in config.Services)
             foreach (var address in service.VirtualAddresses)
                 ByVirtualAddress[IPAddress.Parse(address)] = upstreams[service.Id];
-        foreach (var group in config.Services
-            .SelectMany(service => service.Aliases, (service, alias) => (Alias: alias, Upstream: upstreams[service.Id]))
-            .GroupBy(pair => pair.Alias, pair => pair.Upstream))
+        var upstreamsByAlias =
+            from service in config.Services from alias in service.Aliases group upstreams[service.Id] by alias;
+        foreach (var group in upstreamsByAlias)
             ByAlias[new IPEndPoint(IPAddress.Parse(group.Key.Address), group.Key.Port)] = new(group.Key, [.. group]);
         foreach (var caller in config.Callers)
             foreach (var address in caller.Addresses)
@@ -88,10 +88,10 @@ internal sealed class ProxyTable
     {
         var exact = Hosts.Exact(host);
         var match = Match(exact, target);
+        if (match.Route is not null || match.HasDotSegment)
+            return match;
         // A host with routes of its own never falls through to *, which may belong to another namespace.
-        return match is (null, false)
-            ? Match(Hosts.Wildcard(host) ?? (exact is null ? Hosts.Exact(DomainName.Any) : null), target)
-            : match;
+        return Match(Hosts.Wildcard(host) ?? (exact is null ? Hosts.Exact(DomainName.Any) : null), target);
     }
 
     private static IPAddress? SourceOf(ProxyConfig config) =>
@@ -113,11 +113,9 @@ internal sealed class ProxyTable
         // Scopes override the rules for a host and path, like nginx locations. An empty host means all other hosts.
         var overrides = http.Scopes.GroupBy(scope => scope.Host, scope => (scope.Path, RulesOf(scope.Policy)))
             .ToDictionary(host => host.Key, host => new ScopeTable(host));
-        return http.Routes.Select(route => new GatewayRoute(route, Upstreams[service.Id], rules,
-            overrides.GetValueOrDefault(route.Host) ?? overrides.GetValueOrDefault(""))
-        {
-            Siblings = http.Routes,
-        });
+        return from route in http.Routes
+               let scopes = overrides.GetValueOrDefault(route.Host) ?? overrides.GetValueOrDefault("")
+               select new GatewayRoute(route, Upstreams[service.Id], rules, scopes) { Siblings = http.Routes };
 
         RouteRules RulesOf(GatewayPolicy policy) => new(policy, http.Pages) // Pages: custom error pages
         {

@@ -35,7 +35,7 @@ internal sealed class AccessLogWriter(string directory, TimeProvider time, long 
             Status: exchange.Status,
             Duration: exchange.Duration,
             TaskName: exchange.Backend?.Spec.Name,
-            Attempts: exchange.Attempts,
+            Attempts: exchange.AttemptCount,
             Error: exchange.Error));
 
         static string Truncate(string text) => text.Length > MaxTextLength ? text[..MaxTextLength] : text;

@@ -30,8 +30,8 @@ internal sealed class UpstreamCounters(ServiceId service)
         Interlocked.Increment(ref counts.Statuses[statusClass - 1]);
         Interlocked.Increment(ref counts.Buckets[bucket]);
         Interlocked.Add(ref counts.Ticks, latency.Ticks);
-        if (exchange.Attempts > 1)
-            Interlocked.Add(ref counts.Retries, exchange.Attempts - 1);
+        if (exchange.AttemptCount > 1)
+            Interlocked.Add(ref counts.Retries, exchange.AttemptCount - 1);
         if (exchange.IsLimited)
             Interlocked.Increment(ref counts.Limited);
     }

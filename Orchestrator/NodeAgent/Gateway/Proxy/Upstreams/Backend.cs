@@ -108,12 +108,11 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
 
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(ConnectTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(ConnectTimeout, time, ct);
         try
         {
             var task = new IPEndPoint(address, context.DnsEndPoint.Port);
-            return await ProxySockets.ConnectAsync(task, source, linked.Token);
+            return await ProxySockets.ConnectAsync(task, source, deadline.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {

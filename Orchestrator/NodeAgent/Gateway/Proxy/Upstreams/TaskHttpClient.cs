@@ -48,9 +48,5 @@ internal sealed class TaskHttpClient(HttpMessageHandler handler) : HttpMessageIn
         }
 
         public override Task FlushAsync(CancellationToken cancellationToken) => stream.FlushAsync(cancellationToken);
-
-        public override int Read(Span<byte> buffer) => throw new NotSupportedException();
-
-        public override void Write(ReadOnlySpan<byte> buffer) => throw new NotSupportedException();
     }
 }

@@ -21,8 +21,4 @@ internal sealed class TimedRequestBody(Stream body, RequestDeadline deadline) : 
         HasEnded = count == 0 && !buffer.IsEmpty;
         return count;
     }
-
-    public override int Read(Span<byte> buffer) => throw new NotSupportedException();
-
-    public override void Write(ReadOnlySpan<byte> buffer) => throw new NotSupportedException();
 }

@@ -12,11 +12,11 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     private volatile BackendPool _pool = BackendPool.Empty;
     private volatile ClientRateLimiter? _rates;
     private volatile bool _isClosed;
-    private volatile CancellationTokenSource _outage = new();
+    private volatile CancellationTokenSource _lastTaskStopping = new();
     private TaskCompletionSource? _changed;
     private long _idleAt = long.MinValue;
     private int _inFlight;
-    private long _arrivals;
+    private long _arrivals; // includes rejected requests, although it is reported as Admitted
 
     public ProxyService Service => _service;
 
@@ -36,8 +36,8 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     /// <summary>The service has left the configuration.</summary>
     public bool IsClosed => _isClosed;
 
-    /// <summary>Cancelled to end open streams when a planned interruption leaves the service no task.</summary>
-    public CancellationToken Outage => _outage.Token;
+    /// <summary>Cancelled to end open streams when the service's last task is being replaced or suspended.</summary>
+    public CancellationToken LastTaskStopping => _lastTaskStopping.Token;
 
     /// <summary>Completes with the next configuration.</summary>
     public Task NextChange
@@ -55,28 +55,29 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
         var policy = next.Http.Policy;
         if (_rates?.Rate != (policy.RateLimit, policy.RatePeriod))
             _rates = policy.RateLimit > 0 ? new ClientRateLimiter(policy.RateLimit, policy.RatePeriod, time) : null;
-        if (!next.Tasks.IsEmpty && _outage.IsCancellationRequested)
-            _outage = new CancellationTokenSource();
-        var before = _pool;
-        if (next.Tasks.Any(task => before.Find(task, source)?.Spec.HttpPort != task.HttpPort)
+        if (!next.Tasks.IsEmpty && _lastTaskStopping.IsCancellationRequested)
+            _lastTaskStopping = new CancellationTokenSource();
+        if (next.Tasks.Any(task => _pool.Find(task, source)?.Spec.HttpPort != task.HttpPort)
             || !next.Http.Routes.SequenceEqual(_service.Http.Routes))
             Failures.Clear(); // earlier failures do not apply to a new task or port
+        ReplacePool(next, source);
+        if (next is { Tasks.IsEmpty: true, Http.Hold.IsInterrupted: true })
+            _lastTaskStopping.Cancel();
+        Interlocked.Exchange(ref _changed, null)?.SetResult();
+    }
 
+    private void ReplacePool(ProxyService next, IPAddress? source)
+    {
         // Http.Hold is the policy for queueing requests while no task is ready. A request that finds the pool empty
         // must see that policy, so it is set before the pool changes, and removed only afterwards.
         if (next.Http.Hold is not null)
             _service = next;
-        _pool = new BackendPool(
-            [
-                .. next.Tasks.Select(task => before.Find(task, source)
-                    ?? new Backend(task.Id, IPAddress.Parse(task.Address), source, time)),
-            ],
-            next, time.GetTimestamp());
+        var before = _pool;
+        var backends = next.Tasks.Select(
+            task => before.Find(task, source) ?? new Backend(task.Id, IPAddress.Parse(task.Address), source, time));
+        _pool = new BackendPool([.. backends], next, time.GetTimestamp());
         _service = next;
         before.CloseExcept(_pool);
-        if (next is { Tasks.IsEmpty: true, Http.Hold.IsInterrupted: true })
-            _outage.Cancel();
-        Interlocked.Exchange(ref _changed, null)?.SetResult();
     }
 
     public void Close()
@@ -105,6 +106,9 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
         Leave();
         return false;
     }
+
+    public void RecordFailure(Backend backend, bool isUnreachable) =>
+        _pool.RecordFailure(backend, _service.Http.Policy, isUnreachable, time.GetTimestamp());
 
     public void Leave() => Interlocked.Decrement(ref _inFlight);
 }
