@@ -18,6 +18,16 @@ internal sealed class CliCommand : Command
             Add(NamespacedLists.CreateFlag());
     }
 
+    /// <summary>For a command that has no exit code of its own: it succeeds unless it throws.</summary>
+    public CliCommand(string path, string summary, Func<Invocation, CancellationToken, Task> run)
+        : this(path, summary, async (cli, ct) =>
+        {
+            await run(cli, ct);
+            return ExitCode.Ok;
+        })
+    {
+    }
+
     public string Path { get; }
 
     /// <summary>The command makes the selected host a member of a cluster, or ends its membership.</summary>
@@ -42,8 +52,19 @@ internal sealed class CliCommand : Command
         }
     }
 
-    /// <summary>The argument syntax shown in help: <c>SERVICE [SERVICE...]</c>.</summary>
-    public string Usage { get; init; } = "";
+    /// <summary>The argument syntax shown in help: <c>SERVICE [SERVICE...]</c>. It also sets the number of arguments:
+    /// the words before the first one in brackets are required, and an ellipsis allows any number.</summary>
+    public string Usage
+    {
+        get;
+        init
+        {
+            field = value;
+            var words = value.Split(' ');
+            MinArguments = words.TakeWhile(word => !word.StartsWith('[')).Count();
+            MaxArguments = value.Contains("...", StringComparison.Ordinal) ? Unlimited : words.Length;
+        }
+    } = "";
 
     public int MinArguments { get; init; }
 
@@ -82,7 +103,7 @@ internal sealed class CliCommand : Command
         init
         {
             var name = value.Name.ToUpperInvariant();
-            (Completes, Usage, MinArguments, MaxArguments) = (value, $"{name} [{name}...]", 1, Unlimited);
+            (Completes, Usage) = (value, $"{name} [{name}...]");
         }
     }
 

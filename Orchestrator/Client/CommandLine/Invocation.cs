@@ -118,6 +118,10 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     public IReadOnlyList<T> ParseEach<T>(string flag, Func<string, T> parse) =>
         List(flag).Select(text => Read(flag, text, parse)).ToList();
 
+    /// <summary>A timestamp or a duration ago, in the API's form; null when the flag was not given.</summary>
+    public string? Time(string flag) =>
+        Text(flag) is { } time ? Read(flag, time, text => TimeSyntax.ParseSince(text, Now)) : null;
+
     public ulong? Count(string flag) => Parse(flag, ParseCount);
 
     public static ulong ParseCount(string text) =>

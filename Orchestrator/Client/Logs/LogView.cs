@@ -3,7 +3,6 @@ using System.Text;
 using Orchestrator.Client.Commands;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Tasks;
-using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Logs;
 
@@ -62,8 +61,8 @@ internal static class LogView
             throw CliException.Usage($"{ContainerFlag.Name} and {AllContainers} are mutually exclusive");
         return new LogSelection(
             Follow: cli.IsOn("--follow"),
-            Since: ParseTime(cli, "--since"),
-            Until: ParseTime(cli, "--until"),
+            Since: cli.Time("--since"),
+            Until: cli.Time("--until"),
             Grep: cli.Text("--grep"),
             Regex: cli.Text("--regex"),
             Timestamps: cli.IsOn("--timestamps"),
@@ -73,9 +72,6 @@ internal static class LogView
             AllContainers = cli.IsOn(AllContainers),
         };
     }
-
-    private static string? ParseTime(Invocation cli, string flag) =>
-        cli.Text(flag) is { } time ? cli.Read(flag, time, text => TimeSyntax.ParseSince(text, cli.Now)) : null;
 
     private static string ParseTail(string text) => text == All ? All : Numbers.Text(Invocation.ParseCount(text));
 

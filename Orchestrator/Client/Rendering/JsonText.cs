@@ -11,6 +11,9 @@ public static class JsonText
 
     public static string Indented(JsonNode? node) => Write(node, indented: true);
 
+    /// <typeparam name="T">a type that <see cref="WireJson"/> lists</typeparam>
+    public static JsonNode? NodeOf<T>(T dto) => JsonSerializer.SerializeToNode(dto, typeof(T), WireJson.Default);
+
     private static string Write(JsonNode? node, bool indented)
     {
         if (node is null)

@@ -3,12 +3,15 @@ using System.Text.Json.Nodes;
 namespace Orchestrator.Client.Rendering;
 
 /// <summary>Prints rows as a table, as JSON lines, or through a template.</summary>
-/// <param name="shown">the fields of the default table, in order</param>
-public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<string> shown)
+/// <param name="shown">the fields of the default table, in order, if they are not selected by the columns</param>
+public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<string>? shown = null)
 {
     private const string TablePrefix = "table";
 
     private readonly TemplateSchema _schema = TemplateSchema.Of(columns.Select(column => column.Field).ToList());
+
+    private readonly IReadOnlyList<string> _shown =
+        shown ?? [.. columns.Where(column => column.IsShown).Select(column => column.Field)];
 
     /// <param name="format">null or <c>table</c>, <c>json</c>, <c>table TEMPLATE</c>, or a template</param>
     /// <exception cref="CliException">the template is invalid</exception>
@@ -28,14 +31,13 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
 
     private ListCells CellsOf(IReadOnlyList<T> rows) => new(
         [.. columns.Select((column, i) => new Column<string[]>(column.Field, column.Header, cells => cells[i]))],
-        shown,
+        _shown,
         [.. rows.Select(row => columns.Select(column => column.Value(row)).ToArray())]);
 
     private void WriteTable(TextWriter output, IReadOnlyList<T> rows)
     {
-        var selected = shown.Select(field => columns.Single(column => column.Field == field)).ToList();
-        var table = new TextTable();
-        table.Add(selected.Select(column => column.Header).ToArray());
+        var selected = _shown.Select(field => columns.Single(column => column.Field == field)).ToList();
+        var table = new TextTable([.. selected.Select(column => column.Header)]);
         foreach (var row in rows)
             table.Add(selected.Select(column => column.Value(row)).ToArray());
         table.WriteListTo(output);

@@ -3,12 +3,12 @@ using System.Text;
 
 namespace Orchestrator.Client.Rendering;
 
-public sealed class TextTable
+public sealed class TextTable(params string[] header)
 {
     private const int MinColumn = 10;
     private const int Gap = 3;
 
-    private readonly List<string[]> _rows = [];
+    private readonly List<string[]> _rows = header.Length > 0 ? [header] : [];
 
     public void Add(params string[] cells) => _rows.Add(cells);
 

@@ -12,7 +12,7 @@ internal static class CompletionHook
     public static CliCommand Build() => new(CompletionScripts.Hook, "Print completion candidates.", RunAsync)
     {
         Usage = "-- [WORD...]",
-        MaxArguments = CliCommand.Unlimited,
+        MinArguments = 0, // the separator is not an argument
     };
 
     private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
