@@ -76,8 +76,6 @@ internal sealed class FakeNodeNetwork : INodeNetwork
 
     public void Publish(ImmutableArray<PublishedTask> tasks) => Published = tasks;
 
-    public Task RunAsync(CancellationToken ct) => Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, ct);
-
     public async Task<PreparedNetworks> PrepareAsync(TaskNetworks task, CancellationToken ct)
     {
         await BeforePrepare(task, ct);
@@ -102,8 +100,6 @@ internal sealed class FakeNodeNetwork : INodeNetwork
     public Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct) => Task.FromResult(Endpoints);
 
     public Task LeaveLoadBalancersAsync(CancellationToken ct) => Task.CompletedTask;
-
-    public Task RemoveAsync(CancellationToken ct) => Task.CompletedTask;
 
     public void MarkEnded(TaskId task) { }
 }

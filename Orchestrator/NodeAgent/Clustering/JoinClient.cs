@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Http.Headers;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
@@ -41,8 +40,9 @@ public sealed class JoinClient(TimeProvider clock)
                 IdempotencyKey = host.IdempotencyKey,
                 Former = host.Former is { } former ? Rejoining.Prove(former, key.RequestPem, host.IsMember) : null,
             };
-            using var client = Client(address, ClusterConnector.ForJoining(ca, clock));
-            var reply = await PostAsync(client, ClusterPaths.Join, RecordSerializer.Serialize(request), timed);
+            var connector = ClusterConnector.ForJoining(ca, clock);
+            var body = RecordSerializer.Serialize(request);
+            var reply = await PostAsync(connector, address, ClusterPaths.Join, body, timed);
             return key.Complete(Read(reply).Certificate, ca.ExportCertificatePem());
         }, ct, JoinTimeout);
 
@@ -51,9 +51,9 @@ public sealed class JoinClient(TimeProvider clock)
         CallLeaderAsync(manager, async (address, timed) =>
         {
             using var key = new KeyAndRequest();
-            var request = new RenewRequest { CertificateRequest = key.RequestPem };
-            using var client = Client(address, ClusterConnector.ForNode(identity, clock));
-            var reply = await PostAsync(client, ClusterPaths.Renew, RecordSerializer.Serialize(request), timed);
+            var body = RecordSerializer.Serialize(new RenewRequest { CertificateRequest = key.RequestPem });
+            var connector = ClusterConnector.ForNode(identity, clock);
+            var reply = await PostAsync(connector, address, ClusterPaths.Renew, body, timed);
             return key.Complete(Read(reply).Certificate, string.Join('\n', identity.Current.RootPems));
         }, ct);
 
@@ -62,9 +62,8 @@ public sealed class JoinClient(TimeProvider clock)
         CallLeaderAsync(manager, async (address, timed) =>
         {
             var request = RecordSerializer.Serialize(new CatchUpRequest { Certificate = identity.CertificatePem });
-            using var client = Client(address, ClusterConnector.Unverified());
-            return RecordSerializer.Deserialize<CatchUpResponse>(
-                await PostAsync(client, ClusterPaths.CatchUp, request, timed));
+            var reply = await PostAsync(ClusterConnector.Unverified(), address, ClusterPaths.CatchUp, request, timed);
+            return RecordSerializer.Deserialize<CatchUpResponse>(reply);
         }, ct);
 
     /// <summary>Reports that this node is leaving. If that fails, the managers detect a heartbeat timeout.</summary>
@@ -91,10 +90,9 @@ public sealed class JoinClient(TimeProvider clock)
         string manager, LiveIdentity identity, EngineUseRequest request, CancellationToken ct) =>
         CallLeaderAsync(manager, async (address, timed) =>
         {
-            using var client = Client(address, ClusterConnector.ForNode(identity, clock));
-            client.MaxResponseContentBufferSize = EngineUseRequest.MaxBytes;
+            var (connector, body) = (ClusterConnector.ForNode(identity, clock), RecordSerializer.Serialize(request));
             return RecordSerializer.Deserialize<EngineUse>(
-                await PostAsync(client, ClusterPaths.EngineUse, RecordSerializer.Serialize(request), timed));
+                await PostAsync(connector, address, ClusterPaths.EngineUse, body, timed, EngineUseRequest.MaxBytes));
         }, ct);
 
     private Task<byte[]> CallAsync(
@@ -104,48 +102,36 @@ public sealed class JoinClient(TimeProvider clock)
     private Task<T> CallAsync<T>(
         string path, string manager, LiveIdentity identity, byte[] body, Func<byte[], T> read, CancellationToken ct) =>
         CallLeaderAsync(manager, async (address, timed) =>
-        {
-            using var client = Client(address, ClusterConnector.ForNode(identity, clock));
-            return read(await PostAsync(client, path, body, timed));
-        }, ct);
+            read(await PostAsync(ClusterConnector.ForNode(identity, clock), address, path, body, timed)), ct);
 
     private static JoinResponse Read(byte[] reply) => RecordSerializer.Deserialize<JoinResponse>(reply);
 
-    private static HttpClient Client(string manager, ClusterConnector connector) => new(connector.CreateHandler())
+    private static async Task<byte[]> PostAsync(
+        ClusterConnector connector, string manager, string path, byte[] body, CancellationToken ct,
+        int maxResponseBytes = MaxResponseBytes)
     {
-        BaseAddress = new Uri($"https://{manager}"),
-        Timeout = Timeout.InfiniteTimeSpan,
-        MaxResponseContentBufferSize = MaxResponseBytes,
-    };
-
-    private static async Task<byte[]> PostAsync(HttpClient client, string path, byte[] body, CancellationToken ct)
-    {
-        using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(path, UriKind.Relative))
-        {
-            Version = HttpVersion.Version20,
-            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = new ByteArrayContent(body),
-        };
-        request.Content.Headers.ContentType = new MediaTypeHeaderValue(ClusterPaths.BodyType);
-        using var response = await client.SendAsync(request, ct);
+        using var client = connector.CreateClient(Timeout.InfiniteTimeSpan, maxResponseBytes);
+        client.BaseAddress = new Uri($"https://{manager}");
+        using var content = new ByteArrayContent(body);
+        content.Headers.ContentType = new MediaTypeHeaderValue(ClusterPaths.BodyType);
+        using var response = await client.PostAsync(new Uri(path, UriKind.Relative), content, ct);
         return response.IsSuccessStatusCode
             ? await response.Content.ReadAsByteArrayAsync(ct)
             : throw JoinProblems.Rejection(
-                client.BaseAddress!.Authority, response, await response.Content.ReadAsStringAsync(ct));
+                client.BaseAddress.Authority, response, await response.Content.ReadAsStringAsync(ct));
     }
 
     private async Task<T> CallLeaderAsync<T>(
         string manager, Func<string, CancellationToken, Task<T>> call, CancellationToken ct, TimeSpan? timeout = null)
     {
         var started = clock.GetTimestamp();
-        using var timer = new CancellationTokenSource(timeout ?? RequestTimeout, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(timeout ?? RequestTimeout, clock, ct);
         var address = manager;
         for (var redirects = 0; ; redirects++)
         {
             try
             {
-                return await call(address, linked.Token);
+                return await call(address, deadline.Token);
             }
             catch (Exception e) when (!ct.IsCancellationRequested
                 && JoinProblems.Of(address, e, clock.GetElapsedTime(started)) is { } problem)

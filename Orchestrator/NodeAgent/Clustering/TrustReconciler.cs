@@ -20,8 +20,10 @@ internal sealed partial class TrustReconciler(
     private readonly Signal _mayHaveMissedRotation = new(agent.Clock);
     private readonly Lock _replacing = new();
     private volatile TrustSettings? _desired;
-    private volatile string _issuer = "";
     private int _failedCatchUps;
+
+    /// <summary>The desired issuer of this node's certificate, set only once its roots are trusted.</summary>
+    private volatile string _issuer = "";
 
     /// <summary>Call only with the settings of a live session: stored ones may name a CA that was replaced.</summary>
     public void SetDesired(TrustSettings? settings)
@@ -104,28 +106,35 @@ internal sealed partial class TrustReconciler(
     private bool TryApply()
     {
         var (identity, desired) = (agent.Identity.Current, _desired);
-        if (desired is not null && !IsApplied(desired) && !agent.Options.MayTrust(desired.Roots))
-            return false; // retried until the daemon allows these roots
+        if (desired is not null && !TryApplyRoots(identity, desired))
+            return false;
+        var issuer = desired?.Issuer ?? "";
+        if (_issuer != issuer)
+        {
+            _issuer = issuer;
+            issuerChanged();
+        }
+        return true;
+    }
+
+    private bool TryApplyRoots(NodeIdentity identity, TrustSettings desired)
+    {
+        if (!IsApplied(desired) && !agent.Options.MayTrust(desired.Roots))
+            return false; // a manager waits until its Raft snapshot has these roots
         try
         {
-            if (desired is not null && !HasRoots(identity, desired))
-            {
-                if (!TryReplace(identity, identity.With(identity.CertificatePem, desired.Roots.Add(identity.CaPem))))
-                    return false;
-                LogRootsChanged(agent.Identity.Current.Roots.Length);
-            }
+            if (HasRoots(identity, desired))
+                return true;
+            if (!TryReplace(identity, identity.With(identity.CertificatePem, desired.Roots.Add(identity.CaPem))))
+                return false;
+            LogRootsChanged(agent.Identity.Current.Roots.Length);
+            return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
         {
             LogApplyFailed(e.Message);
             return false;
         }
-        if (_issuer != (desired?.Issuer ?? ""))
-        {
-            _issuer = desired?.Issuer ?? "";
-            issuerChanged();
-        }
-        return true;
     }
 
     /// <summary>Applies missed CA rotations from a manager, if the new CA chains to a trusted one.</summary>

@@ -17,14 +17,13 @@ internal sealed class DnsLookup(IReadOnlyList<IPEndPoint> servers, TimeProvider 
         var problem = "";
         foreach (var server in servers)
         {
-            using var timer = new CancellationTokenSource(ServerTimeout, time);
-            using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+            using var deadline = new Deadline(ServerTimeout, time, ct);
             var query = DnsMessage.Query((ushort)(_random.Next() * ushort.MaxValue), name, type);
             try
             {
-                var response = await OverUdpAsync(server, query, linked.Token);
+                var response = await OverUdpAsync(server, query, deadline.Token);
                 if (DnsMessage.IsTruncated(response))
-                    response = await OverTcpAsync(server, query, linked.Token);
+                    response = await OverTcpAsync(server, query, deadline.Token);
                 return DnsMessage.ReadAnswers(response, type);
             }
             catch (Exception e) when (e is SocketException or IOException or InvalidDataException)

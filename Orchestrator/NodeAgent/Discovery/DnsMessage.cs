@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Text;
+using Orchestrator.NodeAgent.Networks.Dns;
 
 namespace Orchestrator.NodeAgent.Discovery;
 
@@ -18,9 +19,7 @@ internal readonly record struct DnsTarget(string Host, int Port);
 /// <summary>The client's side of RFC 1035, for address records and the SRV records of RFC 2782.</summary>
 internal static class DnsMessage
 {
-    private const int HeaderBytes = 12;
     private const int MaxNameLength = 255;
-    private const int NoSuchName = 3;
 
     /// <param name="name">valid according to <see cref="AddressList.IsName"/></param>
     public static byte[] Query(ushort id, string name, DnsRecordType type) =>
@@ -31,22 +30,23 @@ internal static class DnsMessage
     ];
 
     public static bool IsResponseTo(ReadOnlySpan<byte> message, ReadOnlySpan<byte> query) =>
-        message.Length >= HeaderBytes && message[..2].SequenceEqual(query[..2]) && (message[2] & 0x80) != 0;
+        message.Length >= DnsQuery.HeaderBytes && message[..2].SequenceEqual(query[..2]) && DnsQuery.IsReply(message);
 
-    public static bool IsTruncated(ReadOnlySpan<byte> response) => (response[2] & 0x02) != 0;
+    public static bool IsTruncated(ReadOnlySpan<byte> response) => (response[2] & DnsReply.TruncatedBit) != 0;
 
     /// <summary>The answers of one type. A recursive server has already followed aliases.</summary>
     /// <exception cref="InvalidDataException">the response is malformed, or reports a failure</exception>
     public static ImmutableArray<DnsTarget> ReadAnswers(ReadOnlySpan<byte> response, DnsRecordType type)
     {
-        if ((Slice(response, 3, 1)[0] & 0x0F) is not (0 or NoSuchName) and var code)
+        var code = Slice(response, 3, 1)[0] & DnsReply.RcodeMask;
+        if (code is not (0 or DnsReply.NxDomain))
             throw new InvalidDataException(code switch
             {
-                2 => "server failure (SERVFAIL)",
-                5 => "the query was refused (REFUSED)",
+                DnsReply.ServFail => "server failure (SERVFAIL)",
+                DnsReply.Refused => "the query was refused (REFUSED)",
                 _ => $"response code {code}",
             });
-        var at = HeaderBytes;
+        var at = DnsQuery.HeaderBytes;
         for (var questions = Number(response, 4); questions > 0; questions--)
             at = ReadName(response, at).End + 4;
         var hosts = ImmutableArray.CreateBuilder<DnsTarget>();

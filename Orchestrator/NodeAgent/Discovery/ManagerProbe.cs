@@ -36,12 +36,7 @@ internal sealed class ManagerProbe(TimeProvider time)
     public Task<string> LeaderAsync(string address, ClusterConnector connector, CancellationToken ct) =>
         WithTimeoutAsync($"the manager at {address} knows no leader", async limited =>
         {
-            using var client = new HttpClient(connector.CreateHandler())
-            {
-                DefaultRequestVersion = HttpVersion.Version20,
-                DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
-                MaxResponseContentBufferSize = MaxResponseBytes,
-            };
+            using var client = connector.CreateClient(Timeout.InfiniteTimeSpan, MaxResponseBytes);
             var url = new Uri($"https://{address}{ClusterPaths.Leader}?{ClusterPaths.AfterTerm}=0");
             return RecordSerializer.Deserialize<LeaderInfo>(await client.GetByteArrayAsync(url, limited)).Address;
         }, ct);
@@ -59,11 +54,10 @@ internal sealed class ManagerProbe(TimeProvider time)
     private async Task<T> WithTimeoutAsync<T>(
         string timeoutMessage, Func<CancellationToken, Task<T>> call, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(ProbeTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(ProbeTimeout, time, ct);
         try
         {
-            return await call(linked.Token);
+            return await call(deadline.Token);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {

@@ -52,8 +52,7 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
     /// <exception cref="DiscoveryException">no response, or an error status</exception>
     public async Task<JsonNode?> SendAsync(string endpoint, StoreRequest call, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(RequestTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(RequestTimeout, time, ct);
         var certificates = new X509Certificate2Collection();
         try
         {
@@ -72,8 +71,8 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
                 request.Content = new StringContent(call.Body, Encoding.UTF8, "application/json");
             if (call.TokenHeader is not null && call.Secret is not null)
                 request.Headers.TryAddWithoutValidation(call.TokenHeader, call.Secret);
-            using var response = await client.SendAsync(request, linked.Token);
-            var body = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(linked.Token));
+            using var response = await client.SendAsync(request, deadline.Token);
+            var body = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(deadline.Token));
             if (response.StatusCode == HttpStatusCode.NotFound && call.AllowsNotFound(response))
                 return null;
             return response.IsSuccessStatusCode

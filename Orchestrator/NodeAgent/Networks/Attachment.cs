@@ -55,21 +55,21 @@ public sealed record Attachment
             Gateway = gateway,
             Network = network,
             Subnet = subnet,
-            ExtraSubnets = [.. parts.GetValueOrDefault("extra", "").Split('+').Select(ReadNet).OfType<IPNetwork>()],
+            ExtraSubnets = [.. List("extra").Select(ReadNet).OfType<IPNetwork>()],
             Mtu = mtu,
             Address6 = Ip("addr6"),
             Gateway6 = Ip("gw6"),
             Subnet6 = Net("subnet6"),
-            OtherAddresses = [.. parts.GetValueOrDefault("also", "").Split('+').Select(Read).OfType<IPAddress>()],
+            OtherAddresses = [.. List("also").Select(IpAddresses.ParseOrNull).OfType<IPAddress>()],
         };
 
-        IPAddress? Ip(string name) => Read(parts.GetValueOrDefault(name));
+        IPAddress? Ip(string name) => IpAddresses.ParseOrNull(parts.GetValueOrDefault(name));
+
+        string[] List(string name) => parts.GetValueOrDefault(name, "").Split('+');
 
         IPNetwork? Net(string name) => ReadNet(parts.GetValueOrDefault(name));
 
         static IPNetwork? ReadNet(string? text) => IPNetwork.TryParse(text, out var network) ? network : null;
-
-        static IPAddress? Read(string? text) => IPAddress.TryParse(text, out var address) ? address : null;
     }
 
     public override string ToString()

@@ -30,8 +30,7 @@ internal sealed partial class EngineNetworkReconciler(AgentContext agent, KnownN
         while (true)
         {
             // No task would restore an attachable network that docker network prune has removed.
-            var hasAttachable = known.Current?.Networks.Values.Any(network => network.Attachable) == true;
-            await (hasAttachable ? _changed.WaitAsync(RepairInterval, ct) : _changed.WaitAsync(ct));
+            await (known.HasAttachable ? _changed.WaitAsync(RepairInterval, ct) : _changed.WaitAsync(ct));
             await _urgent.WaitAsync(RepairDelay, ct);
             if (known.Current is { } desired && !await TrySyncAsync(desired, ct))
             {

@@ -24,9 +24,6 @@ public interface INodeNetwork
     /// <summary>Sets the local tasks that have both networks and host ports (mode=host). Does not block.</summary>
     void Publish(ImmutableArray<PublishedTask> tasks);
 
-    /// <summary>Runs until cancelled. The network configuration stays in place afterwards.</summary>
-    Task RunAsync(CancellationToken ct);
-
     /// <summary>Prepares what a task needs to join its networks. Idempotent.</summary>
     /// <exception cref="NetworkException">the networks are currently unavailable on this host</exception>
     Task<PreparedNetworks> PrepareAsync(TaskNetworks task, CancellationToken ct);
@@ -47,9 +44,6 @@ public interface INodeNetwork
 
     /// <summary>For a host shutdown: completes when load balancers stop sending requests, or on a timeout.</summary>
     Task LeaveLoadBalancersAsync(CancellationToken ct);
-
-    /// <summary>Removes all network configuration, when the host leaves the cluster.</summary>
-    Task RemoveAsync(CancellationToken ct);
 }
 
 /// <param name="Dns">the service's DNS settings, in addition to cluster DNS</param>
@@ -63,10 +57,10 @@ public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> N
     /// <summary>Null for a standalone container.</summary>
     public ServiceId? Service { get; init; }
 
-    internal IEnumerable<NetworkAddress> Addresses => Networks.Select(joined => new NetworkAddress
-    {
-        Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
-    });
+    internal IEnumerable<NetworkAddress> Addresses => Networks.Select(AddressOf);
+
+    internal static NetworkAddress AddressOf(AssignedNetwork joined) =>
+        new() { Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6 };
 }
 
 /// <param name="Attachments">a serialized <see cref="Attachment"/> for each network, in order; an empty string for a

@@ -11,6 +11,8 @@ internal sealed class KnownNetworks
     /// <summary>Null until the first update.</summary>
     public ReceivedNetworks? Current => _current;
 
+    public bool HasAttachable => _current?.Networks.Values.Any(network => network.Attachable) == true;
+
     public void Apply(NetworkUpdate update)
     {
         var before = update.Complete || _current is null ? ReceivedNetworks.Empty : _current;
@@ -31,7 +33,5 @@ internal sealed class KnownNetworks
 internal sealed record ReceivedNetworks(
     ImmutableSortedDictionary<string, RoutedNetwork> Networks, ImmutableSortedDictionary<string, RoutedTask> Attached)
 {
-    public static ReceivedNetworks Empty { get; } = new(
-        ImmutableSortedDictionary.Create<string, RoutedNetwork>(StringComparer.Ordinal),
-        ImmutableSortedDictionary.Create<string, RoutedTask>(StringComparer.Ordinal));
+    public static ReceivedNetworks Empty { get; } = new(NetworkView.Empty.Networks, NetworkView.Empty.Tasks);
 }

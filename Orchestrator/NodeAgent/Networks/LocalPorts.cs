@@ -48,12 +48,7 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
 
     private static PublishedTask Published(TaskRecord task) => new(
         task.TaskId,
-        [
-            .. task.Assignment.Networks.Where(joined => joined.Address.Length > 0).Select(joined => new NetworkAddress
-            {
-                Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
-            }),
-        ],
+        [.. task.Assignment.Networks.Where(joined => joined.Address.Length > 0).Select(TaskNetworks.AddressOf)],
         HasOverlayAddress(task.Assignment) ? task.Status.Ports : []);
 
     private static string KeyOf(PublishedTask task) =>

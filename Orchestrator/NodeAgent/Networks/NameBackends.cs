@@ -40,5 +40,5 @@ internal sealed class NameBackends(NetworkView view)
             .Where(service => service.Endpoints.Any(endpoint => endpoint.Network == dnsName.Spec.Network));
 }
 
-/// <param name="IsPublished">the task is a published endpoint, so it may receive new connections</param>
-internal sealed record NameBackend(RoutedService Service, RoutedTask Task, NetworkAddress Address, bool IsPublished);
+/// <param name="IsReady">the task may get new connections: it is ready, or the name publishes unready tasks</param>
+internal sealed record NameBackend(RoutedService Service, RoutedTask Task, NetworkAddress Address, bool IsReady);

@@ -69,6 +69,10 @@ internal sealed record NetworkView
         };
     }
 
+    /// <summary>The numbers of the other nodes that have tasks. A node without tasks may have no router.</summary>
+    internal IEnumerable<int> PeersWithTasks() =>
+        Tasks.Values.Select(task => task.Node).Distinct().Where(number => number != Self && Nodes.ContainsKey(number));
+
     /// <summary>Treats starting replacement tasks as ready while no manager can report their readiness.</summary>
     /// <returns>null if nothing changes</returns>
     internal NetworkView? WithReplacementsReady()

@@ -28,7 +28,8 @@ internal sealed class AgentSession(
     private ulong _assignmentVersion;
     private ulong _networkVersion;
 
-    /// <summary>Whether this leader accepts usage reports. The cached settings may be an earlier leader's.</summary>
+    /// <summary>Whether this leader accepts usage reports and activation requests; version 0.2 reads neither. The
+    /// cached settings may be an earlier leader's.</summary>
     private volatile bool _acceptsUsage;
 
     /// <summary>The leader's Raft term, from its first frame. Never completes if that frame has no term.</summary>
@@ -41,11 +42,12 @@ internal sealed class AgentSession(
     /// <exception cref="SessionException">the manager rejected or ended the session, or a frame was lost</exception>
     public async Task RunAsync(ManagerConnection connection, CallWatchdog watchdog, CancellationToken ct)
     {
+        // Cancelling "session" ends the send loop, which then cancels "receiving".
         using var session = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var timeout = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
         using var handshake = CancellationTokenSource.CreateLinkedTokenSource(session.Token, timeout.Token);
-        using var receiving = new CancellationTokenSource(); // WriteBodyAsync cancels it only after the send loop ends
-        var sending = Task.CompletedTask;
+        using var receiving = new CancellationTokenSource();
+        var sending = Task.CompletedTask; // the send loop, once the HTTP client has called StartSending
         context.Outbox.Restart();
         context.Lease.Restart();
         context.Volumes.Apply(new VolumeRemovalSet()); // each session sends the pending removals again

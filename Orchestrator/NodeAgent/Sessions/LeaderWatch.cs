@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
@@ -45,14 +44,10 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerList manage
         {
             using var client = connector.CreateStreamingClient(other, managers.Settings.HeartbeatPeriod / 2);
             client.MaxResponseContentBufferSize = MaxResponseBytes;
-            var path = string.Create(
-                CultureInfo.InvariantCulture, $"{ClusterPaths.Leader}?{ClusterPaths.AfterTerm}={term}");
-            using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(path, UriKind.Relative))
-            {
-                Version = HttpVersion.Version20,
-                VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            };
-            using var response = await client.SendAsync(request, ct);
+            client.DefaultRequestVersion = HttpVersion.Version20;
+            client.DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact;
+            var path = new Uri($"{ClusterPaths.Leader}?{ClusterPaths.AfterTerm}={term}", UriKind.Relative);
+            using var response = await client.GetAsync(path, ct);
             return response.IsSuccessStatusCode
                 ? RecordSerializer.Deserialize<LeaderInfo>(await response.Content.ReadAsByteArrayAsync(ct))
                 : throw new IOException(await ErrorBody.ReadAsync(response, ct));

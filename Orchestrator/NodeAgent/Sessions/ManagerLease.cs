@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
+using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Sessions;
@@ -100,17 +101,11 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
 
     private static HostUptime? Load(string path)
     {
-        try
-        {
-            return File.ReadAllText(path).Split(' ') is [var boot, var ticks]
-                && long.TryParse(ticks, CultureInfo.InvariantCulture, out var time)
-                ? new HostUptime(boot, new TimeSpan(time))
-                : null;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
+        var text = FileErrors.OrElse(() => File.ReadAllText(path), "");
+        return text.Split(' ') is [var boot, var ticks]
+            && long.TryParse(ticks, CultureInfo.InvariantCulture, out var time)
+            ? new HostUptime(boot, new TimeSpan(time))
+            : null;
     }
 
     private void Save(HostUptime at)

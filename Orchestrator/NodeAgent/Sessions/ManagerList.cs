@@ -96,11 +96,14 @@ internal sealed class ManagerList(ImmutableArray<string> configured, params IEnu
         if (_order.FirstOrDefault() is { } first && first == tried)
             Volatile.Write(ref _order, _order.RemoveAt(0).Add(first));
         var followsRedirect = leader.Length > 0 && leader != tried && !wasTryOnce;
-        if ((followsRedirect ? leader : Interlocked.Exchange(ref _suggested, null)) is not { } next)
+        var next = followsRedirect ? leader : TakeSuggestion();
+        if (next is null)
             return NextBackoff(random);
         Volatile.Write(ref _tryOnce, next);
         return TimeSpan.Zero;
     }
+
+    private string? TakeSuggestion() => Interlocked.Exchange(ref _suggested, null);
 
     private TimeSpan NextBackoff(double random)
     {

@@ -8,17 +8,14 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>Maintains a session with a manager. Tasks keep running while there is none.</summary>
-internal sealed partial class SessionLoop : IDisposable
+internal sealed partial class SessionLoop(AgentContext agent, AgentSessionContext context, RunnerTable runners)
+    : IDisposable
 {
     /// <summary>Pings detect a frozen or unreachable manager, which is unlikely for an in-process one.</summary>
     private static readonly TimeSpan LocalPingInterval = TimeSpan.FromSeconds(30);
 
-    private readonly AgentContext _agent;
-    private readonly AgentSessionContext _context;
-    private readonly RunnerTable _runners;
-    private readonly ILogger _log;
-    private readonly ClusterConnector _connector;
-    private readonly LeaderWatch _leaderWatch;
+    private readonly ILogger _log = agent.Loggers.For("Agents.Sessions.SessionLoop");
+    private readonly ClusterConnector _connector = ClusterConnector.ForNode(agent.Identity, agent.Clock);
     private readonly Lock _lock = new();
     private readonly SemaphoreSlim _sessionLock = new(1, 1);
     private AgentSession? _session;
@@ -26,14 +23,6 @@ internal sealed partial class SessionLoop : IDisposable
     private bool _isPaused;
     private volatile bool _isRemoved;
     private string _lastError = "";
-
-    public SessionLoop(AgentContext agent, AgentSessionContext context, RunnerTable runners)
-    {
-        (_agent, _context, _runners) = (agent, context, runners);
-        _log = agent.Loggers.For("Agents.Sessions.SessionLoop");
-        _connector = ClusterConnector.ForNode(agent.Identity, agent.Clock);
-        _leaderWatch = new LeaderWatch(agent, context.Managers, _connector);
-    }
 
     /// <summary>This node was removed from the cluster and no longer reports to the managers.</summary>
     public bool IsRemoved => _isRemoved;
@@ -75,24 +64,24 @@ internal sealed partial class SessionLoop : IDisposable
     {
         while (!await RunUntilDisconnectedAsync(ct))
         {
-            _agent.Network.OnSessionLost();
-            await Task.Delay(_context.Managers.RecordFailure(_agent.Randomness.Next()), _agent.Clock, ct);
+            agent.Network.OnSessionLost();
+            await Task.Delay(context.Managers.RecordFailure(agent.Randomness.Next()), agent.Clock, ct);
         }
         _isRemoved = true;
         LogRemoved();
-        _agent.Options.NodeRemoved();
+        agent.Options.NodeRemoved();
     }
 
     /// <returns>true if the managers have removed this node; false to reconnect</returns>
     private async Task<bool> RunUntilDisconnectedAsync(CancellationToken ct)
     {
-        if (_context.Managers.Current is not { } manager)
+        if (context.Managers.Current is not { } manager)
         {
             ReportFailure("(none)", "no manager address is known", null);
             return false;
         }
         using var current = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        await _sessionLock.WaitAsync(ct);
+        using var permit = await _sessionLock.AcquireAsync(ct);
         try
         {
             if (!TryBegin(current))
@@ -113,7 +102,7 @@ internal sealed partial class SessionLoop : IDisposable
             // A failure during shutdown is not reported.
             ct.ThrowIfCancellationRequested();
             if (e is SessionException { Leader: { } leader })
-                _context.Managers.RecordRedirect(leader);
+                context.Managers.RecordRedirect(leader);
             ReportFailure(manager, PeerException.FindIn(e)?.Message ?? e.Message, e as SessionException);
             Failed(e);
             if (!IsExpected(e))
@@ -124,7 +113,6 @@ internal sealed partial class SessionLoop : IDisposable
         {
             lock (_lock)
                 _sessionCancellation = null;
-            _sessionLock.Release();
         }
     }
 
@@ -138,22 +126,23 @@ internal sealed partial class SessionLoop : IDisposable
         }
     }
 
+    /// <summary>Returns only when the managers remove this node. Any other end of the session throws.</summary>
     private async Task RunSessionAsync(string manager, CancellationToken ct)
     {
-        var ping = _context.Managers.PingInterval;
+        var ping = context.Managers.PingInterval;
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var session = new AgentSession(_agent, _context, new LogStreams(_agent, _runners), ping);
+        var session = new AgentSession(agent, context, new LogStreams(agent, runners), ping);
         Volatile.Write(ref _session, session);
         var watching = WatchAsync(session, manager, lifetime);
         try
         {
-            var watchdog = new CallWatchdog(_agent.Clock);
+            var watchdog = new CallWatchdog(agent.Clock);
             await watchdog.RunAsync(
                 async token =>
                 {
-                    var interval = manager == _agent.Options.LocalManager ? LocalPingInterval : ping;
+                    var interval = manager == agent.Options.LocalManager ? LocalPingInterval : ping;
                     using var connection =
-                        new ManagerConnection(manager, _connector, interval, _context.Managers.ConnectTimeout);
+                        new ManagerConnection(manager, _connector, interval, context.Managers.ConnectTimeout);
                     await session.RunAsync(connection, watchdog, token);
                 },
                 lifetime.Token);
@@ -161,7 +150,7 @@ internal sealed partial class SessionLoop : IDisposable
         catch (Exception e) when (e is OperationCanceledException or IOException
             && lifetime.IsCancellationRequested && !ct.IsCancellationRequested)
         {
-            var leader = await watching; // the leader watch has ended the session
+            var leader = await watching; // besides ct, only the leader watch cancels the lifetime
             throw new SessionException($"the manager at {leader} is now the leader") { Leader = leader };
         }
         finally
@@ -177,8 +166,9 @@ internal sealed partial class SessionLoop : IDisposable
     {
         try
         {
-            return await _leaderWatch.WaitForChangeAsync(
-                manager, await session.Term.WaitAsync(lifetime.Token), lifetime.Token);
+            var term = await session.Term.WaitAsync(lifetime.Token);
+            var watch = new LeaderWatch(agent, context.Managers, _connector);
+            return await watch.WaitForChangeAsync(manager, term, lifetime.Token);
         }
         finally
         {
@@ -192,7 +182,7 @@ internal sealed partial class SessionLoop : IDisposable
 
     private void ReportFailure(string manager, string error, SessionException? rejection)
     {
-        _context.Status.Failed(manager, error, rejection);
+        context.Status.Failed(manager, error, rejection);
         if (error == _lastError)
             LogStillFailing(manager, error);
         else

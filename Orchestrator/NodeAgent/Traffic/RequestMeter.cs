@@ -16,11 +16,10 @@ internal sealed class RequestMeter(string directory, TimeProvider time)
     /// <returns>null if the rates are unknown</returns>
     public async Task<ImmutableArray<RequestSample>?> SampleAsync(CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(ReadTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(ReadTimeout, time, ct);
         try
         {
-            var reports = await _control.SendAsync(new ProxyRequest { WantsLoad = true }, linked.Token);
+            var reports = await _control.SendAsync(new ProxyRequest { WantsLoad = true }, deadline.Token);
             return _arrivals.Add(reports, time.GetElapsedTime(_started));
         }
         catch (Exception e) when (!ct.IsCancellationRequested && e is OperationCanceledException or IOException

@@ -40,6 +40,7 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
     public void Add(ImmutableArray<ProxyReport> reports, ProxyConfig config, TimeSpan now)
     {
         var names = new SeriesNames(config);
+        // This reading's increases happened since the previous reading, so a new interval starts at that time.
         if (_lastReadingAt is { } last && (_intervals.Count == 0 || last - _intervals[^1].At >= Resolution))
             _intervals.Add(new([], last));
         foreach (var report in reports)

@@ -49,22 +49,14 @@ public sealed class TrafficMeter(string directory, TimeProvider time) : IDisposa
 
     private async Task<T> ReadAsync<T>(Func<T> result, Func<string, T> failure, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(ReadTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(ReadTimeout, time, ct);
         try
         {
             // Readings must be added in order: an older one would look like a counter reset.
-            await _readLock.WaitAsync(linked.Token);
-            try
-            {
-                var reports = await _control.SendAsync(new ProxyRequest { WantsTraffic = true }, linked.Token);
-                _totals.Add(reports, await ReadNamesAsync(linked.Token), time.GetElapsedTime(_started));
-                return result();
-            }
-            finally
-            {
-                _readLock.Release();
-            }
+            using var permit = await _readLock.AcquireAsync(deadline.Token);
+            var reports = await _control.SendAsync(new ProxyRequest { WantsTraffic = true }, deadline.Token);
+            _totals.Add(reports, await ReadNamesAsync(deadline.Token), time.GetElapsedTime(_started));
+            return result();
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {

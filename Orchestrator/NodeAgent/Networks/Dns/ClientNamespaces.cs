@@ -5,8 +5,10 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>Maps the address of each DNS client to the network namespace from which its queries are forwarded. Each
-/// entry is a symbolic link named <c>OWNER@ADDRESS@HASH</c>. Its target is the namespace's path or inode, and HASH is
-/// the hash of that target. The links are in a tmpfs, so they outlive the daemon and the DNS helper process.</summary>
+/// entry is a symbolic link in a tmpfs, so the entries outlive the daemon and the DNS helper process.</summary>
+/// <remarks>A link's target is the namespace: a container's as a path, a process task's as <c>net:[INODE]</c>. Its name
+/// is <c>OWNER@ADDRESS@HASH</c>, and a glob finds it by any of these fields. HASH is the hash of the target, so all
+/// addresses of one namespace have the same HASH.</remarks>
 internal sealed class ClientNamespaces(string dnsTableFile)
 {
     private readonly string _directory = dnsTableFile + ".namespaces";
@@ -19,7 +21,7 @@ internal sealed class ClientNamespaces(string dnsTableFile)
     internal void Add(string owner, IPAddress address, string path)
     {
         Directory.CreateDirectory(_directory);
-        foreach (var stale in Entries($"*@{address}@*"))
+        foreach (var stale in EntriesOf(address))
             File.Delete(stale);
         File.CreateSymbolicLink(Path.Combine(_directory, $"{owner}@{address}@{StableHash.Of(path):x16}"), path);
     }
@@ -31,7 +33,7 @@ internal sealed class ClientNamespaces(string dnsTableFile)
     /// <summary>Resolves a stored inode to a path, by searching <c>/proc</c> for a process in the namespace.</summary>
     internal ClientNamespace? Find(IPAddress address)
     {
-        var found = Read(Entries($"*@{address}@*"));
+        var found = Read(EntriesOf(address));
         if (found is null || Path.IsPathRooted(found.Path))
             return found;
         if (!_cachedPaths.TryGetValue(address, out var path) || InodeOf(path) != found.Path)
@@ -50,21 +52,23 @@ internal sealed class ClientNamespaces(string dnsTableFile)
         return removed;
     }
 
-    internal void Clear()
-    {
-        if (Directory.Exists(_directory))
-            Directory.Delete(_directory, recursive: true);
-    }
+    internal void Clear() => DurableFile.DeleteDirectory(_directory);
 
-    private ClientNamespace? Read(string[] entries) =>
-        entries is [var entry, ..] && new FileInfo(entry).LinkTarget is { } path
-            ? new(path, AddressOf(entry), [.. Entries($"*@{entry.Split('@')[^1]}").Select(AddressOf)])
-            : null;
+    private ClientNamespace? Read(string[] entries)
+    {
+        if (entries is not [var entry, ..] || new FileInfo(entry).LinkTarget is not { } target)
+            return null;
+        var hash = entry.Split('@')[^1];
+        var inSameNamespace = Entries($"*@{hash}");
+        return new(target, AddressOf(entry), [.. inSameNamespace.Select(AddressOf)]);
+    }
 
     /// <returns><c>net:[INODE]</c>; null when the process is gone</returns>
     private static string? InodeOf(string path) => new FileInfo(path).LinkTarget;
 
     private static IPAddress AddressOf(string entry) => IPAddress.Parse(entry.Split('@')[^2]);
+
+    private string[] EntriesOf(IPAddress address) => Entries($"*@{address}@*");
 
     private string[] Entries(string pattern) =>
         Directory.Exists(_directory) ? Directory.GetFileSystemEntries(_directory, pattern) : [];
@@ -77,8 +81,7 @@ internal sealed record ClientNamespace(string Path, IPAddress Address, Immutable
     /// <exception cref="NetworkException">the namespace is gone</exception>
     internal bool HasEngineNetwork()
     {
-        string[] routes = [];
-        NamespaceThread.Run(Path, () => routes = File.ReadAllLines("/proc/thread-self/net/route"));
+        var routes = NamespaceThread.Call(Path, () => File.ReadAllLines("/proc/thread-self/net/route"));
         return routes.Skip(1).DistinctBy(route => route.Split('\t')[0]).Count() > Addresses.Length;
     }
 }

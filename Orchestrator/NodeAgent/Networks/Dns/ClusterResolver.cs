@@ -22,16 +22,16 @@ internal static class ClusterResolver
         if (bytes.Length < DnsQuery.HeaderBytes || DnsQuery.IsReply(bytes))
             return default;
         if (!DnsQuery.IsStandardQuery(bytes))
-            return new DnsDecision(DnsReply.Fail(bytes, null, DnsReply.NotImp), null);
+            return new DnsDecision(Reply: DnsReply.Fail(bytes, query: null, DnsReply.NotImp));
         if (DnsQuery.Parse(message) is not { } query)
-            return new DnsDecision(DnsReply.Fail(bytes, null, DnsReply.FormErr), null);
+            return new DnsDecision(Reply: DnsReply.Fail(bytes, query: null, DnsReply.FormErr));
 
         var maxBytes = isTcp ? ushort.MaxValue : query.MaxUdpReplyBytes;
         if (!query.IsInternet || query.Name.Length == 0)
             return Forward(origin, query);
         if (query.Type is DnsReply.TypePtr or AnyType && ParseReverseName(query.Name) is { } address)
             return NameLookup.NameOf(origin, address) is { } owner && DnsReply.Of(owner, TaskTtl) is { } record
-                ? new DnsDecision(DnsReply.Answer(query, [record], maxBytes), null)
+                ? Answer(query, [record], maxBytes)
                 : Forward(origin, query);
         return Resolve(origin, query, maxBytes, random);
     }
@@ -40,42 +40,40 @@ internal static class ClusterResolver
     private static DnsDecision Resolve(DnsOrigin origin, DnsQuery query, int maxBytes, Randomness random)
     {
         var (name, chain) = (query.Name, ImmutableArray<DnsRecord>.Empty);
+        byte[]? encodedName = null; // the owner of the next record; null for the name in the question
         var found = NameLookup.Find(origin, name);
         while (found is { Alias.Length: > 0 })
         {
             if (chain.Length == MaxCnames || DnsReply.Of(found.Alias, TaskTtl, DnsReply.TypeCname) is not { } cname)
                 return Fail(query, DnsReply.ServFail);
-            (name, chain) = (found.Alias, chain.Add(cname with { Owner = chain.LastOrDefault()?.Data }));
+            chain = chain.Add(cname with { Owner = encodedName });
+            (name, encodedName) = (found.Alias, cname.Data);
             if (query.Type is not (DnsReply.TypeA or DnsReply.TypeAaaa))
-                return new DnsDecision(DnsReply.Answer(query, chain, maxBytes), null);
+                return Answer(query, chain, maxBytes);
             found = NameLookup.Find(origin, name);
         }
 
-        var isInZone = NameLookup.IsInZone(origin, name);
-        var records = found is null ? null : Records(found, query.Type, random);
-        if (records is not null)
-        {
-            var owned = records.Select(record => record with { Owner = chain.LastOrDefault()?.Data });
-            return new DnsDecision(DnsReply.Answer(query, chain.Concat(owned), maxBytes), null);
-        }
-        // A name in the cluster's zone is never forwarded: it has no record of this type, or does not exist.
-        if (isInZone && found is not null)
-            return new DnsDecision(DnsReply.Answer(query, chain, maxBytes), null);
-        if (isInZone)
-            return Fail(query, DnsReply.NxDomain);
+        if (found is not null && Records(found, query.Type, random) is { } records)
+            return Answer(query, chain.Concat(records.Select(record => record with { Owner = encodedName })), maxBytes);
+        // A name in the cluster's zone is never forwarded: it does not exist, or has no record of this type.
+        if (NameLookup.IsInZone(origin, name))
+            return found is null ? Fail(query, DnsReply.NxDomain) : Answer(query, chain, maxBytes);
         var decision = Forward(origin, query);
         if (chain.IsEmpty || decision.Upstream is null)
             return decision;
         var alias = new DnsAlias(query, chain, maxBytes);
-        return new DnsDecision(null, alias.TargetQuery()) { Alias = alias };
+        return new DnsDecision(Upstream: alias.TargetQuery()) { Alias = alias };
     }
 
     /// <summary>An internal network's query is forwarded only through the client's own network namespace.</summary>
     private static DnsDecision Forward(DnsOrigin origin, DnsQuery query) =>
-        origin is { IsInternal: true, Namespace: null } ? Fail(query, DnsReply.Refused) : new(null, query);
+        origin is { IsInternal: true, Namespace: null } ? Fail(query, DnsReply.Refused) : new(Upstream: query);
+
+    private static DnsDecision Answer(DnsQuery query, IEnumerable<DnsRecord> records, int maxBytes) =>
+        new(Reply: DnsReply.Answer(query, records, maxBytes));
 
     private static DnsDecision Fail(DnsQuery query, int reason) =>
-        new(DnsReply.Fail(query.Message.Span, query, reason), null);
+        new(Reply: DnsReply.Fail(query.Message.Span, query, reason));
 
     /// <returns>null for a type that the cluster does not serve</returns>
     private static IEnumerable<DnsRecord>? Records(FoundName found, int type, Randomness random)
@@ -122,7 +120,7 @@ internal static class ClusterResolver
 }
 
 /// <summary>How to handle a DNS message. It is dropped if both values are null.</summary>
-internal readonly record struct DnsDecision(byte[]? Reply, DnsQuery? Upstream)
+internal readonly record struct DnsDecision(byte[]? Reply = null, DnsQuery? Upstream = null)
 {
     /// <summary>Set if <see cref="Upstream"/> is about the target of a CNAME record.</summary>
     internal DnsAlias? Alias { get; init; }

@@ -30,7 +30,7 @@ internal sealed class ContainerResolvers(
             namespaces.Add(endpoint, attachment.Address, netnsPath);
         var rules = ResolverRedirect.Add(attachment.Address, attachment.Gateway);
         if (Exists(netnsPath))
-            await tools.RunAsync(netnsPath, ResolverRedirect.Command, rules, ct);
+            await tools.NftAsync(netnsPath, rules, ct);
         else
             work.Track(InstallLaterAsync(
                 endpoint, netnsPath, rules, client is { IsGuest: true } ? StandalonePoll : TaskPoll));
@@ -39,16 +39,9 @@ internal sealed class ContainerResolvers(
     internal async Task LeaveAsync(string endpoint, CancellationToken ct)
     {
         _endpointsAwaitingNamespace.TryRemove(endpoint, out _);
-        if (namespaces.Remove(endpoint) is not { } left)
-            return;
-        try
-        {
-            await tools.RunAsync(left.Path, ResolverRedirect.Command, ResolverRedirect.Remove(left.Address), ct);
-        }
-        catch (NetworkException)
-        {
-            // The rules were deleted with the namespace.
-        }
+        // A failure means that the rules were deleted with the namespace.
+        if (namespaces.Remove(endpoint) is { } left)
+            await tools.TryRunAsync(left.Path, NetworkTools.Nft, ResolverRedirect.Remove(left.Address), ct);
     }
 
     private async Task InstallLaterAsync(string endpoint, string netnsPath, string rules, TimeSpan poll)
@@ -59,7 +52,7 @@ internal sealed class ContainerResolvers(
             && time.GetElapsedTime(start) < NamespaceTimeout)
             await Task.Delay(poll, time, CancellationToken.None);
         if (_endpointsAwaitingNamespace.TryRemove(endpoint, out _))
-            await tools.RunAsync(netnsPath, ResolverRedirect.Command, rules, CancellationToken.None);
+            await tools.NftAsync(netnsPath, rules, CancellationToken.None);
     }
 
     /// <summary>The engine creates an empty file, then mounts the namespace on it.</summary>

@@ -8,6 +8,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
+/// <summary>Sends DNS queries to upstream servers, from the host's or a client's network namespace.</summary>
 /// <param name="servers">the host's name servers</param>
 internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> servers, Randomness random, TimeProvider time)
 {
@@ -59,8 +60,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     /// <returns>null if the resolver does not respond</returns>
     internal async Task<byte[]?> QueryEngineAsync(string netns, DnsQuery query, bool isStream, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(EngineTimeout, time);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var end = new Deadline(EngineTimeout, time, ct);
         var engine = new IPEndPoint(ResolverRedirect.Address, DnsServers.Port);
         return await ExchangeAsync(engine, netns, query, isStream, end.Token);
     }
@@ -89,8 +89,10 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
 
             // After the last attempt, all pending queries get the remaining time.
             var delay = Task.Delay(attempt + 1 < order.Length ? StaggerDelay : ServerTimeout, time, end.Token);
-            while (pending.Count > 0 && await Task.WhenAny([.. pending, delay]) is Task<byte[]?> finished)
+            while (pending.Count > 0)
             {
+                if (await Task.WhenAny([.. pending, delay]) is not Task<byte[]?> finished)
+                    break; // the delay has ended first
                 pending.Remove(finished);
                 lastReply = await finished ?? lastReply;
                 if (lastReply is null || !IsConclusive(lastReply))
@@ -120,7 +122,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
             using var socket = isFromClientNetns
                 ? NamespaceThread.OpenSocket(netns, type)
                 : new Socket(server.AddressFamily, type, isStream ? ProtocolType.Tcp : ProtocolType.Udp);
-            if (server.Address.Equals(ResolverRedirect.Address))
+            if (server.Address.Equals(ResolverRedirect.Address)) // only a query from this source reaches the engine
                 socket.Bind(new IPEndPoint(ResolverRedirect.Address, 0));
             await socket.ConnectAsync(server, ct);
             if (isStream)

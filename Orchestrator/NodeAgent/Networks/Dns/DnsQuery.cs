@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using System.Text.Unicode;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
@@ -17,7 +18,6 @@ internal sealed record DnsQuery
     private const int MaxNameLength = 255;
     private const int MaxLabelLength = 63;
     private const int OptRecordType = 41;
-    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
     internal required ReadOnlyMemory<byte> Message { get; init; }
 
@@ -92,16 +92,14 @@ internal sealed record DnsQuery
     private static string Text(ReadOnlySpan<byte> name)
     {
         var labels = new List<string>();
-        try
+        for (var at = 0; name[at] > 0; at += name[at] + 1)
         {
-            for (var at = 0; name[at] > 0; at += name[at] + 1)
-                labels.Add(StrictUtf8.GetString(name.Slice(at + 1, name[at])));
+            var label = name.Slice(at + 1, name[at]);
+            if (!Utf8.IsValid(label) || label.Contains((byte)'.'))
+                return "";
+            labels.Add(Encoding.UTF8.GetString(label));
         }
-        catch (DecoderFallbackException)
-        {
-            return "";
-        }
-        return labels.Any(label => label.Contains('.')) ? "" : string.Join('.', labels).ToLowerInvariant();
+        return string.Join('.', labels).ToLowerInvariant();
     }
 
     internal static int ReadUInt16(ReadOnlySpan<byte> bytes, int at) =>

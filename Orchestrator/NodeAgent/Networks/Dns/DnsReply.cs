@@ -55,8 +55,7 @@ internal static class DnsReply
                 break;
             }
             reply.AddRange(owner);
-            Add(reply, record.Type, InternetClass, record.Ttl >> 16, record.Ttl & 0xffff);
-            Add(reply, record.Data.Length);
+            Add(reply, record.Type, InternetClass, record.Ttl >> 16, record.Ttl & 0xffff, record.Data.Length);
             reply.AddRange(record.Data);
             count++;
         }
@@ -68,9 +67,7 @@ internal static class DnsReply
         message[..(query?.End ?? DnsQuery.HeaderBytes)].ToArray(), IsReply | RecursionAvailable | rcode, 0, 0);
 
     internal static DnsRecord Of(IPAddress address, int ttl) =>
-        address.GetAddressBytes() is { Length: 4 } four
-            ? new DnsRecord(TypeA, ttl, four)
-            : new DnsRecord(TypeAaaa, ttl, address.GetAddressBytes());
+        new(address.Version() == 4 ? TypeA : TypeAaaa, ttl, address.GetAddressBytes());
 
     /// <returns>null when no record can hold the name</returns>
     internal static DnsRecord? Of(string name, int ttl, int type = TypePtr)

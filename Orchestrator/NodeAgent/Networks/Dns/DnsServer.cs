@@ -51,25 +51,14 @@ internal sealed class DnsServer(
     }
 
     /// <summary>Runs until cancelled. Clients that have connected by then are still served.</summary>
-    internal async Task ServeStreamsAsync(Socket listener, CancellationToken ct)
-    {
-        try
-        {
-            while (true)
-                Handle(await listener.AcceptAsync(ct));
-        }
-        catch (OperationCanceledException)
-        {
-            while (listener.Poll(TimeSpan.Zero, SelectMode.SelectRead))
-                Handle(await listener.AcceptAsync(CancellationToken.None));
-        }
+    internal Task ServeStreamsAsync(Socket listener, CancellationToken ct) =>
+        HelperSockets.AcceptAllAsync(listener, connection => StartOrClose(connection, ct), ct);
 
-        void Handle(Socket connection)
-        {
-            if (connection.RemoteEndPoint is not IPEndPoint client
-                || !TryStart(client.Address, () => ServeAsync(connection, client.Address, ct)))
-                connection.Dispose();
-        }
+    private void StartOrClose(Socket connection, CancellationToken ct)
+    {
+        if (connection.RemoteEndPoint is not IPEndPoint client
+            || !TryStart(client.Address, () => ServeAsync(connection, client.Address, ct)))
+            connection.Dispose();
     }
 
     private async Task ServeAsync(Socket connection, IPAddress client, CancellationToken ct)

@@ -14,22 +14,14 @@ internal static class DnsServers
     /// <summary>Without a nameserver line, the local host is used.</summary>
     internal static ImmutableArray<IPEndPoint> Default { get; } = [new IPEndPoint(IPAddress.Loopback, Port)];
 
-    internal static ImmutableArray<IPEndPoint> Read(Stream file) =>
-        Parse(HostDns.ReadResolver(file).Nameservers) is { IsEmpty: false } servers ? servers : Default;
+    internal static ImmutableArray<IPEndPoint> Read(Stream file) => OrDefault(HostDns.ReadResolver(file));
 
     /// <summary>An unreadable file gives <see cref="Default"/>, as in the C library.</summary>
-    internal static ImmutableArray<IPEndPoint> ReadFile(string path)
-    {
-        try
-        {
-            using var file = File.OpenRead(path);
-            return Read(file);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return Default;
-        }
-    }
+    internal static ImmutableArray<IPEndPoint> ReadFile(string path) =>
+        OrDefault(HostDns.Load(path, HostDns.ReadResolver));
+
+    private static ImmutableArray<IPEndPoint> OrDefault(DnsConfig config) =>
+        Parse(config.Nameservers) is { IsEmpty: false } servers ? servers : Default;
 
     internal static ImmutableArray<IPEndPoint> Parse(IEnumerable<string> addresses) =>
     [

@@ -18,9 +18,7 @@ internal static class DnsStream
 
     internal static async Task WriteAsync(Socket socket, byte[] message, CancellationToken ct)
     {
-        var sent = new byte[message.Length + 2];
-        BinaryPrimitives.WriteUInt16BigEndian(sent, (ushort)message.Length);
-        message.CopyTo(sent, 2);
+        byte[] sent = [(byte)(message.Length >> 8), (byte)message.Length, .. message];
         for (var at = 0; at < sent.Length;)
             at += await socket.SendAsync(sent.AsMemory(at), ct);
     }

@@ -85,6 +85,13 @@ public sealed record NamedAddresses(
     /// <summary>For a task's name: its <c>--hostname</c>, which reverse lookups prefer.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Hostname { get; init; }
+
+    internal static NamedAddresses Of(
+        IEnumerable<NetworkAddress> addresses, RoutedNetwork network, bool isVirtual = false, bool isTask = false) =>
+        new(
+            [.. addresses.Select(address => address.Address).Where(text => text.Length > 0)],
+            [.. addresses.Select(address => address.Address6).Where(text => text.Length > 0 && !network.HidesIpv6)],
+            isVirtual, isTask);
 }
 
 /// <summary>The DNS records of a Kubernetes Service.</summary>

@@ -23,7 +23,7 @@ internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>
             if (mayUseEngine && await forwarder.QueryEngineAsync(netns.Path, query, isTcp, ct) is { } reply)
                 return reply;
 
-            // IPv6 servers are queried from the host, which the isolation of an internal network does not cover.
+            // IPv6 servers are queried from the host, which would bypass an internal network's isolation: drop them.
             if (origin.IsInternal)
                 servers = servers.RemoveAll(server => server.AddressFamily != AddressFamily.InterNetwork);
             if (!servers.IsEmpty)

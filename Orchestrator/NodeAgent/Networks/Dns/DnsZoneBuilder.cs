@@ -1,8 +1,8 @@
-using static Orchestrator.NodeAgent.Networks.Dns.DnsTables;
-
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>Builds one network's DNS zone, which maps each name to its A and AAAA records. Pure; single use.</summary>
+/// <remarks>Names can collide. Services and standalone containers add their addresses to an existing name, whereas a
+/// task's name or host name is added only if it is still free.</remarks>
 internal sealed class DnsZoneBuilder(RoutedNetwork network)
 {
     private readonly Dictionary<string, NamedAddresses> _zone = new(StringComparer.Ordinal);
@@ -30,19 +30,21 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
         // A virtual IP without ready tasks refuses connections, so add it only if the name has no other address.
         foreach (var ips in _unreadyVips.ToLookup(entry => entry.Name, entry => entry.Address))
             if (_zone[ips.Key] is { V4: [], V6: [] } empty)
-                _zone[ips.Key] =
-                    ToDnsAddresses(ips, network, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
+                _zone[ips.Key] = Records(ips, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
         return _zone;
     }
+
+    /// <summary>Among tasks with the same name, such as a task and its replacement, the lowest rank wins.</summary>
+    public static int Rank(RoutedTask task) => task.IsReady ? 0 : task.IsDesired ? 1 : 2;
 
     private void AddTaskRecords(TaskOnNetwork[] tasks)
     {
         foreach (var (task, address) in tasks.Where(pair => !pair.Task.IsStandalone).OrderBy(pair => Rank(pair.Task)))
         {
-            var record = ToDnsAddresses([address], network, isTask: true) with { Hostname = HostnameOf(task) };
+            var record = Records([address], isTask: true) with { Hostname = HostnameOf(task) };
             _zone.TryAdd(task.Name.ToLowerInvariant(), record);
             // The value of {{.Task.Name}} in templates, which is also the container's name in the engine.
-            _zone.TryAdd($"{task.Name}.{task.Id}".ToLowerInvariant(), ToDnsAddresses([address], network));
+            _zone.TryAdd($"{task.Name}.{task.Id}".ToLowerInvariant(), Records([address]));
         }
     }
 
@@ -54,16 +56,16 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
         var isUnready = isVirtual && !tasks.Any(pair => pair.Task.IsReady);
         var vip = new NetworkAddress { Network = network.Id, Address = endpoint.Address, Address6 = endpoint.Address6 };
         var addresses = isVirtual
-            ? ToDnsAddresses(isUnready ? [] : [vip], network, isVirtual: true)
-            : ToDnsAddresses(taskIps, network);
+            ? Records(isUnready ? [] : [vip], isVirtual: true)
+            : Records(taskIps);
         foreach (var name in endpoint.Aliases.Prepend(service.Name).Select(name => name.ToLowerInvariant()).Distinct())
         {
             Merge(name, addresses with { IsService = true, Owner = service.Id.Value });
             if (isUnready)
                 _unreadyVips.Add((name, vip));
-            Merge($"tasks.{name}", ToDnsAddresses(taskIps, network));
+            Merge($"tasks.{name}", Records(taskIps));
             if (endpoint.PrimaryAddress is { } primary)
-                Merge($"primary.{name}", ToDnsAddresses([primary], network, isVirtual: true) with { IsService = true });
+                Merge($"primary.{name}", Records([primary], isVirtual: true) with { IsService = true });
         }
     }
 
@@ -80,8 +82,7 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
         foreach (var host in hosts)
         {
             var best = host.Min(pair => Rank(pair.Task));
-            _zone.TryAdd(host.Key,
-                ToDnsAddresses(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address), network));
+            _zone.TryAdd(host.Key, Records(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address)));
         }
     }
 
@@ -89,11 +90,14 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
     {
         foreach (var (container, address) in tasks.Where(pair => pair.Task is { IsStandalone: true, Name.Length: > 0 }))
         {
-            Merge(container.Name.ToLowerInvariant(), ToDnsAddresses([address], network, isTask: true));
+            Merge(container.Name.ToLowerInvariant(), Records([address], isTask: true));
             foreach (var alias in container.Aliases)
-                Merge(alias.ToLowerInvariant(), ToDnsAddresses([address], network));
+                Merge(alias.ToLowerInvariant(), Records([address]));
         }
     }
+
+    private NamedAddresses Records(IEnumerable<NetworkAddress> ips, bool isVirtual = false, bool isTask = false) =>
+        NamedAddresses.Of(ips, network, isVirtual, isTask);
 
     /// <summary>Adds addresses to a name. A name that several owners share is no longer a stable virtual IP.</summary>
     private void Merge(string name, NamedAddresses addresses) =>

@@ -55,7 +55,7 @@ internal static class HostDns
         }
     }
 
-    private static DnsConfig Load(string path, Func<Stream, DnsConfig> read)
+    internal static DnsConfig Load(string path, Func<Stream, DnsConfig> read)
     {
         if (!File.Exists(path))
             return new DnsConfig();

@@ -41,19 +41,19 @@ internal static class NameLookup
     private static string? ReverseLookupKubeService(DnsOrigin origin, string address)
     {
         string? headless = null; // a host record of a headless service, used only if there is no other match
-        foreach (var network in origin.Networks)
-            foreach (var key in network.ServiceNames?.Keys.AsEnumerable() ?? [])
-            {
-                var service = ChooseKubeService(origin, network, key)!;
-                if (service.Addresses.IsVirtual && ContainsAddress(service.Addresses, address))
-                    return key + FullSuffix;
-                var hosts = service.Hosts.Where(host => ContainsAddress(host.Value.Addresses, address));
-                foreach (var (hostName, host) in hosts)
-                    if (host.HasSubdomain)
-                        return $"{hostName}.{key}{FullSuffix}";
-                    else if (!service.Addresses.IsVirtual)
-                        headless ??= $"{hostName}.{key}{FullSuffix}";
-            }
+        var services = origin.Networks.SelectMany(
+            network => network.ServiceNames?.Keys.AsEnumerable() ?? [],
+            (network, key) => (key, ChooseKubeService(origin, network, key)!));
+        foreach (var (key, service) in services)
+        {
+            if (service.Addresses.IsVirtual && ContainsAddress(service.Addresses, address))
+                return key + FullSuffix;
+            foreach (var (name, host) in service.Hosts.Where(pair => ContainsAddress(pair.Value.Addresses, address)))
+                if (host.HasSubdomain)
+                    return $"{name}.{key}{FullSuffix}";
+                else if (!service.Addresses.IsVirtual)
+                    headless ??= $"{name}.{key}{FullSuffix}";
+        }
         return headless;
     }
 

@@ -23,7 +23,7 @@ internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, Routed
         var addresses = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
         foreach (var group in own.UnionBy(peers, address => address.Address).GroupBy(address => address.Network))
             if (networks.TryGetValue(group.Key, out var network))
-                addresses.TryAdd(network.Name.ToLowerInvariant(), DnsTables.ToDnsAddresses(group, network));
+                addresses.TryAdd(network.Name.ToLowerInvariant(), NamedAddresses.Of(group, network));
         return new DnsOwnService(service.Id.Value, addresses);
     }
 }

@@ -13,8 +13,6 @@ internal static class ResolverRedirect
     /// <summary>The gateway's second DNS port, see <see cref="RouterRules"/>: it marks replies to rewrite.</summary>
     private const int Port = 5311;
 
-    internal static readonly ImmutableArray<string> Command = ["nft", "-f", "-"];
-
     /// <summary>A query that also has this address as its source is not redirected, and reaches the engine.</summary>
     internal static readonly IPAddress Address = new([127, 0, 0, 11]);
 

@@ -27,15 +27,13 @@ internal static class ServiceNameRecords
             .Select(endpoint => endpoint.PrimaryAddress).OfType<NetworkAddress>(),
     ];
 
-    private static bool IsReady(NameBackend endpoint) => endpoint.IsPublished;
-
     /// <summary>If a task and its replacement share the host name, the record prefers the ready one.</summary>
     private static DnsHost HostRecord(IEnumerable<NameBackend> backends, RoutedName svc, RoutedNetwork network)
     {
-        var readiest = backends.GroupBy(backend => DnsTables.Rank(backend.Task)).MinBy(ranked => ranked.Key)!;
+        var readiest = backends.GroupBy(backend => DnsZoneBuilder.Rank(backend.Task)).MinBy(ranked => ranked.Key)!;
         var podSubdomain = readiest.First().Task.Subdomain; // reverse lookups prefer the Service with this name
-        return new DnsHost(DnsTables.ToDnsAddresses(readiest.Select(backend => backend.Address), network),
-            IsListed: IsReady(readiest.First()), // only ready endpoints are listed in SRV records
+        return new DnsHost(NamedAddresses.Of(readiest.Select(backend => backend.Address), network),
+            IsListed: readiest.First().IsReady, // only ready endpoints are listed in SRV records
             HasSubdomain: podSubdomain.Equals(svc.Spec.DnsName, StringComparison.OrdinalIgnoreCase));
     }
 
@@ -43,15 +41,15 @@ internal static class ServiceNameRecords
     private static DnsServiceName RecordOf(RoutedName svc, RoutedNetwork network, NameBackends backends)
     {
         var tasks = backends.TasksOf(svc).ToArray();
-        var hosts = tasks.Where(backend => IsReady(backend) || svc.Spec.PublishNotReady)
+        var hosts = tasks.Where(backend => backend.IsReady || svc.Spec.PublishNotReady)
             .GroupBy(backend => HostOf(backend.Task, backend.Address))
             .ToDictionary(group => group.Key, group => HostRecord(group, svc, network));
         if (PrimariesOf(svc, backends) is [var primary]) // with several, the host name "primary" would be ambiguous
             hosts.TryAdd("primary", new DnsHost(
-                DnsTables.ToDnsAddresses([primary], network, isVirtual: true), IsListed: false, HasSubdomain: false));
+                NamedAddresses.Of([primary], network, isVirtual: true), IsListed: false, HasSubdomain: false));
         var addresses = svc.Address is { } address
-            ? DnsTables.ToDnsAddresses([address], network, isVirtual: true)
-            : DnsTables.ToDnsAddresses(tasks.Where(IsReady).Select(task => task.Address), network);
+            ? NamedAddresses.Of([address], network, isVirtual: true)
+            : NamedAddresses.Of(tasks.Where(task => task.IsReady).Select(task => task.Address), network);
         var srvPorts = svc.Spec.Ports.Select(port => new DnsPort(
             $"_{port.Name.ToLowerInvariant()}._{ProtocolName.Of(port.Protocol)}",
             svc.Spec.Headless ? port.TargetPort : port.Port));

@@ -72,17 +72,16 @@ internal sealed class AttachSocketClient(string socketPath, HelperWork work, Tim
 
     private async Task<AttachSocketResponse> RequestAsync(AttachSocketRequest request, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(RequestTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(RequestTimeout, time, ct);
         using var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            await connection.ConnectAsync(new UnixDomainSocketEndPoint(socketPath), linked.Token);
+            await connection.ConnectAsync(new UnixDomainSocketEndPoint(socketPath), deadline.Token);
             await using var stream = new NetworkStream(connection);
             var payload = JsonSerializer.SerializeToUtf8Bytes(request, AttachSocketJson.Default.Request);
-            await stream.WriteAsync((byte[])[.. payload, (byte)'\n'], linked.Token);
+            await stream.WriteAsync((byte[])[.. payload, (byte)'\n'], deadline.Token);
             using var reader = new StreamReader(stream);
-            var response = await reader.ReadLineAsync(linked.Token) ?? throw new IOException("no response");
+            var response = await reader.ReadLineAsync(deadline.Token) ?? throw new IOException("no response");
             return JsonSerializer.Deserialize(response, AttachSocketJson.Default.AttachSocketResponse)
                 ?? throw new IOException("no response");
         }

@@ -14,19 +14,8 @@ internal sealed class PluginServer(PluginCalls calls, HelperWork work, TimeProvi
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Runs until cancelled. Clients that have connected by then are still served, as pending work.</summary>
-    internal async Task RunAsync(Socket listener, CancellationToken ct)
-    {
-        try
-        {
-            while (true)
-                work.Track(ServeAsync(await listener.AcceptAsync(ct)));
-        }
-        catch (OperationCanceledException)
-        {
-            while (listener.Poll(TimeSpan.Zero, SelectMode.SelectRead))
-                work.Track(ServeAsync(await listener.AcceptAsync(CancellationToken.None)));
-        }
-    }
+    internal Task RunAsync(Socket listener, CancellationToken ct) =>
+        HelperSockets.AcceptAllAsync(listener, connection => work.Track(ServeAsync(connection)), ct);
 
     /// <summary>One call per connection, so that the engine never reuses a closed connection.</summary>
     private async Task ServeAsync(Socket connection)

@@ -63,14 +63,15 @@ internal static partial class FirewallPlan
     };
 
     /// <summary>
-    /// Normally accepts all overlay traffic. The exception is IPv6 on a host where Docker does not manage the rules and
-    /// <c>INPUT</c> denies by default. Docker's own IPv6 ports are closed there, as its userland proxy serves them.
-    /// swarmnet's published ports then stay closed too, until an administrator's <c>FORWARD</c> rule accepts them.
+    /// Normally accepts all overlay traffic. However, if Docker does not manage ip6tables, its userland proxy serves
+    /// its IPv6 ports, so an <c>INPUT</c> chain that denies by default closes them. On such a host, swarmnet's
+    /// published IPv6 ports stay closed too, until an administrator's <c>FORWARD</c> rule accepts them.
     /// </summary>
     private static ImmutableArray<string> ForwardRules(string[] listing, bool isIpv6)
     {
         var isDockerManaged = RulesOf(listing, Forward).Contains($"-j {DockerUser}");
-        if (!isIpv6 || isDockerManaged || !DeniesByDefault(listing, Input))
+        var keepsPortsClosed = isIpv6 && !isDockerManaged && DeniesByDefault(listing, Input);
+        if (!keepsPortsClosed)
             return MayDrop(listing, Forward) ? AcceptRules : [];
         ImmutableArray<string> outboundOnly = [AcceptOutbound, AcceptReplies];
         return DeniesByDefault(listing, Forward) ? outboundOnly : outboundOnly.Add(DropInbound);
@@ -82,7 +83,7 @@ internal static partial class FirewallPlan
         || RulesOf(listing, chain).Any(rule => CatchAllRule().Match(rule).Groups["deny"].Success);
 
     /// <summary>The number of rules that precede swarmnet's. Docker's chains come first, so that their restrictions
-    /// apply to services as they do to containers.</summary>
+    /// apply to services as they do to containers. Without Docker, so do others' rules up to a catch-all.</summary>
     private static int InsertPosition(string[] forward)
     {
         if (forward.Contains($"-j {DockerUser}"))

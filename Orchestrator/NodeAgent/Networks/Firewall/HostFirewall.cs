@@ -1,4 +1,5 @@
 using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
@@ -12,8 +13,7 @@ internal sealed class HostFirewall(NetworkTools tools, NodeNetworkSettings setti
     private static readonly ImmutableArray<string> Programs = ["iptables", Ipv6Program];
 
     /// <summary>Idempotent.</summary>
-    /// <param name="innerPort">the UDP port that receives traffic from the tunnel; 0 if there is none</param>
-    internal async Task OpenAsync(int innerPort, CancellationToken ct)
+    internal async Task OpenAsync(NetworkView view, CancellationToken ct)
     {
         try
         {
@@ -25,13 +25,13 @@ internal sealed class HostFirewall(NetworkTools tools, NodeNetworkSettings setti
             await ApplyAsync(Plan, ct);
         }
 
-        IEnumerable<string> Plan(string program, string[] listing) => OpenCommands(program, listing, innerPort);
+        IEnumerable<string> Plan(string program, string[] listing) => OpenCommands(program, listing, view);
     }
 
-    internal async Task<bool> IsOpenAsync(int innerPort, CancellationToken ct)
+    internal async Task<bool> IsOpenAsync(NetworkView view, CancellationToken ct)
     {
         foreach (var program in InstalledPrograms())
-            if (OpenCommands(program, await RulesAsync(program, ct), innerPort).Any())
+            if (OpenCommands(program, await RulesAsync(program, ct), view).Any())
                 return false;
         return true;
     }
@@ -39,14 +39,17 @@ internal sealed class HostFirewall(NetworkTools tools, NodeNetworkSettings setti
     internal Task CloseAsync(CancellationToken ct) =>
         ApplyAsync((_, listing) => FirewallPlan.RemoveCommands(listing, settings.TunnelDevice), ct);
 
-    private IEnumerable<string> OpenCommands(string program, string[] listing, int innerPort) =>
-        FirewallPlan.InstallCommands(listing, program == Ipv6Program, settings.TunnelDevice, innerPort);
+    private IEnumerable<string> OpenCommands(string program, string[] listing, NetworkView view)
+    {
+        var innerPort = DataTransport.Encrypts(view) ? DataTransport.PortOf(view) : 0;
+        return FirewallPlan.InstallCommands(listing, program == Ipv6Program, settings.TunnelDevice, innerPort);
+    }
 
     private async Task ApplyAsync(Func<string, string[], IEnumerable<string>> plan, CancellationToken ct)
     {
         foreach (var program in InstalledPrograms())
             foreach (var command in plan(program, await RulesAsync(program, ct)))
-                await tools.RunAsync(settings.HostNetns, [program, "-w", .. command.Split(' ')], "", ct);
+                await tools.RunAsync(settings.HostNetns, [program, "-w", .. command.Split(' ')], ct);
     }
 
     /// <returns>empty for a firewall that was written with nft, which its administrator must open</returns>
@@ -54,7 +57,7 @@ internal sealed class HostFirewall(NetworkTools tools, NodeNetworkSettings setti
     {
         try
         {
-            return (await tools.RunAsync(settings.HostNetns, [program, "-w", "-S"], "", ct)).Split('\n');
+            return (await tools.RunAsync(settings.HostNetns, [program, "-w", "-S"], ct)).Split('\n');
         }
         catch (NetworkException e) when (e.Message.Contains(NftOnlyMessage, StringComparison.Ordinal))
         {

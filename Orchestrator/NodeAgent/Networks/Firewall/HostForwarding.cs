@@ -28,18 +28,10 @@ internal sealed class HostForwarding(NetworkTools tools, NodeNetworkSettings set
         foreach (var family in Families)
         {
             var isOff = await ShellAsync($"cat {family.Sysctl}", ct) is ["0"];
-            if (isOff && family == Ipv4 && await IsEngineStartingAsync(ct))
-                continue;
-            var file = FileOf(family);
             if (isOff)
-            {
-                Directory.CreateDirectory(settings.MemoryDirectory);
-                await File.WriteAllTextAsync(file, await FilterAsync(family, ct), ct);
-            }
-            if (File.Exists(file))
-                await tools.RunAsync(settings.HostNetns, ["nft", "-f", file], "", ct);
-            if (isOff)
-                await ShellAsync($"{(family == Ipv6 ? KeepAcceptingRa : "")}\necho 1 >{family.Sysctl}", ct);
+                await TurnOnAsync(family, ct);
+            else if (File.Exists(FileOf(family)))
+                await LoadFilterAsync(family, ct);
         }
     }
 
@@ -49,27 +41,38 @@ internal sealed class HostForwarding(NetworkTools tools, NodeNetworkSettings set
         foreach (var family in Families.Where(family => File.Exists(FileOf(family))))
         {
             // Others may rely on forwarding if the filter has exceptions, or if a bridge has an address.
-            if (await File.ReadAllTextAsync(FileOf(family), ct) != Filter(family, [], [])
+            var withoutExceptions = Filter(family, forwardingDevices: [], lanBridges: []);
+            if (await File.ReadAllTextAsync(FileOf(family), ct) != withoutExceptions
                 || await ShellAsync(ListBridges(family), ct) is not [])
                 continue;
             await ShellAsync($"echo 0 >{family.Sysctl}", ct);
-            await tools.RunAsync(
-                settings.HostNetns, ["nft", "-f", "-"],
-                $"add table {family.Name} {Table}\ndelete table {family.Name} {Table}\n", ct);
+            await tools.NftAsync(settings.HostNetns, Nftables.DeleteTable($"{family.Name} {Table}"), ct);
             File.Delete(FileOf(family));
         }
     }
+
+    private async Task TurnOnAsync(Family family, CancellationToken ct)
+    {
+        if (family == Ipv4 && await IsEngineStartingAsync(ct))
+            return;
+        Directory.CreateDirectory(settings.MemoryDirectory);
+        var forwardingDevices = await ShellAsync( // the DEVICE of each ipvN/conf/DEVICE/SYSCTL that is 1
+            $"grep -slx 1 ipv{family.Version}/conf/*/{family.DeviceSysctl} | cut -d/ -f3", ct);
+        var lanBridges = await ShellAsync( // all bridges but Docker's
+            ListBridges(family) + " | sed -E '/^(docker.*|br-[0-9a-f]{12})$/d'", ct);
+        await File.WriteAllTextAsync(FileOf(family), Filter(family, forwardingDevices, lanBridges), ct);
+        await LoadFilterAsync(family, ct);
+        await ShellAsync($"{(family == Ipv6 ? KeepAcceptingRa : "")}\necho 1 >{family.Sysctl}", ct);
+    }
+
+    private Task<string> LoadFilterAsync(Family family, CancellationToken ct) =>
+        tools.RunAsync(settings.HostNetns, ["nft", "-f", FileOf(family)], ct);
 
     /// <summary>At boot, Docker enables IPv4 forwarding itself, with a default policy that the administrator's rules
     /// may rely on. Waiting for Docker keeps the result independent of which daemon starts first.</summary>
     private async Task<bool> IsEngineStartingAsync(CancellationToken ct) =>
         Environment.TickCount64 < settings.EngineBootTime.TotalMilliseconds
         && !(await ShellAsync("ls ipv4/conf", ct)).Contains("docker0");
-
-    private async Task<string> FilterAsync(Family family, CancellationToken ct) => Filter(
-        family,
-        await ShellAsync($"grep -slx 1 ipv{family.Version}/conf/*/{family.DeviceSysctl} | cut -d/ -f3", ct),
-        await ShellAsync(ListBridges(family) + " | sed -E '/^(docker.*|br-[0-9a-f]{12})$/d'", ct));
 
     /// <summary>Lists the bridges with an address of the family. <c>ip -6 addr</c> cannot filter by type.</summary>
     private static string ListBridges(Family family) => $"""
@@ -111,7 +114,7 @@ internal sealed class HostForwarding(NetworkTools tools, NodeNetworkSettings set
         settings.MemoryDirectory, $"forward-{family.Name}-{StableHash.Of(settings.DataDirectory):x16}");
 
     private async Task<string[]> ShellAsync(string script, CancellationToken ct) =>
-        (await tools.RunAsync(settings.HostNetns, ["sh", "-c", $"cd /proc/sys/net || exit 1\n{script}"], "", ct))
+        (await tools.RunAsync(settings.HostNetns, ["sh", "-c", $"cd /proc/sys/net || exit 1\n{script}"], ct))
             .Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
 
     /// <param name="DeviceSysctl">enables forwarding for one device while <paramref name="Sysctl"/> is 0</param>

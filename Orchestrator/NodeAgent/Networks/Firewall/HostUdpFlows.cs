@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using Orchestrator.NodeAgent.Networks.Linux;
 using Orchestrator.NodeAgent.Networks.Routing;
@@ -24,16 +23,15 @@ internal sealed class HostUdpFlows(NetworkTools tools, NodeNetworkSettings setti
         var (ports, exceptions) = (UdpOf(published), UdpOf(excepted));
         if (ports.SetEquals(_published) && exceptions.SetEquals(_excepted) && (!rulesWereLost || ports.Count == 0))
             return;
-        var hostAddresses = HostDevice.Read(
-            await tools.RunAsync(settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct))
-            .SelectMany(device => device.Addresses).ToHashSet();
+        var devices = await HostDevice.ListAsync(tools, settings.HostNetns, ct);
+        var hostAddresses = devices.SelectMany(device => device.Addresses).ToHashSet();
         var table = new Conntrack(tools, settings.HostNetns);
         foreach (var family in Conntrack.Families(settings.HasIpv6))
-            await table.DeleteMatchingAsync(
-                family,
-                (await table.ListAsync(family, ct)).Where(IsStale).Select(flow => string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"-p udp --orig-dst {flow.Destination} --dport {flow.Port} --reply-src {flow.Server}")), ct);
+        {
+            var stale = (await table.ListAsync(family, ct)).Where(IsStale)
+                .Select(flow => $"-p udp --orig-dst {flow.Destination} --dport {flow.Port} --reply-src {flow.Server}");
+            await table.DeleteMatchingAsync(family, stale, ct);
+        }
         (_published, _excepted) = (ports, exceptions);
 
         bool IsStale(Flow flow)

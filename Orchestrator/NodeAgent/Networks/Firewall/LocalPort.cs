@@ -64,7 +64,7 @@ internal sealed record LocalPortPlan(
             : [IPAddress.Parse(OverlayAddresses.Router4), IPAddress.Parse(OverlayAddresses.Router6)];
         return new LocalPort(key, Of(AddressFamily.InterNetwork), Of(AddressFamily.InterNetworkV6), port.Target)
         {
-            Addresses = [.. task.Addresses.SelectMany(RouterState.IpsOf)],
+            Addresses = [.. task.Addresses.Ips()],
         };
 
         IPAddress? Of(AddressFamily family) => routerIps.FirstOrDefault(routerIp => routerIp.AddressFamily == family);

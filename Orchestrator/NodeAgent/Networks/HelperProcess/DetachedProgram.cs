@@ -19,9 +19,7 @@ internal sealed record DetachedProgram(
     {
         using var timeout = new CancellationTokenSource(StartTimeout, time);
         var start = ChildProcess.Helper(Binary, Arguments, Settings, Environment.GetEnvironmentVariable("DOTNET_ROOT"));
-        ChildProcess? started = null;
-        NamespaceThread.Run(netns, () => started = ChildProcess.Start(start));
-        using var process = started!;
+        using var process = NamespaceThread.Call(netns, () => ChildProcess.Start(start));
         process.Input.Close();
         try
         {

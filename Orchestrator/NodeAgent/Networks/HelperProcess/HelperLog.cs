@@ -1,4 +1,5 @@
 using System.Globalization;
+using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
@@ -15,14 +16,11 @@ internal sealed class HelperLog(string path, TimeProvider time)
     {
         var now = time.GetUtcNow().ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
         lock (_lock)
-            try
+            FileErrors.Try(() =>
             {
                 if (new FileInfo(path) is { Exists: true, Length: > MaxBytes })
                     File.Move(path, path + ".1", overwrite: true);
                 File.AppendAllText(path, $"{now} {Environment.ProcessId} {message.ReplaceLineEndings(" ")}\n");
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-            }
+            });
     }
 }

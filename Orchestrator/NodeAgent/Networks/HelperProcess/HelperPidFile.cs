@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
@@ -14,18 +15,12 @@ internal sealed record HelperPidFile(int Pid, long StartTicks, string ConfigHash
 
     internal static HelperPidFile? Load(string path)
     {
-        try
-        {
-            return File.ReadAllText(path).Split('\n') is [var pid, var ticks, var hash, ..]
-                && int.TryParse(pid, CultureInfo.InvariantCulture, out var number)
-                && long.TryParse(ticks, CultureInfo.InvariantCulture, out var start)
-                ? new HelperPidFile(number, start, hash)
-                : null;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
+        var text = FileErrors.OrElse(() => File.ReadAllText(path), "");
+        return text.Split('\n') is [var pid, var ticks, var hash, ..]
+            && int.TryParse(pid, CultureInfo.InvariantCulture, out var number)
+            && long.TryParse(ticks, CultureInfo.InvariantCulture, out var start)
+            ? new HelperPidFile(number, start, hash)
+            : null;
     }
 
     internal void Save(string path) => DurableFile.Replace(path, Encoding.UTF8.GetBytes(

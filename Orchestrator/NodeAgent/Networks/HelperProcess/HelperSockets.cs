@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
@@ -8,7 +9,7 @@ namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 internal static class HelperSockets
 {
     /// <summary>In the router, the node's network namespace for overlay traffic. Tasks' queries go here.</summary>
-    internal static readonly IPEndPoint DnsAddress = new(new IPAddress([169, 254, 77, 53]), 53);
+    internal static readonly IPEndPoint DnsAddress = new(IPAddress.Parse(OverlayAddresses.DnsAddress), 53);
 
     private const int SocketLevel = 1;
     private const int ReusePort = 15;
@@ -29,6 +30,21 @@ internal static class HelperSockets
         {
             socket.Dispose();
             throw new NetworkException($"cannot serve DNS at {DnsAddress} in {router}: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Runs until cancelled. Clients that have connected by then are still handled.</summary>
+    internal static async Task AcceptAllAsync(Socket listener, Action<Socket> handle, CancellationToken ct)
+    {
+        try
+        {
+            while (true)
+                handle(await listener.AcceptAsync(ct));
+        }
+        catch (OperationCanceledException)
+        {
+            while (listener.Poll(TimeSpan.Zero, SelectMode.SelectRead))
+                handle(await listener.AcceptAsync(CancellationToken.None));
         }
     }
 

@@ -13,7 +13,7 @@ internal sealed class Conntrack(NetworkTools tools, string netns)
     /// <summary>Each call walks all connections of the host, in every namespace.</summary>
     internal async Task<Flow[]> ListAsync(string family, CancellationToken ct) =>
     [
-        .. (await tools.RunAsync(netns, ["conntrack", "-L", "-f", family], "", ct))
+        .. (await tools.RunAsync(netns, ["conntrack", "-L", "-f", family], ct))
             .Split('\n').Select(Flow.Parse).OfType<Flow>(),
     ];
 
@@ -61,15 +61,9 @@ internal sealed class Conntrack(NetworkTools tools, string netns)
     /// <param name="selections">arguments of <c>conntrack -D</c>, separated by spaces</param>
     internal async Task DeleteMatchingAsync(string family, IEnumerable<string> selections, CancellationToken ct)
     {
+        // The program fails when nothing matches, which means that the last such flow has just expired.
         foreach (var selection in selections.Distinct())
-            try
-            {
-                await tools.RunAsync(netns, ["conntrack", "-D", "-f", family, .. selection.Split(' ')], "", ct);
-            }
-            catch (NetworkException)
-            {
-                // The program fails when nothing matches: the last such flow has just expired.
-            }
+            await tools.TryRunAsync(netns, ["conntrack", "-D", "-f", family, .. selection.Split(' ')], "", ct);
     }
 }
 

@@ -19,25 +19,14 @@ public static class HostRoutes
     /// <summary>Reads all routing tables. Needs neither root nor a program.</summary>
     /// <param name="netns">the path of the host's network namespace; empty for the current one</param>
     /// <returns>empty if the kernel does not show them</returns>
-    public static ImmutableArray<string> Read(string netns = "")
-    {
-        ImmutableArray<string> routes = [];
-        try
-        {
-            NamespaceThread.Run(netns, () => routes = Parse(File.ReadLines("/proc/thread-self/net/fib_trie")));
-            return routes;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or NetworkException)
-        {
-            return [];
-        }
-    }
+    public static ImmutableArray<string> Read(string netns = "") =>
+        Parse(NamespaceThread.ReadText(netns, "/proc/thread-self/net/fib_trie", MaxLines));
 
     /// <param name="trie">a line <c>|-- 10.0.0.0</c> is followed by one <c>/24 link UNICAST</c> for each route</param>
-    private static ImmutableArray<string> Parse(IEnumerable<string> trie)
+    private static ImmutableArray<string> Parse(string trie)
     {
         var (address, routes) = ("", new HashSet<IPNetwork>());
-        foreach (var line in trie.Take(MaxLines))
+        foreach (var line in trie.Split('\n'))
         {
             var fields = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             if (fields is ["|--", var leaf])

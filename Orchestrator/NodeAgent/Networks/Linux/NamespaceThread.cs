@@ -20,33 +20,37 @@ internal static class NamespaceThread
     /// <param name="netns">the path of the network namespace; empty for the current one</param>
     /// <param name="work">must be short</param>
     /// <exception cref="NetworkException">the namespace cannot be entered, or the work failed</exception>
-    internal static void Run(string netns, Action work)
+    internal static T Call<T>(string netns, Func<T> work)
     {
         if (netns.Length == 0)
-        {
-            work();
-            return;
-        }
+            return work();
         // A task captures exceptions; an unhandled exception on a bare thread would crash the daemon.
-        var task = new Task(() =>
+        var task = new Task<T>(() =>
         {
             using var handle = File.OpenHandle(netns);
             if (LibC.setns(handle, LibC.CLONE_NEWNET) != 0)
                 throw new Win32Exception();
-            work();
+            return work();
         });
         var thread = new Thread(() => task.RunSynchronously(TaskScheduler.Default), StackBytes);
         thread.Start();
         thread.Join();
         try
         {
-            task.GetAwaiter().GetResult();
+            return task.GetAwaiter().GetResult();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ExternalException)
         {
             throw new NetworkException($"operation failed in network namespace {netns}: {e.Message}", e);
         }
     }
+
+    /// <inheritdoc cref="Call"/>
+    internal static void Run(string netns, Action work) => Call(netns, () =>
+    {
+        work();
+        return true;
+    });
 
     /// <summary>Opens a socket in that namespace, usable on any thread. A direct system call, because the threads that
     /// .NET starts for its first socket would inherit the namespace, and put all later sockets there.</summary>
@@ -74,11 +78,9 @@ internal static class NamespaceThread
     /// <returns>empty if the file or the namespace is missing</returns>
     internal static string ReadText(string netns, string path, int maxLines = int.MaxValue)
     {
-        var text = "";
         try
         {
-            Run(netns, () => text = string.Concat(File.ReadLines(path).Take(maxLines).Select(line => line + '\n')));
-            return text;
+            return Call(netns, () => string.Concat(File.ReadLines(path).Take(maxLines).Select(line => line + '\n')));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NetworkException)
         {
@@ -88,13 +90,8 @@ internal static class NamespaceThread
 
     private static int Open(string netns, int family, SocketType type, int protocol)
     {
-        var (fd, error) = (-1, 0);
-        Run(netns, () =>
-        {
-            // .NET's SocketType has the kernel's values for stream, datagram and raw sockets.
-            fd = LibC.socket(family, (int)type | LibC.O_CLOEXEC, protocol);
-            error = fd < 0 ? Errno.Last : 0;
-        });
+        // .NET's SocketType has the kernel's values for stream, datagram and raw sockets.
+        var (fd, error) = Call(netns, () => (LibC.socket(family, (int)type | LibC.O_CLOEXEC, protocol), Errno.Last));
         return fd >= 0
             ? fd
             : throw new NetworkException($"cannot create a socket in {netns}: {Marshal.GetPInvokeErrorMessage(error)}");

@@ -1,3 +1,5 @@
+using Orchestrator.Core.Primitives.Linux;
+
 namespace Orchestrator.NodeAgent.Networks.Linux;
 
 /// <summary>The host programs that networks require.</summary>
@@ -6,14 +8,11 @@ internal static class ProgramFiles
     private const UnixFileMode Executable =
         UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    private static readonly ImmutableArray<string> Directories =
-        ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
-
     private static readonly ImmutableArray<(string Program, string Package)> RequiredWithDebianPackage =
         [("ip", "iproute2"), ("bridge", "iproute2"), ("tc", "iproute2"), ("nft", "nftables"),
             ("conntrack", "conntrack"), ("nsenter", "util-linux")];
 
-    internal static bool Has(string program) => Directories
+    internal static bool Has(string program) => ChildProcess.DefaultPath.Split(':')
         .Select(directory => Path.Combine(directory, program))
         .Any(path => File.Exists(path) && (File.GetUnixFileMode(path) & Executable) != 0);
 

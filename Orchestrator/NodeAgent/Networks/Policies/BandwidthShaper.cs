@@ -1,19 +1,16 @@
 using System.Net;
-using System.Text.Json;
 using Orchestrator.NodeAgent.Networks.Linux;
 using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
 /// <summary>Limits the bandwidth of local tasks. Each limited direction has an <c>ifb</c> device with a token bucket,
-/// and the task's interfaces redirect their packets to it. <see cref="ShapingDevices"/> names a task's ingress and
-/// egress device after its lowest IPv4 address. This class redirects existing interfaces; <see cref="Connector"/>
+/// and the task's interfaces redirect their packets to it. <see cref="ShapingDevices"/> is a task's pair of devices,
+/// which are named after its lowest IPv4 address. This class redirects existing interfaces; <see cref="Connector"/>
 /// redirects new ones. Not thread-safe.</summary>
 /// <param name="routerNamespace">path of the node's network namespace for overlay traffic</param>
 internal sealed class BandwidthShaper(NetworkTools tools, string routerNamespace)
 {
-    private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
-
     /// <summary>Prints the first missing kernel module. Runs in a temporary network namespace.</summary>
     private static readonly ImmutableArray<string> KernelFeatureCheck =
     [
@@ -43,55 +40,70 @@ internal sealed class BandwidthShaper(NetworkTools tools, string routerNamespace
     internal async Task ApplyAsync(
         ImmutableArray<TaskWithPolicy> tasks, IEnumerable<IPAddress[]> allTaskAddresses, int mtu, CancellationToken ct)
     {
-        var desired = BucketsOf(tasks, mtu);
-        if (!_hasObsoleteDevices && _buckets?.Count == desired.Count && desired.All(_buckets.Contains))
+        var buckets = BucketsOf(tasks, mtu);
+        var isUnchanged = _buckets?.Count == buckets.Count && buckets.All(_buckets.Contains);
+        if (isUnchanged && !_hasObsoleteDevices)
             return;
-        var applied = _buckets ?? [];
+        var oldBuckets = _buckets ?? [];
         _buckets = null;
-        if (desired.Count > 0)
+        if (buckets.Count > 0)
             await RequireSupportAsync(ct);
 
-        var devicesByAddress = DevicesByAddress(tasks, allTaskAddresses);
-        var (existingDevices, addressesByInterface) = await ListAsync(ct);
-        var newlyLimited = desired.Keys.Except(applied.Keys);
-        await RunAsync(Ip, desired.Keys.Except(existingDevices).Select(device => $"link add {device} type ifb\n"), ct);
-        await RunAsync(ShapingDevices.Tc, desired.Except(applied).Select(changedBucket => changedBucket.Value), ct);
-        await RunAsync(Ip, newlyLimited.Select(device => $"link set {device} up\n"), ct);
+        var links = await NetworkLink.ListAsync(tools, routerNamespace, filter: [], ct);
+        var existingDevices = links.Select(link => link.Name).Where(ShapingDevices.IsDevice).ToArray();
+        var addedDevices = await AddOrUpdateDevicesAsync(buckets, oldBuckets, existingDevices, ct);
 
-        var obsolete = existingDevices.Except(desired.Keys).ToList();
-        var toDelete = Deletable(obsolete, exitedAddresses: addressesByInterface.Values.Except(devicesByAddress.Keys));
+        var pairByAddress = PairByAddress(tasks, allTaskAddresses);
+        var obsoleteDevices = existingDevices.Except(buckets.Keys).ToArray();
+        var unusedDevices = WithoutDevicesOfExitedTasks(obsoleteDevices, links, pairByAddress);
+        var changedPairs = addedDevices.Concat(unusedDevices).Select(ShapingDevices.OfDevice).ToHashSet();
 
         // A redirect to a deleted device drops all packets. So redirects are replaced before the deletion, and again
         // afterwards, because the network helper process may have connected another interface in between.
-        var changed = newlyLimited.Concat(toDelete).Select(ShapingDevices.OfDevice).ToHashSet();
-        await ReplaceRedirectsAsync(changed, devicesByAddress, desired, ct);
-        if (toDelete.Count > 0)
+        await ReplaceRedirectsAsync(changedPairs, pairByAddress, buckets, ct);
+        if (unusedDevices.Length > 0)
         {
-            await RunAsync(Ip, toDelete.Select(device => $"link del {device}\n"), ct);
-            await ReplaceRedirectsAsync(changed, devicesByAddress, desired, ct);
+            await RunAsync("ip", unusedDevices.Select(device => $"link del {device}\n"), ct);
+            await ReplaceRedirectsAsync(changedPairs, pairByAddress, buckets, ct);
         }
-        (_buckets, _hasObsoleteDevices) = (desired, obsolete.Count > toDelete.Count);
+        _buckets = buckets;
+        _hasObsoleteDevices = obsoleteDevices.Length > unusedDevices.Length;
     }
 
-    /// <summary>Omits the devices of exited tasks that still have an interface, which redirects to them.</summary>
-    private static List<string> Deletable(List<string> obsolete, IEnumerable<IPAddress> exitedAddresses)
+    /// <returns>the devices that had no known bucket, so that interfaces may not redirect to them yet</returns>
+    private async Task<string[]> AddOrUpdateDevicesAsync(
+        Dictionary<string, string> buckets, Dictionary<string, string> oldBuckets, string[] existingDevices,
+        CancellationToken ct)
     {
-        var inUse = exitedAddresses.Select(address => ShapingDevices.Of([address])).ToHashSet();
-        return obsolete.FindAll(device => !inUse.Contains(ShapingDevices.OfDevice(device)));
+        var addedDevices = buckets.Keys.Except(oldBuckets.Keys).ToArray();
+        await RunAsync("ip", buckets.Keys.Except(existingDevices).Select(name => $"link add {name} type ifb\n"), ct);
+        await RunAsync("tc", buckets.Except(oldBuckets).Select(changedBucket => changedBucket.Value), ct);
+        await RunAsync("ip", addedDevices.Select(name => $"link set {name} up\n"), ct);
+        return addedDevices;
+    }
+
+    /// <summary>An exited task may still have interfaces, which redirect to its devices. Which of their addresses is
+    /// that task's lowest is no longer known, so each is tried.</summary>
+    private static string[] WithoutDevicesOfExitedTasks(
+        string[] devices, NetworkLink[] links, Dictionary<IPAddress, ShapingDevices> pairByAddress)
+    {
+        var exitedAddresses = AddressByInterface(links).Values.Except(pairByAddress.Keys);
+        var pairsInUse = exitedAddresses.Select(address => ShapingDevices.Of([address])).ToHashSet();
+        return Array.FindAll(devices, device => !pairsInUse.Contains(ShapingDevices.OfDevice(device)));
     }
 
     private async Task ReplaceRedirectsAsync(
-        HashSet<ShapingDevices> changed, Dictionary<IPAddress, ShapingDevices> devicesByAddress,
-        Dictionary<string, string> desired, CancellationToken ct)
+        HashSet<ShapingDevices> changedPairs, Dictionary<IPAddress, ShapingDevices> pairByAddress,
+        Dictionary<string, string> buckets, CancellationToken ct)
     {
-        if (changed.Count == 0)
+        if (changedPairs.Count == 0)
             return;
-        foreach (var (link, address) in (await ListAsync(ct)).Interfaces)
-            if (devicesByAddress.TryGetValue(address, out var devices) && changed.Contains(devices))
-                await RedirectOneAsync(link, devices.Redirect(link, exists: desired.ContainsKey), ct);
+        foreach (var (link, address) in await ListInterfacesAsync(ct))
+            if (pairByAddress.TryGetValue(address, out var pair) && changedPairs.Contains(pair))
+                await RedirectOneAsync(link, pair.Redirect(link, exists: buckets.ContainsKey), ct);
     }
 
-    private static Dictionary<IPAddress, ShapingDevices> DevicesByAddress(
+    private static Dictionary<IPAddress, ShapingDevices> PairByAddress(
         ImmutableArray<TaskWithPolicy> tasks, IEnumerable<IPAddress[]> allTaskAddresses)
     {
         var byAddress = new Dictionary<IPAddress, ShapingDevices>();
@@ -106,11 +118,11 @@ internal sealed class BandwidthShaper(NetworkTools tools, string routerNamespace
         var buckets = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var task in tasks)
         {
-            var (devices, policy) = (ShapingDevices.Of(task.Addresses), task.Policy);
+            var (pair, policy) = (ShapingDevices.Of(task.Addresses), task.Policy);
             if (policy.IngressBandwidth > 0)
-                buckets[devices.In] = ShapingDevices.Bucket(devices.In, policy.IngressBandwidth, mtu);
+                buckets[pair.In] = ShapingDevices.Bucket(pair.In, policy.IngressBandwidth, mtu);
             if (policy.EgressBandwidth > 0)
-                buckets[devices.Out] = ShapingDevices.Bucket(devices.Out, policy.EgressBandwidth, mtu);
+                buckets[pair.Out] = ShapingDevices.Bucket(pair.Out, policy.EgressBandwidth, mtu);
         }
         return buckets;
     }
@@ -119,12 +131,12 @@ internal sealed class BandwidthShaper(NetworkTools tools, string routerNamespace
     {
         try
         {
-            await tools.RunAsync(routerNamespace, ShapingDevices.Tc, commands, ct);
+            await tools.BatchAsync(routerNamespace, "tc", commands, ct);
         }
         catch (NetworkException)
         {
             // The failure is ignored if the interface is gone, which happens when its task's namespace is deleted.
-            if ((await ListAsync(ct)).Interfaces.ContainsKey(link))
+            if ((await ListInterfacesAsync(ct)).ContainsKey(link))
                 throw;
         }
     }
@@ -132,33 +144,24 @@ internal sealed class BandwidthShaper(NetworkTools tools, string routerNamespace
     /// <summary>Runs only once a limit is needed, because it loads kernel modules.</summary>
     private async Task RequireSupportAsync(CancellationToken ct)
     {
-        if (!_isSupported
-            && (await tools.RunAsync("", KernelFeatureCheck, "", ct)).Trim() is { Length: > 0 } missing)
+        if (!_isSupported && (await tools.RunAsync("", KernelFeatureCheck, ct)).Trim() is { Length: > 0 } missing)
             throw new NetworkException($"this host lacks {missing}");
         _isSupported = true;
     }
 
-    private async Task RunAsync(ImmutableArray<string> command, IEnumerable<string> lines, CancellationToken ct)
-    {
-        if (string.Concat(lines) is { Length: > 0 } input)
-            await tools.RunAsync(routerNamespace, command, input, ct);
-    }
+    private Task RunAsync(string program, IEnumerable<string> lines, CancellationToken ct) =>
+        tools.BatchAsync(routerNamespace, program, string.Concat(lines), ct);
 
-    /// <returns>the <c>ifb</c> device names, and by interface name, the address of the connected task</returns>
-    private async Task<(List<string> Devices, Dictionary<string, IPAddress> Interfaces)> ListAsync(CancellationToken ct)
+    private async Task<Dictionary<string, IPAddress>> ListInterfacesAsync(CancellationToken ct) =>
+        AddressByInterface(await NetworkLink.ListAsync(tools, routerNamespace, filter: [], ct));
+
+    /// <summary>For each interface that leads to a task, that task's address.</summary>
+    private static Dictionary<string, IPAddress> AddressByInterface(NetworkLink[] links)
     {
-        using var links = JsonDocument.Parse(
-            await tools.RunAsync(routerNamespace, ["ip", "-j", "link", "show"], "", ct));
-        var (devices, interfaces) = (new List<string>(), new Dictionary<string, IPAddress>(StringComparer.Ordinal));
-        foreach (var link in links.RootElement.EnumerateArray())
-        {
-            var name = link.TryGetProperty("ifname", out var text) ? text.GetString()! : "";
-            if (name is ['b', 'i' or 'o', ..]) // ShapingDevices.In or Out
-                devices.Add(name);
-            else if (link.TryGetProperty("ifalias", out var alias)
-                && Attachment.Parse(alias.GetString()!) is { } attachment)
-                interfaces[name] = attachment.Address;
-        }
-        return (devices, interfaces);
+        var addresses = new Dictionary<string, IPAddress>(StringComparer.Ordinal);
+        foreach (var link in links)
+            if (Attachment.Parse(link.Alias) is { } attachment)
+                addresses[link.Name] = attachment.Address;
+        return addresses;
     }
 }

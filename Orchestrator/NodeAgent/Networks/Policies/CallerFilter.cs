@@ -56,10 +56,10 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
         if (isolatedByService.Count == 0)
             return filter;
         var addresses = view.Tasks.Values
-            .SelectMany(TaskWithPolicy.AddressesOf, (task, address) => (task.Service, Address: address))
+            .SelectMany(task => task.Addresses.Ips(), (task, address) => (task.Service, Address: address))
             .ToLookup(pair => pair.Service, pair => pair.Address);
         foreach (var address in addresses.SelectMany(all => all))
-            filter.Add("known", "", address, $"{address}");
+            filter.Add($"known{address.Version()}", $"{address}");
         foreach (var localTasks in isolatedByService)
             filter.AddService(localTasks.Key.Value, [.. localTasks], addresses);
         return filter;
@@ -69,24 +69,25 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
     {
         Services.Add(id);
         foreach (var address in localTasks.SelectMany(task => task.Addresses))
-            Add("guarded", "", address, $"{address}", $"goto to_{id}");
+            Add($"guarded{address.Version()}", $"{address}", $"goto to_{id}");
         foreach (var port in localTasks[0].Policy.OpenPorts)
-            Elements.Add(new RuleElement($"{Table} open_{id}", $"{port}", ""));
+            Add($"open_{id}", $"{port}");
         foreach (var source in localTasks[0].Policy.AllowFrom)
             foreach (var address in addresses[source.Service])
                 if (source.Port == 0)
-                    Add("any", $"_{id}", address, $"{address}");
+                    Add($"any{address.Version()}_{id}", $"{address}");
                 else
-                    Add("port", $"_{id}", address, $"{address} . {source.Port}");
+                    Add($"port{address.Version()}_{id}", $"{address} . {source.Port}");
     }
 
     /// <returns>one transaction for <c>nft -f</c>; empty if nothing changes</returns>
     /// <param name="before">the filter that was applied last; null if the current rules are unknown</param>
     internal string ChangesSince(CallerFilter? before)
     {
-        if (Services.Count == 0)
+        if (Services.Count == 0) // no table is needed
             return before is { Services.Count: 0 } ? "" : RemoveTable;
-        var text = new StringBuilder(before is { Services.Count: > 0 } ? "" : RemoveTable + BaseRules);
+        var hasTable = before is { Services.Count: > 0 };
+        var text = new StringBuilder(hasTable ? "" : RemoveTable + BaseRules);
         var (oldServices, oldElements) = (before?.Services ?? [], before?.Elements ?? new(RuleElement.Order));
         foreach (var id in Services.Except(oldServices))
             text.Append(ChainOf(id));
@@ -103,8 +104,7 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
         return text.ToString();
     }
 
-    private void Add(string kind, string suffix, IPAddress address, string key, string value = "") =>
-        Elements.Add(new RuleElement($"{Table} {kind}{VethPair.Family(address)}{suffix}", key, value));
+    private void Add(string set, string key, string value = "") => Elements.Add(new($"{Table} {set}", key, value));
 
     private static IEnumerable<string> SetsOf(string id) => SetKinds.Select(kind => $"{Table} {kind}_{id}");
 

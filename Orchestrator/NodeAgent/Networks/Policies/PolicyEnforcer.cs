@@ -38,8 +38,7 @@ internal sealed partial class PolicyEnforcer(NetworkTools tools, string router, 
         var filter = CallerFilter.Of(desired.View, tasks);
         var changes = filter.ChangesSince(_applied);
         _applied = null;
-        if (changes.Length > 0)
-            await tools.RunAsync(router, ["nft", "-f", "-"], changes, ct);
+        await tools.NftAsync(router, changes, ct);
         _applied = filter;
     }
 
@@ -57,7 +56,7 @@ internal sealed partial class PolicyEnforcer(NetworkTools tools, string router, 
         try
         {
             var local = view.Tasks.Values.Where(task => task.Node == view.Self)
-                .Select(task => TaskWithPolicy.AddressesOf(task).ToArray());
+                .Select(task => task.Addresses.Ips().ToArray());
             await _shaper.ApplyAsync([.. _tasks], local, mtu, ct);
             _bandwidthError = "";
         }

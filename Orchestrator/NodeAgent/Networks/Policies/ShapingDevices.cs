@@ -20,8 +20,6 @@ internal readonly record struct ShapingDevices(string Key)
     /// <summary>The burst and the queue each hold this share of a second's traffic: 50 ms.</summary>
     private const int BurstsPerSecond = 20;
 
-    internal static ImmutableArray<string> Tc { get; } = ["tc", "-batch", "-"];
-
     /// <summary>For traffic to the task.</summary>
     internal string In => $"bi{Key}";
 
@@ -31,6 +29,8 @@ internal readonly record struct ShapingDevices(string Key)
         .Where(address => address.AddressFamily == AddressFamily.InterNetwork)
         .Select(address => BinaryPrimitives.ReadUInt32BigEndian(address.GetAddressBytes()))
         .DefaultIfEmpty().Min():x8}");
+
+    internal static bool IsDevice(string name) => name is ['b', 'i' or 'o', ..];
 
     internal static ShapingDevices OfDevice(string name) => new(name[2..]);
 
@@ -54,9 +54,9 @@ internal readonly record struct ShapingDevices(string Key)
     internal async Task AttachAsync(NetworkTools tools, string router, string link, CancellationToken ct)
     {
         string[] names = [In, Out];
-        NamespaceThread.Run(router, () => names = Array.FindAll(names, name => LibC.if_nametoindex(name) != 0));
-        if (names.Length > 0)
-            await tools.RunAsync(router, Tc, Redirect(link, names.Contains), ct);
+        var existing = NamespaceThread.Call(router, () => Array.FindAll(names, name => LibC.if_nametoindex(name) != 0));
+        if (existing.Length > 0)
+            await tools.BatchAsync(router, "tc", Redirect(link, existing.Contains), ct);
     }
 
     /// <summary>ARP bypasses the queue, so that a saturated task does not lose its gateway.</summary>

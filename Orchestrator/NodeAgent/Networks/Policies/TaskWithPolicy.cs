@@ -1,5 +1,4 @@
 using System.Net;
-using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
@@ -24,9 +23,11 @@ internal sealed record TaskWithPolicy(
         var tasks = new List<TaskWithPolicy>();
         foreach (var task in snapshot.Tasks.Values.Where(task => task.Node == snapshot.Self && !task.IsStandalone))
         {
-            var hasService = snapshot.Services.TryGetValue(task.Service.Value, out var service);
-            if ((hasService ? service!.Policy : previousById.GetValueOrDefault(task.Id)?.Policy) is { } policy)
-                tasks.Add(new TaskWithPolicy(task.Id, task.Service, [.. AddressesOf(task)], policy));
+            var policy = snapshot.Services.TryGetValue(task.Service.Value, out var service)
+                ? service.Policy
+                : previousById.GetValueOrDefault(task.Id)?.Policy;
+            if (policy is not null)
+                tasks.Add(new TaskWithPolicy(task.Id, task.Service, [.. task.Addresses.Ips()], policy));
         }
 
         // A task that this node has set up, but that the managers' state does not list, keeps its last policy.
@@ -38,18 +39,20 @@ internal sealed record TaskWithPolicy(
             return [.. tasks];
 
         // Skip an unlisted task if its address is in use: the managers may have reassigned it to another task.
-        var usedAddresses = snapshot.Tasks.Values.SelectMany(AddressesOf).ToHashSet();
-        return [.. tasks, .. unlisted.Where(task => task.Addresses.All(usedAddresses.Add))];
+        var usedAddresses = snapshot.Tasks.Values.SelectMany(task => task.Addresses).Ips().ToHashSet();
+        foreach (var task in unlisted)
+            if (task.Addresses.All(usedAddresses.Add)) // also claims them against later unlisted tasks
+                tasks.Add(task);
+        return [.. tasks];
     }
-
-    internal static IEnumerable<IPAddress> AddressesOf(RoutedTask task) => task.Addresses.SelectMany(RouterState.IpsOf);
 
     /// <summary>After a reboot without managers, the saved network state may predate a task, so its service is unknown.
     /// To fail closed, the task denies all ingress if any service on its networks has an allow-list.</summary>
-    private static TaskWithPolicy? DenyIfUnknown(TaskNetworks task, NetworkView snapshot) =>
-        snapshot.Services.Values.Where(service => service.Policy is { RestrictsCallers: true })
-            .SelectMany(service => service.Endpoints)
-            .Any(endpoint => task.Networks.Any(joined => joined.Network.Id == endpoint.Network))
-            ? new TaskWithPolicy(task.Task, UnknownService, [.. task.Addresses.SelectMany(RouterState.IpsOf)], DenyAll)
-            : null;
+    private static TaskWithPolicy? DenyIfUnknown(TaskNetworks task, NetworkView snapshot)
+    {
+        var sharesNetworkWithAllowList = snapshot.Services.Values
+            .Where(service => service.Policy is { RestrictsCallers: true }).SelectMany(service => service.Endpoints)
+            .Any(endpoint => task.Networks.Any(joined => joined.Network.Id == endpoint.Network));
+        return sharesNetworkWithAllowList ? new(task.Task, UnknownService, [.. task.Addresses.Ips()], DenyAll) : null;
+    }
 }

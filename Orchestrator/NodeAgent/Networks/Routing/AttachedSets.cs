@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
@@ -20,15 +21,8 @@ internal sealed class AttachedSets
     internal static AttachedSets Read(IEnumerable<string> listings)
     {
         var sets = new AttachedSets();
-        foreach (var listing in listings)
-        {
-            using var document = JsonDocument.Parse(listing);
-            foreach (var item in document.RootElement.GetProperty("nftables").EnumerateArray())
-                foreach (var part in item.EnumerateObject())
-                    if (part.Value.TryGetProperty("elem", out var elements))
-                        foreach (var element in elements.EnumerateArray())
-                            sets.Add(element);
-        }
+        foreach (var element in listings.SelectMany(Nftables.ElementsIn))
+            sets.Add(element);
         return sets;
     }
 
@@ -41,11 +35,11 @@ internal sealed class AttachedSets
             Remove(From, $"\"{name}\"", $" : jump {chain}");
         var stale = _sources.Where(source => !links.ContainsKey(source.Interface)).ToArray();
         foreach (var source in stale)
-            Remove($"own{VethPair.Family(source.Address)}", $"\"{source.Interface}\" . {source.Address}");
+            Remove($"own{source.Address.Version()}", $"\"{source.Interface}\" . {source.Address}");
         // The hairpin sets enable NAT for a task's calls to itself. Keep an address that another interface still uses.
         var inUse = _sources.Except(stale).Select(source => source.Address).ToHashSet();
         foreach (var address in stale.Select(source => source.Address).Except(inUse))
-            Remove($"hairpin{VethPair.Family(address)}", $"{address} . {address}");
+            Remove($"hairpin{address.Version()}", $"{address} . {address}");
 
         foreach (var (name, alias) in links)
             if (Attachment.Parse(alias) is { } attachment && !IsComplete(name, attachment))

@@ -1,8 +1,6 @@
-using System.Text;
-
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>Builds the nftables load balancing expression that follows <c>dnat ip to</c> in a rule.</summary>
+/// <summary>Builds nftables DNAT rules, and the load balancing expression that follows <c>dnat ip to</c>.</summary>
 internal static class Balancing
 {
     /// <summary>Clients hash to buckets, and each bucket maps to one task. This count keeps the rule small, and still
@@ -14,13 +12,17 @@ internal static class Balancing
     /// <summary>The same on every node, so that a client gets the same task through each of them.</summary>
     private const string Seed = "0x736e";
 
+    /// <summary>During a rule update, a packet may find the map empty. It is dropped, so the client retries.</summary>
+    /// <param name="match">empty, or conditions with a trailing space</param>
+    internal static string Dnat(string match, string ip, string to) => $"{match}dnat {ip} to {to}\n{match}drop";
+
     /// <param name="targets">addresses, each with its port when there is one; at least one</param>
-    /// <param name="node">selects the starting target, so that the nodes do not all start with the same task</param>
-    internal static string RoundRobin(IReadOnlyList<string> targets, string node)
+    /// <param name="seed">selects the starting target, so that the nodes do not all start with the same task</param>
+    internal static string RoundRobin(IReadOnlyList<string> targets, string seed)
     {
         if (targets.Count == 1)
             return targets[0];
-        var start = (int)(StableHash.Of(node) % (ulong)targets.Count);
+        var start = (int)(StableHash.Of(seed) % (ulong)targets.Count);
         return $"numgen inc mod {targets.Count} map "
             + Map(targets.Count, at => targets[(start + at) % targets.Count]);
     }
@@ -61,11 +63,6 @@ internal static class Balancing
         return mixed ^ (mixed >> 33);
     }
 
-    private static string Map(int count, Func<int, string> target)
-    {
-        var text = new StringBuilder("{ ");
-        for (var at = 0; at < count; at++)
-            text.Append(at == 0 ? "" : ", ").Append(at).Append(" : ").Append(target(at));
-        return text.Append(" }").ToString();
-    }
+    private static string Map(int count, Func<int, string> target) =>
+        $"{{ {string.Join(", ", Enumerable.Range(0, count).Select(at => $"{at} : {target(at)}"))} }}";
 }

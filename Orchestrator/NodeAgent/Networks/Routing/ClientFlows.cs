@@ -25,8 +25,12 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
     /// <summary>The addresses of the tasks that have connections with a pending challenge or TCP reset.</summary>
     internal IEnumerable<IPAddress> ScheduledServers => _resets.Values.SelectMany(schedule => schedule.Servers);
 
-    /// <summary>A flow to a removed task or a former primary is dead: it is reset if it is an open connection, and then
-    /// deleted. A flow to a draining or redirected task is kept, unless it can safely move to another task.</summary>
+    /// <summary>Treats each flow according to its server:
+    /// <code>
+    /// removed task, former primary   dead: an open TCP connection is reset, and then its entry is deleted
+    /// draining task                  kept, unless it can safely move to another task
+    /// redirected address in use      the same, and challenged, because the task's host may have rebooted
+    /// </code></summary>
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
     /// <param name="draining">addresses of tasks that still run, but get no new connections</param>
     /// <param name="redirected">addresses of removed tasks whose own node may have forwarded clients to another task.
@@ -40,29 +44,28 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
         var flows = Array.FindAll(await _conntrack.ListAsync(family, ct), flow => !IsToExternalServer(flow));
         var redirectedInUse = flows.Where(flow => redirected.Contains(flow.Server) && IsOpenThroughPublishedPort(flow))
             .Select(flow => flow.Server).ToHashSet();
-        var dead = flows.Where(flow => flow.Mark == RouterRules.ResetMark // set by MarkFormerPrimaryFlowsAsync
-            || (!redirectedInUse.Contains(flow.Server) && isToRemovedTask(flow))).ToHashSet();
-        var resets = _resets[family];
-        var toChallenge = DueChallenges(resets, flows, dead, redirectedInUse);
+        var dead = flows.Where(IsDead).ToHashSet();
+
+        // A reset needs the client's sequence number. A challenge (RFC 5961) makes an idle client send it in an ACK,
+        // which the router answers with a reset if the flow is dead.
+        var schedule = _resets[family];
+        var watched = Array.FindAll(
+            flows, flow => dead.Contains(flow) || redirectedInUse.Contains(flow.Server) || schedule.Contains(flow));
+        var open = _conntrack.AwaitingServer(watched);
+        var toChallenge = schedule.Advance(open, willReset: dead.Contains, time.GetElapsedTime(_createdAt));
+        var finished = dead.Where(flow => !schedule.Contains(flow)); // no reset is needed, or no attempt is left
 
         // Deleting a conntrack entry moves its client to another task. That is safe only for UDP and unanswered SYNs.
-        var movable = Array.FindAll(flows, x => draining.Contains(x.Server) || redirectedInUse.Contains(x.Server));
-        var deadWithNoPendingReset = dead.Where(flow => !resets.Contains(flow));
-        await _conntrack.DeleteAsync(family, [.. deadWithNoPendingReset, .. movable.Where(flow => flow.IsUdp)], ct);
+        var leaving = Array.FindAll(flows, IsToLeavingTask);
+        await _conntrack.DeleteAsync(family, [.. finished, .. leaving.Where(flow => flow.IsUdp)], ct);
         ChallengeSegments.Send(netns, toChallenge);
-        await DeleteLostHandshakesAsync(Array.FindAll(movable, flow => flow.State == SynSent), ct);
+        await DeleteLostHandshakesAsync(Array.FindAll(leaving, flow => flow.State == SynSent), ct);
         return redirectedInUse;
-    }
 
-    /// <summary>A reset needs the client's sequence number, so an idle client is provoked into sending a challenge ACK
-    /// (RFC 5961). The router answers the ACK with a reset if the flow is dead. Redirected flows are challenged too,
-    /// because their task's host may have rebooted.</summary>
-    private List<Flow> DueChallenges(
-        ResetSchedule resets, Flow[] flows, HashSet<Flow> dead, HashSet<IPAddress> redirected)
-    {
-        var openConnections = _conntrack.AwaitingServer(Array.FindAll( // established, or closed only by the client
-            flows, flow => dead.Contains(flow) || redirected.Contains(flow.Server) || resets.Contains(flow)));
-        return resets.Advance(openConnections, willReset: dead.Contains, time.GetElapsedTime(_createdAt));
+        bool IsDead(Flow flow) => flow.Mark == RouterRules.ResetMark // set by MarkFormerPrimaryFlowsAsync
+            || (!redirectedInUse.Contains(flow.Server) && isToRemovedTask(flow));
+
+        bool IsToLeavingTask(Flow flow) => draining.Contains(flow.Server) || redirectedInUse.Contains(flow.Server);
     }
 
     private async Task DeleteLostHandshakesAsync(Flow[] unanswered, CancellationToken ct)
@@ -90,24 +93,21 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
 
     /// <summary>Deletes the UDP flows to these virtual IPs and published ports, so that current rules apply.</summary>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>
-    internal async Task ResetUdpAsync(
-        string family, IReadOnlySet<IPAddress> destinations, IReadOnlySet<uint> ports, CancellationToken ct)
-    {
-        var flows = await _conntrack.ListAsync(family, ct);
-        var changed = flows.Where(flow => flow.IsUdp && (destinations.Contains(flow.Destination)
-            || (ports.Contains(flow.Port) && OverlayAddresses.IsDnatTarget(flow.Destination))));
-        await _conntrack.DeleteAsync(family, [.. changed], ct);
-    }
+    internal Task ResetUdpAsync(
+        string family, IReadOnlySet<IPAddress> destinations, IReadOnlySet<uint> ports, CancellationToken ct) =>
+        DeleteUdpAsync(family, flow => destinations.Contains(flow.Destination)
+            || (ports.Contains(flow.Port) && OverlayAddresses.IsDnatTarget(flow.Destination)), ct);
 
     /// <summary>Deletes the outbound UDP flows of removed tasks. A peer that keeps sending would keep such a flow
     /// alive, and so never reach the task that has the published port now.</summary>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>
-    internal async Task EndOutboundUdpAsync(string family, IReadOnlySet<IPAddress> removed, CancellationToken ct)
+    internal Task EndOutboundUdpAsync(string family, IReadOnlySet<IPAddress> removed, CancellationToken ct) =>
+        DeleteUdpAsync(family, flow => IsToExternalServer(flow) && removed.Contains(flow.Source!), ct);
+
+    private async Task DeleteUdpAsync(string family, Func<Flow, bool> matches, CancellationToken ct)
     {
         var flows = await _conntrack.ListAsync(family, ct);
-        await _conntrack.DeleteAsync(
-            family, [.. flows.Where(flow => flow.IsUdp && IsToExternalServer(flow) && removed.Contains(flow.Source!))],
-            ct);
+        await _conntrack.DeleteAsync(family, Array.FindAll(flows, flow => flow.IsUdp && matches(flow)), ct);
     }
 
     /// <summary>Detects an external server that happens to have the same address as a task on another network. The mark

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Text.Json;
 using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
@@ -23,10 +22,7 @@ internal sealed class ConnectivityCheck(
     /// <exception cref="NetworkException">the check cannot run on this host</exception>
     internal async Task<ImmutableArray<PeerPath>> RunAsync(NetworkView view, int mtu, CancellationToken ct)
     {
-        // Nodes without tasks have no router, or are down.
-        var nodes = view.Tasks.Values.Select(task => task.Node).Distinct()
-            .Where(number => number != view.Self && view.Nodes.ContainsKey(number))
-            .Select(number => view.Nodes[number]).ToArray();
+        var nodes = view.PeersWithTasks().Select(number => view.Nodes[number]).ToArray();
         var replied = await PingAsync(nodes.Select(node => new Echo(node.Number, RouterPing.MinBytes)), Attempts, ct);
         var failed = nodes.Where(node => !replied.ContainsKey(node.Number)).ToArray();
         var senders = failed.Length == 0 ? [] : await RecordSendersAsync(failed, view, ct);
@@ -66,7 +62,7 @@ internal sealed class ConnectivityCheck(
     private async Task<HashSet<string>> RecordSendersAsync(
         IEnumerable<RoutedNode> failed, NetworkView view, CancellationToken ct)
     {
-        await NftAsync($$"""
+        await tools.NftAsync(settings.HostNetns, $$"""
             add table {{Table}}
             delete table {{Table}}
             table {{Table}} {
@@ -86,25 +82,14 @@ internal sealed class ConnectivityCheck(
         }
         finally
         {
-            await NftAsync($"delete table {Table}\n", CancellationToken.None);
+            await tools.NftAsync(settings.HostNetns, $"delete table {Table}\n", CancellationToken.None);
         }
     }
-
-    private Task<string> NftAsync(string text, CancellationToken ct) =>
-        tools.RunAsync(settings.HostNetns, ["nft", "-f", "-"], text, ct);
 
     private async Task<IEnumerable<string>> ElementsAsync(string set, CancellationToken ct)
     {
         var listing = await tools.RunAsync(
-            settings.HostNetns, ["nft", "-j", "list", "set", .. Table.Split(' '), set], "", ct);
-        using var document = JsonDocument.Parse(listing);
-        return
-        [
-            .. document.RootElement.GetProperty("nftables").EnumerateArray()
-                .Where(item => item.TryGetProperty("set", out _)).Select(item => item.GetProperty("set"))
-                .Where(item => item.TryGetProperty("elem", out _))
-                .SelectMany(item => item.GetProperty("elem").EnumerateArray())
-                .Select(address => $"{IPAddress.Parse(address.GetString()!)}"),
-        ];
+            settings.HostNetns, ["nft", "-j", "list", "set", .. Table.Split(' '), set], ct);
+        return Nftables.ElementsIn(listing).Select(address => $"{IPAddress.Parse(address.GetString()!)}");
     }
 }

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net.NetworkInformation;
-using System.Text.Json;
 using Orchestrator.NodeAgent.Networks.Dns;
 using Orchestrator.NodeAgent.Networks.Linux;
 using Orchestrator.NodeAgent.Networks.Policies;
@@ -14,9 +13,6 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <param name="hostPid">a PID in the host's network namespace, where Docker expects a new interface to be</param>
 public sealed class Connector(NetworkTools tools, string routerNetns, int hostPid) : IDisposable
 {
-    private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
-    private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
-
     private readonly SemaphoreSlim _repairing = new(1);
     private readonly Lock _lock = new();
 
@@ -35,7 +31,7 @@ public sealed class Connector(NetworkTools tools, string routerNetns, int hostPi
         var pair = VethPair.OfContainer(endpointId, hostPid, attachment);
         if (mac is not null)
             pair = pair with { Mac = string.Join(':', mac.GetAddressBytes().Select(part => $"{part:x2}")) };
-        await CreateAsync(pair, _ => Task.CompletedTask, ct);
+        await CreateAsync(pair, innerCommands: "", ct);
         _created[endpointId] = attachment;
         return pair.Mac;
     }
@@ -44,8 +40,8 @@ public sealed class Connector(NetworkTools tools, string routerNetns, int hostPi
     /// <exception cref="NetworkException">the namespace cannot be connected</exception>
     public async Task JoinAsync(TaskId task, int pid, ImmutableArray<Attachment> attachments, CancellationToken ct)
     {
-        var redirects = attachments.Where(attachment => attachment.HasDefaultRoute).Select(main => tools.RunAsync(
-            $"/proc/{pid}/ns/net", ResolverRedirect.Command, ResolverRedirect.Add(main.Address, main.Gateway), ct));
+        var redirects = attachments.Where(attachment => attachment.HasDefaultRoute)
+            .Select(main => tools.NftAsync(NetnsOf(pid), ResolverRedirect.Add(main.Address, main.Gateway), ct));
         await Task.WhenAll([AddAllAsync(task, pid, attachments, ct), .. redirects]);
     }
 
@@ -54,13 +50,12 @@ public sealed class Connector(NetworkTools tools, string routerNetns, int hostPi
         foreach (var (index, attachment) in attachments.Index())
         {
             var pair = VethPair.OfProcess(task, index, pid, attachment);
-            await CreateAsync(pair, ct => tools.RunAsync($"/proc/{pid}/ns/net", Ip, pair.InnerCommands(), ct), ct);
+            await CreateAsync(pair, pair.InnerCommands(), ct);
         }
 
         // The namespace inherits the host's rp_filter. Strict mode drops translated packets on the other interfaces.
         if (attachments.Length > 1)
-            await tools.RunAsync(
-                $"/proc/{pid}/ns/net", ["sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter"], "", ct);
+            await tools.RunAsync(NetnsOf(pid), ["sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter"], ct);
     }
 
     /// <returns>null if the container has not joined, or has left</returns>
@@ -108,46 +103,50 @@ public sealed class Connector(NetworkTools tools, string routerNetns, int hostPi
         // List the sets before the interfaces: a concurrent join creates its interface before it adds set elements.
         var sets = await Task.WhenAll(AttachedSets.Names.Select(set => ListSetAsync(set, CancellationToken.None)));
         var links = await LinksAsync(CancellationToken.None);
-        var changes = AttachedSets.Read(sets).Changes(links);
-        if (changes.Length > 0)
-            await tools.RunAsync(routerNetns, Nft, changes, CancellationToken.None);
+        await tools.NftAsync(routerNetns, AttachedSets.Read(sets).Changes(links), CancellationToken.None);
     }
 
     /// <summary>Creates the veth pair. On failure, tries to finish the partial pair, and then to recreate it.</summary>
-    private async Task CreateAsync(VethPair pair, Func<CancellationToken, Task> configure, CancellationToken ct)
+    /// <param name="innerCommands">configure the inner interface; empty for a container, whose engine does that</param>
+    private async Task CreateAsync(VethPair pair, string innerCommands, CancellationToken ct)
     {
-        NetworkException? error = null;
-        if (await TrySetUpAsync(exists: false) || await TrySetUpAsync(exists: true))
+        if (await TrySetUpAsync(pair, innerCommands, exists: false, ct) is null)
+            return;
+        if (await TrySetUpAsync(pair, innerCommands, exists: true, ct) is null)
             return;
         await DeleteLinksAsync(pair.Outer, ct);
-        if (await TrySetUpAsync(exists: false))
+        if (await TrySetUpAsync(pair, innerCommands, exists: false, ct) is not { } error)
             return;
         await DeleteLinksAsync(pair.Outer, ct);
-        throw new NetworkException($"cannot join the network: {error!.Message}", error);
+        throw new NetworkException($"cannot join the network: {error.Message}", error);
+    }
 
-        async Task<bool> TrySetUpAsync(bool exists)
+    /// <returns>the error; null on success</returns>
+    private async Task<NetworkException?> TrySetUpAsync(
+        VethPair pair, string innerCommands, bool exists, CancellationToken ct)
+    {
+        try
         {
-            try
-            {
-                var linking = LinkAsync(exists); // nft starts meanwhile, but gets its input only afterwards
-                await Task.WhenAll(linking, tools.RunAfterAsync(linking, routerNetns, Nft, pair.NftCommands(), ct));
-                await configure(ct);
-                return true;
-            }
-            catch (NetworkException e)
-            {
-                error = e;
-                return false;
-            }
+            var linking = LinkAsync(pair, exists, ct); // nft starts meanwhile, but gets its input only afterwards
+            var filtering = tools.RunAfterAsync(linking, routerNetns, NetworkTools.Nft, pair.NftCommands(), ct);
+            await Task.WhenAll(linking, filtering);
+            await tools.BatchAsync(NetnsOf(pair.Pid), "ip", innerCommands, ct);
+            return null;
         }
-
-        async Task LinkAsync(bool exists)
+        catch (NetworkException e)
         {
-            await tools.RunAsync(routerNetns, Ip, pair.RouterCommands(exists), ct);
-            var bandwidthLimits = ShapingDevices.Of(pair.Attachment.OtherAddresses.Add(pair.Attachment.Address));
-            await bandwidthLimits.AttachAsync(tools, routerNetns, pair.Outer, ct);
+            return e;
         }
     }
+
+    private async Task LinkAsync(VethPair pair, bool exists, CancellationToken ct)
+    {
+        await tools.BatchAsync(routerNetns, "ip", pair.RouterCommands(exists), ct);
+        var bandwidthLimits = ShapingDevices.Of(pair.Attachment.OtherAddresses.Add(pair.Attachment.Address));
+        await bandwidthLimits.AttachAsync(tools, routerNetns, pair.Outer, ct);
+    }
+
+    private static string NetnsOf(int pid) => $"/proc/{pid}/ns/net";
 
     private async Task DeleteLinksAsync(string prefix, CancellationToken ct)
     {
@@ -156,7 +155,7 @@ public sealed class Connector(NetworkTools tools, string routerNetns, int hostPi
         foreach (var name in await MatchingLinksAsync())
             try
             {
-                await tools.RunAsync(routerNetns, ["ip", "link", "del", name], "", ct);
+                await tools.RunAsync(routerNetns, ["ip", "link", "del", name], ct);
             }
             catch (NetworkException)
             {
@@ -173,19 +172,13 @@ public sealed class Connector(NetworkTools tools, string routerNetns, int hostPi
     /// <returns>the aliases of the router's interfaces to tasks, by name</returns>
     private async Task<Dictionary<string, string>> LinksAsync(CancellationToken ct)
     {
-        var output = await tools.RunAsync(routerNetns, ["ip", "-j", "link", "show", "type", "veth"], "", ct);
-        using var links = JsonDocument.Parse(output);
-        return links.RootElement.EnumerateArray()
-            .Select(link => (Name: link.GetProperty("ifname").GetString()!, Link: link))
-            .Where(link => link.Name[0] == VethPair.Prefix)
-            .ToDictionary(
-                link => link.Name,
-                link => link.Link.TryGetProperty("ifalias", out var alias) ? alias.GetString()! : "");
+        var veths = await NetworkLink.ListAsync(tools, routerNetns, ["type", "veth"], ct);
+        return veths.Where(link => link.Name[0] == VethPair.Prefix).ToDictionary(link => link.Name, link => link.Alias);
     }
 
     private Task<string> ListSetAsync(string set, CancellationToken ct)
     {
         var kind = set == AttachedSets.From ? "map" : "set"; // "from" maps an interface to its network's chain
-        return tools.RunAsync(routerNetns, ["nft", "-j", "list", kind, "inet", "sn", set], "", ct);
+        return tools.RunAsync(routerNetns, ["nft", "-j", "list", kind, "inet", "sn", set], ct);
     }
 }

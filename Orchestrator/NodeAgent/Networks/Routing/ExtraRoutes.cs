@@ -1,10 +1,10 @@
-using System.Text.Json;
 using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>Gives running tasks and containers routes to subnets that their networks gained afterwards.</summary>
-/// <remarks>Otherwise a task on several networks would follow its default route into the wrong network.</remarks>
+/// <remarks>Otherwise a task on several networks would follow its default route into the wrong network. A
+/// network's extra subnets are only ever appended to, so a count tells which of them a task has.</remarks>
 /// <param name="router">the path of the network namespace that has the other end of each task's veth pair</param>
 internal sealed class ExtraRoutes(NetworkTools tools, string router)
 {
@@ -19,25 +19,24 @@ internal sealed class ExtraRoutes(NetworkTools tools, string router)
             .ToDictionary(network => network.Number, network => network.ExtraSubnets);
         if (grown.Count == 0)
             return;
-        using var links = JsonDocument.Parse(
-            await tools.RunAsync(router, ["ip", "-j", "link", "show", "type", "veth"], "", ct));
+        var links = await NetworkLink.ListAsync(tools, router, ["type", "veth"], ct);
         var added = new Dictionary<int, int>();
-        var peers = new Lazy<Dictionary<int, string>>(() => PeerNamespaces.Of(router));
-        foreach (var link in links.RootElement.EnumerateArray())
+        var namespaces = new Lazy<Dictionary<int, string>>(() => PeerNamespaces.Of(router));
+        foreach (var link in links)
         {
             // A link's alias stores the task's attachment: its network, and the subnets that it got when it joined.
-            if (!link.TryGetProperty("ifalias", out var alias) || Attachment.Parse(alias.GetString()!) is not { } joined
-                || !grown.TryGetValue(joined.Network, out var subnets) || joined.ExtraSubnets.Length >= subnets.Length)
+            if (Attachment.Parse(link.Alias) is not { } joined)
                 continue;
-            var index = link.GetProperty("ifindex").GetInt32();
-            var isUpToDate = _added.GetValueOrDefault(index) == subnets.Length;
-            if (isUpToDate || (TaskNamespaceOf(link) is { } netns && await TryAddAsync(netns, joined, subnets, ct)))
-                added[index] = subnets.Length;
+            var subnets = grown.GetValueOrDefault(joined.Network, []);
+            if (joined.ExtraSubnets.Length >= subnets.Length)
+                continue;
+            var hasRoutes = _added.GetValueOrDefault(link.Index) == subnets.Length;
+            if (!hasRoutes && link.PeerNetnsId is { } id && namespaces.Value.TryGetValue(id, out var netns))
+                hasRoutes = await TryAddAsync(netns, joined, subnets, ct);
+            if (hasRoutes)
+                added[link.Index] = subnets.Length;
         }
         _added = added;
-
-        string? TaskNamespaceOf(JsonElement veth) =>
-            veth.TryGetProperty("link_netnsid", out var id) ? peers.Value.GetValueOrDefault(id.GetInt32()) : null;
     }
 
     /// <summary>A new interface starts out in the host's namespace. Specifying <c>src</c> makes the command fail there,
@@ -47,14 +46,6 @@ internal sealed class ExtraRoutes(NetworkTools tools, string router)
     {
         var routes = subnets.Skip(joined.ExtraSubnets.Length)
             .Select(subnet => $"route replace {subnet} via {joined.Gateway} src {joined.Address} metric 1\n");
-        try
-        {
-            await tools.RunAsync(netns, ["ip", "-batch", "-"], string.Concat(routes), ct);
-            return true;
-        }
-        catch (NetworkException)
-        {
-            return false;
-        }
+        return await tools.TryRunAsync(netns, ["ip", "-batch", "-"], string.Concat(routes), ct) is not null;
     }
 }

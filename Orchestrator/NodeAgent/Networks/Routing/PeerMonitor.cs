@@ -17,11 +17,7 @@ internal sealed class PeerMonitor
 
     /// <summary>Skips nodes without tasks, which may lack the router's network namespace that answers pings.</summary>
     public static ImmutableArray<int> PeersIn(NetworkView view) =>
-    [
-        .. view.Tasks.Values.Select(task => task.Node).Distinct()
-            .Where(number => number != view.Self && view.Nodes.ContainsKey(number))
-            .OrderBy(number => number < view.Self).ThenBy(number => number).Take(MaxPeers),
-    ];
+        [.. view.PeersWithTasks().OrderBy(number => number < view.Self).ThenBy(number => number).Take(MaxPeers)];
 
     /// <inheritdoc cref="Record"/>
     /// <exception cref="NetworkException">this host cannot send probes</exception>

@@ -18,10 +18,10 @@ internal static class PrimaryRoutes
                     continue;
                 var target = view.Tasks.GetValueOrDefault(service.Primary?.Value ?? "")?.Addresses
                     .FirstOrDefault(address => address.Network == vip.Network);
-                if (Parse(vip.Address) is { } address4)
-                    yield return new(vip.Network, address4, Parse(target?.Address));
-                if (Parse(vip.Address6) is { } address6)
-                    yield return new(vip.Network, address6, Parse(target?.Address6));
+                if (IpAddresses.ParseOrNull(vip.Address) is { } address4)
+                    yield return new(vip.Network, address4, IpAddresses.ParseOrNull(target?.Address));
+                if (IpAddresses.ParseOrNull(vip.Address6) is { } address6)
+                    yield return new(vip.Network, address6, IpAddresses.ParseOrNull(target?.Address6));
             }
     }
 
@@ -36,6 +36,4 @@ internal static class PrimaryRoutes
                 moved[route.Address] = route.Target;
         return moved;
     }
-
-    private static IPAddress? Parse(string? text) => IPAddress.TryParse(text, out var address) ? address : null;
 }

@@ -3,11 +3,11 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>Schedules the TCP resets of idle connections to removed tasks. An idle client notices nothing, so it is
-/// provoked into sending a challenge ACK (RFC 5961). The node's firewall answers that ACK with a reset if it knows that
-/// the connection is dead. Other connections are probed too, because the task's host may have rebooted.</summary>
+/// <summary>Schedules the TCP resets of idle connections to removed tasks. An idle client notices nothing, so it gets a
+/// challenge: an unexpected SYN-ACK, to which it responds with an ACK (RFC 5961). The router answers that ACK with a
+/// reset if the connection is dead. Others are challenged too, in case the task's host has rebooted.</summary>
 /// <remarks>A connection gets up to <see cref="Attempts"/> challenges. A dead one is then dropped from the schedule,
-/// and the caller deletes its conntrack entry. Any other stays, so that it is not probed again. Does no I/O.</remarks>
+/// and the caller deletes its conntrack entry. Any other stays, so that it gets no more challenges. Does no I/O.</remarks>
 /// <param name="delay">a task that returns within this time keeps its idle connections</param>
 internal sealed class ResetSchedule(TimeSpan delay)
 {
@@ -26,8 +26,9 @@ internal sealed class ResetSchedule(TimeSpan delay)
     internal bool Contains(Flow flow) => _entries.ContainsKey(KeyOf(flow));
 
     /// <param name="flows">the open connections to track; any others are dropped from the schedule</param>
-    /// <param name="willReset">whether the connection is known to be dead, so that the firewall resets it</param>
+    /// <param name="willReset">whether the connection is known to be dead, so that the router resets it</param>
     /// <param name="now">the time of a monotonic clock</param>
+    /// <returns>the connections to challenge now</returns>
     internal List<Flow> Advance(IEnumerable<Flow> flows, Func<Flow, bool> willReset, TimeSpan now)
     {
         var before = _entries;

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
+using Microsoft.Extensions.Logging;
 using Orchestrator.NodeAgent.Networks.Firewall;
 using Orchestrator.NodeAgent.Networks.Linux;
 
@@ -10,11 +11,14 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <summary>The network namespace that routes a node's overlay traffic. A veth pair, the uplink, connects it to the
 /// host (<c>up0</c> inside, <c>sn0</c> on the host). The VXLAN device <c>vx0</c> connects it to the other nodes'
 /// routers. A partial setup left by a killed daemon is completed or recreated.</summary>
-internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, RouterNamespace netns)
+/// <remarks>Policy routing follows the <see cref="PacketMarks"/>: table 101 leads to the host, and table 100 returns
+/// replies to other nodes. The next hop of table 100 is a placeholder, whose MAC <see cref="MacRewriter"/> replaces
+/// with that of the node in the packet's mark.</remarks>
+internal sealed partial class Router(
+    NetworkTools tools, NodeNetworkSettings settings, RouterNamespace netns, ILogger logger)
 {
     private const string OwnerTag = "swarmnet ";
-    private const string VxlanNextHop = "169.254.255.255"; // a placeholder, for the default route of table 100
-    private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
+    private const string VxlanNextHop = "169.254.255.255";
 
     /// <summary>Writes only changed values, because writing some sysctls has side effects.</summary>
     private static readonly ImmutableArray<string> SetSysctls =
@@ -52,6 +56,8 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
 
     internal string Netns => netns.Path;
 
+    private string[] FamilyOptions => settings.HasIpv6 ? ["-4", "-6"] : ["-4"];
+
     /// <summary>Checks the settings that can break without a notification on the host. Spawns no process.</summary>
     internal bool IsIntact() => HasVxlanNextHop() && HasDefaultRoute()
         && NamespaceThread.ReadText(settings.HostNetns, "/proc/sys/net/ipv4/conf/sn0/route_localnet") == "1\n";
@@ -73,26 +79,28 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
         // miss an entry, so "ip route" must confirm the loss before the device is recreated.
         var isIncomplete = vxlan is not null && !HasVxlanNextHop()
             && (await ReadAsync(["ip", "-4", "-j", "route", "show", "table", "all", "via", VxlanNextHop], ct)).IsEmpty;
-        return new(uplink is not null, uplink is { IsUp: true }, isIncomplete ? "" : vxlan?.Alias);
+        var vxlanAlias = isIncomplete ? "" : vxlan?.Alias ?? "";
+        return new(Exists: uplink is not null, uplink is { IsUp: true }, HasVxlan: vxlan is not null, vxlanAlias);
     }
 
-    internal async Task EnsureAsync(bool exists, CancellationToken ct)
+    /// <summary>Creates the router and its uplink, after removing any remains of an earlier one.</summary>
+    internal async Task CreateAsync(CancellationToken ct)
     {
-        if (!exists)
-        {
-            await RemoveAsync(ct);
-            await tools.RunAsync("", [.. netns.Mounts, "ip", "netns", "add", netns.Name], "", ct);
-            await tools.RunAsync(
-                settings.HostNetns, Ip, $"link add sn0 type veth peer name up0 netns {netns.Path}\n", ct);
-        }
+        await RemoveAsync(ct);
+        await tools.RunAsync("", [.. netns.Mounts, "ip", "netns", "add", netns.Name], ct);
+        await tools.BatchAsync(settings.HostNetns, "ip", $"link add sn0 type veth peer name up0 netns {Netns}\n", ct);
         await ConfigureAsync(ct);
-        if (exists && (await RouterDevicesAsync(ct)).ContainsKey("vx0"))
-            await MacRewriter.InstallAsync(tools, netns.Path, ct);
 
         // The alias is set last: a router without it is incomplete, and is recreated.
-        if (!exists)
-            await tools.RunAsync(
-                settings.HostNetns, ["ip", "link", "set", "sn0", "alias", OwnerTag + settings.DataDirectory], "", ct);
+        await tools.RunAsync(
+            settings.HostNetns, ["ip", "link", "set", "sn0", "alias", OwnerTag + settings.DataDirectory], ct);
+    }
+
+    internal async Task ReconfigureAsync(CancellationToken ct)
+    {
+        await ConfigureAsync(ct);
+        if ((await RouterDevicesAsync(ct)).ContainsKey("vx0"))
+            await MacRewriter.InstallAsync(tools, netns.Path, ct);
     }
 
     /// <summary>Restores host settings that were changed externally. Idempotent.</summary>
@@ -102,7 +110,7 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
         await new HostForwarding(tools, settings).EnableAsync(ct);
         // Like route_localnet for IPv4, this lets sn0 deliver the replies to clients that use a published port on ::1.
         var loopback = settings.HasIpv6 ? "route replace local ::1 dev sn0 table local metric 4096\n" : "";
-        await tools.RunAsync(settings.HostNetns, Ip, "link set sn0 up\n" + loopback, ct);
+        await tools.BatchAsync(settings.HostNetns, "ip", "link set sn0 up\n" + loopback, ct);
     }
 
     /// <summary>Creates the VXLAN device, which must not exist yet.</summary>
@@ -111,36 +119,36 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
         // The device's UDP socket stays in the namespace in which it is created.
         var device = $"link add vx0 netns {netns.Path} address {OverlayAddresses.Mac(vxlan.Self)} mtu {vxlan.Mtu}";
         var local = vxlan.Local is null ? "" : $" local {vxlan.Local}";
-        await tools.RunAsync(
-            settings.HostNetns, Ip,
+        await tools.BatchAsync(
+            settings.HostNetns, "ip",
             $"{device} type vxlan id {OverlayAddresses.Vxlan} dstport {vxlan.Port}{local} nolearning\n", ct);
         await MacRewriter.InstallAsync(tools, netns.Path, ct);
-        await tools.RunAsync(netns.Path, Ip, $"""
+        await tools.BatchAsync(netns.Path, "ip", $"""
             addr add {OverlayAddresses.NextHop4(vxlan.Self)}/{OverlayAddresses.NextHopPrefix} dev vx0
             link set vx0 up
-            neigh replace {VxlanNextHop} lladdr 02:73:6e:00:ff:ff dev vx0 nud permanent
+            neigh replace {VxlanNextHop} lladdr {OverlayAddresses.PlaceholderMac} dev vx0 nud permanent
             route replace default via {VxlanNextHop} dev vx0 onlink table 100
 
-            """ + (settings.HasIpv6 ? """
-            neigh replace fe80::ffff lladdr 02:73:6e:00:ff:ff dev vx0 nud permanent
+            """ + (settings.HasIpv6 ? $"""
+            neigh replace fe80::ffff lladdr {OverlayAddresses.PlaceholderMac} dev vx0 nud permanent
             route replace default via fe80::ffff dev vx0 onlink table 100
 
             """ : ""), ct);
-        await tools.RunAsync(netns.Path, ["ip", "link", "set", "vx0", "alias", $"{vxlan}"], "", ct);
+        await tools.RunAsync(netns.Path, ["ip", "link", "set", "vx0", "alias", $"{vxlan}"], ct);
     }
 
     /// <summary>Changes the MTU without interrupting traffic.</summary>
     internal Task SetVxlanMtuAsync(VxlanSpec vxlan, CancellationToken ct) =>
-        tools.RunAsync(netns.Path, Ip, $"link set vx0 mtu {vxlan.Mtu} alias \"{vxlan}\"\n", ct);
+        tools.BatchAsync(netns.Path, "ip", $"link set vx0 mtu {vxlan.Mtu} alias \"{vxlan}\"\n", ct);
 
     internal Task DeleteVxlanAsync(CancellationToken ct) =>
-        tools.RunAsync(netns.Path, ["ip", "link", "del", "vx0"], "", ct);
+        tools.RunAsync(netns.Path, ["ip", "link", "del", "vx0"], ct);
 
     /// <summary>Lists the existing nftables chains, routes to other nodes and gateway addresses, for cleanup.</summary>
     internal async Task<RouterLeftovers> ListLeftoversAsync(CancellationToken ct)
     {
         var entries = new SortedDictionary<string, KernelEntry>(StringComparer.Ordinal);
-        foreach (var family in settings.HasIpv6 ? new[] { "-4", "-6" } : ["-4"])
+        foreach (var family in FamilyOptions)
             foreach (var route in await ReadAsync(["ip", family, "-j", "route", "show", "dev", "vx0"], ct))
                 if (Text(route, "gateway") is { Length: > 0 } hop && IPAddress.TryParse(Text(route, "dst"), out var to))
                     entries[$"route {to}"] = new(Create: "", Delete: $"route del {to} via {hop} dev vx0", hop);
@@ -156,12 +164,25 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
 
     private async Task<ImmutableArray<string>> ListChainsAsync(CancellationToken ct)
     {
-        var output = await tools.RunAsync(netns.Path, ["nft", "-j", "list", "chains"], "", ct);
-        using var document = JsonDocument.Parse(output);
-        return [.. document.RootElement.GetProperty("nftables").EnumerateArray()
-            .Where(item => item.TryGetProperty("chain", out _)).Select(item => item.GetProperty("chain"))
+        var listing = await tools.RunAsync(netns.Path, ["nft", "-j", "list", "chains"], ct);
+        return [.. Nftables.ObjectsIn(listing).Where(listed => listed.Name == "chain").Select(listed => listed.Value)
             .Where(chain => Text(chain, "table") == "sn" && Text(chain, "family") == "inet")
             .Select(chain => Text(chain, "name"))];
+    }
+
+    /// <summary>For removals of things that may already be gone, or still be in use. Only logs a failure.</summary>
+    internal async Task<bool> TryCleanUpAsync(ImmutableArray<string> command, string input, CancellationToken ct)
+    {
+        try
+        {
+            await tools.RunAsync(netns.Path, command, input, ct);
+            return true;
+        }
+        catch (NetworkException e)
+        {
+            LogRemovalFailed(logger, e.Message);
+            return false;
+        }
     }
 
     /// <returns>whether no other daemon manages the host's networks</returns>
@@ -171,13 +192,13 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
     {
         // Deleted first, because the kernel removes it asynchronously once its peer's namespace is deleted.
         if ((await DevicesAsync(settings.HostNetns, ct)).ContainsKey("sn0"))
-            await tools.RunAsync(settings.HostNetns, ["ip", "link", "del", "sn0"], "", ct);
+            await tools.RunAsync(settings.HostNetns, ["ip", "link", "del", "sn0"], ct);
         if (File.Exists(netns.Path))
         {
             // Processes may keep the namespace alive for a while, and vx0 would keep its UDP port bound.
             if ((await RouterDevicesAsync(ct)).ContainsKey("vx0"))
                 await DeleteVxlanAsync(ct);
-            await tools.RunAsync("", [.. netns.Mounts, "ip", "netns", "del", netns.Name], "", ct);
+            await tools.RunAsync("", [.. netns.Mounts, "ip", "netns", "del", netns.Name], ct);
         }
     }
 
@@ -197,14 +218,14 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
     {
         await RepairHostAsync(ct);
         await tools.RunAsync(netns.Path, SetSysctls, RouterSettings, ct);
-        await tools.RunAsync(netns.Path, Ip, $"""
+        await tools.BatchAsync(netns.Path, "ip", $"""
             link set lo up
             addr replace {OverlayAddresses.DnsAddress}/32 dev lo
             addr replace {OverlayAddresses.Router4}/30 dev up0
             link set up0 up
 
             """, ct);
-        foreach (var family in settings.HasIpv6 ? new[] { "-4", "-6" } : ["-4"])
+        foreach (var family in FamilyOptions)
             await AddPolicyRulesAsync(family, ct);
     }
 
@@ -216,8 +237,8 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
             .Select(rule => rule.GetProperty("priority").GetInt32()).ToHashSet();
         var missing = new (int Priority, string Rule)[]
         {
-            (100, "fwmark 0x20000/0x20000 lookup 101"), // this bit marks packets for the host, where table 101 leads
-            (101, "not fwmark 0/0xffff lookup 100"), // the low 16 bits are a node's number; table 100 leads to nodes
+            (100, $"fwmark {PacketMarks.ToHost}/{PacketMarks.ToHost} lookup 101"),
+            (101, "not fwmark 0/0xffff lookup 100"), // the low 16 bits are a node's number
             (200, "lookup local"),
         }.Where(rule => !existing.Contains(rule.Priority));
         var text = string.Concat(missing.Select(rule => $"rule add pref {rule.Priority} {rule.Rule}\n"))
@@ -234,7 +255,7 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
             : null;
 
     /// <summary>Tolerates a namespace that a killed daemon only partially created.</summary>
-    private async Task<Dictionary<string, Device>> RouterDevicesAsync(CancellationToken ct)
+    private async Task<Dictionary<string, NetworkLink>> RouterDevicesAsync(CancellationToken ct)
     {
         try
         {
@@ -246,33 +267,26 @@ internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, R
         }
     }
 
-    private async Task<Dictionary<string, Device>> DevicesAsync(string netnsPath, CancellationToken ct)
-    {
-        var links = await tools.RunAsync(netnsPath, ["ip", "-j", "link", "show"], "", ct);
-        using var document = JsonDocument.Parse(links);
-        return document.RootElement.EnumerateArray().Where(item => item.TryGetProperty("ifname", out _))
-            .ToDictionary(item => Text(item, "ifname"), item => new Device(
-                Text(item, "ifalias"), item.GetProperty("flags").EnumerateArray().Any(flag => flag.ValueEquals("UP"))));
-    }
+    private async Task<Dictionary<string, NetworkLink>> DevicesAsync(string netnsPath, CancellationToken ct) =>
+        (await NetworkLink.ListAsync(tools, netnsPath, filter: [], ct)).ToDictionary(link => link.Name);
 
     private async Task<ImmutableArray<JsonElement>> ReadAsync(ImmutableArray<string> command, CancellationToken ct)
     {
-        var output = await tools.RunAsync(netns.Path, command, "", ct);
-        using var document = JsonDocument.Parse(output.Length == 0 ? "[]" : output);
-        return [.. document.RootElement.Clone().EnumerateArray()];
+        var output = await tools.RunAsync(netns.Path, command, ct);
+        return output.Length == 0 ? [] : [.. JsonElement.Parse(output).EnumerateArray()];
     }
 
     private static string Text(JsonElement element, string name) =>
         element.TryGetProperty(name, out var value) ? value.GetString() ?? "" : "";
 
-    /// <param name="Alias">empty if it has none</param>
-    private sealed record Device(string Alias, bool IsUp);
+    [LoggerMessage(LogLevel.Debug, "Network resource is already removed or still in use: {What}")]
+    private static partial void LogRemovalFailed(ILogger logger, string what);
 }
 
 /// <param name="Exists">the router exists, with everything that was connected to it</param>
 /// <param name="IsUp">its interface to the host is up</param>
-/// <param name="VxlanAlias">the device's <see cref="VxlanSpec"/> as text; empty if incomplete; null if missing</param>
-internal sealed record RouterObservation(bool Exists, bool IsUp, string? VxlanAlias);
+/// <param name="VxlanAlias">the device's <see cref="VxlanSpec"/> as text; empty if it is missing or incomplete</param>
+internal sealed record RouterObservation(bool Exists, bool IsUp, bool HasVxlan, string VxlanAlias);
 
 /// <summary>The chains and routes that a previous daemon left in a router.</summary>
 internal sealed record RouterLeftovers(ImmutableArray<string> Chains, SortedDictionary<string, KernelEntry> Routes);
@@ -292,7 +306,7 @@ internal sealed record VxlanSpec(int Self, int Port, IPAddress? Local, int Mtu)
         device - (family == AddressFamily.InterNetwork ? Overhead4 : Overhead6);
 
     /// <summary>Whether the device with this alias differs at most in its MTU.</summary>
-    internal bool CanReuse(string? alias) => alias?.Split(" mtu@")[0] == ToString().Split(" mtu@")[0];
+    internal bool CanReuse(string alias) => alias.Split(" mtu@")[0] == ToString().Split(" mtu@")[0];
 
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"self@{Self} port@{Port} local@{Local} mtu@{Mtu}");

@@ -18,7 +18,7 @@ public sealed record RouterNamespace(string Name, string Path)
     /// <exception cref="NetworkException">the namespaces cannot be read</exception>
     internal static async Task<RouterNamespace> FindAsync(NetworkTools tools, string host, CancellationToken ct)
     {
-        var own = (await tools.RunAsync(host, ["readlink", "/proc/self/ns/net"], "", ct)).Trim();
+        var own = (await tools.RunAsync(host, ["readlink", "/proc/self/ns/net"], ct)).Trim();
         if (LinkOf("/proc/1/ns/net") != own)
         {
             // A unique name, so that several simulated hosts on one machine do not collide.

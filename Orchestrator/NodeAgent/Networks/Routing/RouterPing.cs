@@ -46,14 +46,13 @@ internal static class RouterPing
     private static async Task ReceiveRepliesAsync(
         Socket socket, HashSet<Echo> pending, HashSet<Echo> replied, TimeProvider time, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(ReplyTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(ReplyTimeout, time, ct);
         var packet = new byte[ushort.MaxValue];
         try
         {
             while (pending.Count > 0)
             {
-                var length = await socket.ReceiveAsync(packet, linked.Token);
+                var length = await socket.ReceiveAsync(packet, deadline.Token);
                 if (Read(packet.AsSpan(0, length)) is { } echo && pending.Remove(echo))
                     replied.Add(echo);
             }

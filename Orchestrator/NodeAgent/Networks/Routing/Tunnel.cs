@@ -6,13 +6,14 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>The host's WireGuard tunnel to other nodes. Its private key never leaves the host.</summary>
+/// <remarks>VXLAN packets for another node go to that node's host address, which is routed to the tunnel device. There,
+/// nftables rules translate host addresses to wire addresses and back: see <see cref="TunnelAddresses"/>.</remarks>
 internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
 {
     private const string RoutingTable = "29550";
 
-    private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
-
-    /// <summary>The in-tunnel address, if version 0.3 or earlier has assigned it to the device.</summary>
+    /// <summary>The wire address, if version 0.3 or earlier has assigned it to the device. <see cref="ApplyAsync"/>
+    /// finds it, and leaves it to <see cref="RemoveLegacyAsync"/>.</summary>
     private IPAddress? _legacyAddress;
 
     private string RoutingRule => $"iif {settings.TunnelDevice} table {RoutingTable}";
@@ -30,7 +31,7 @@ internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
             return "";
         if (!HasKey)
         {
-            var key = await tools.RunAsync("", ["wg", "genkey"], "", ct);
+            var key = await tools.RunAsync("", ["wg", "genkey"], ct);
             Directory.CreateDirectory(settings.Directory);
             settings.WriteSecret(KeyFile, Encoding.ASCII.GetBytes(key));
         }
@@ -63,18 +64,19 @@ internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
             route replace local default dev {settings.TunnelDevice} table {RoutingTable}
             """, ct);
 
-        // The nftables rules below translate packets' addresses (see TunnelAddresses). If a firewall reload removes
-        // them, this rule still delivers packets. systemd-networkd deletes foreign rules not of protocol "kernel".
+        // If a firewall reload removes the translation, packets arrive for a wire address, which the host does not
+        // have. This rule delivers them anyway, through the local default route above. It has the protocol "kernel",
+        // because systemd-networkd deletes all other foreign rules.
         if (!await HasRuleAsync(family, ct))
             await IpAsync(family, $"rule add {RoutingRule} protocol kernel", ct);
-        await tools.RunAsync(
-            settings.HostNetns, Nft, TunnelAddresses.Rules([.. view.Nodes.Keys], family, settings.TunnelDevice), ct);
+        await tools.NftAsync(
+            settings.HostNetns, TunnelAddresses.Rules([.. view.Nodes.Keys], family, settings.TunnelDevice), ct);
         _legacyAddress = existing?.Addresses.FirstOrDefault(TunnelAddresses.OnWire(view.Self, family).Equals);
 
         // Loose rp_filter: decrypted packets have the nodes' addresses, which are routed through other devices.
         await tools.RunAsync(
             settings.HostNetns, ["sh", "-c", "echo 2 >\"/proc/sys/net/ipv4/conf/$0/rp_filter\"", settings.TunnelDevice],
-            "", ct);
+            ct);
     }
 
     /// <summary>Removes the address and routes of version 0.3, once overlay traffic no longer uses them.</summary>
@@ -92,9 +94,8 @@ internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
     internal async Task RemoveAsync(ImmutableArray<HostDevice> devices, CancellationToken ct)
     {
         if (devices.Any(device => device.Name == settings.TunnelDevice))
-            await tools.RunAsync(settings.HostNetns, ["ip", "link", "del", settings.TunnelDevice], "", ct);
-        await tools.RunAsync(
-            settings.HostNetns, Nft, $"add table {TunnelAddresses.Table}\ndelete table {TunnelAddresses.Table}\n", ct);
+            await tools.RunAsync(settings.HostNetns, ["ip", "link", "del", settings.TunnelDevice], ct);
+        await tools.NftAsync(settings.HostNetns, Nftables.DeleteTable(TunnelAddresses.Table), ct);
         foreach (var family in new[] { AddressFamily.InterNetwork, AddressFamily.InterNetworkV6 })
             if ((family == AddressFamily.InterNetwork || settings.HasIpv6) && await HasRuleAsync(family, ct))
                 await IpAsync(family, $"rule del {RoutingRule}", ct);
@@ -113,22 +114,14 @@ internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
         ImmutableArray<string> command = program.Length == 0
             ? ["ip", "link", "add", device, "type", "wireguard"]
             : ["sh", "-c", "exec \"$0\" \"$1\" </dev/null >/dev/null 2>&1", program, device];
-        await tools.RunAsync(settings.HostNetns, command, "", ct);
+        await tools.RunAsync(settings.HostNetns, command, ct);
     }
 
     private async Task<bool> HasWireGuardAsync(CancellationToken ct)
     {
         if (settings.WireGuardProgram.Length > 0)
             return File.Exists(settings.WireGuardProgram);
-        try
-        {
-            await tools.RunAsync(
-                "", ["unshare", "--net", "--", "ip", "link", "add", "wg0", "type", "wireguard"], "", ct);
-            return true;
-        }
-        catch (NetworkException)
-        {
-            return false;
-        }
+        ImmutableArray<string> test = ["unshare", "--net", "--", "ip", "link", "add", "wg0", "type", "wireguard"];
+        return await tools.TryRunAsync("", test, "", ct) is not null;
     }
 }

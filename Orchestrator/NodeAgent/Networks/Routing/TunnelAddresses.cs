@@ -4,9 +4,10 @@ using System.Net.Sockets;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// A node has two addresses for VXLAN over WireGuard. All releases expect the wire address (169.254/16 in IPv4) inside
-/// the tunnel, but clouds serve disks and mirrors in that range. So the host's routes and firewall see only the host
-/// address (0.254/16), and stateless rules translate between the two at the tunnel device.
+/// A node has two addresses for VXLAN over WireGuard. Inside the tunnel, packets have the wire address (169.254/16 in
+/// IPv4), which nodes of every swarmnet version expect. The host must not route that range, because cloud providers use
+/// it for services such as disks and package mirrors. So the host's routes and firewall see only the host address
+/// (0.254/16), and stateless rules translate between the two at the tunnel device.
 /// </summary>
 /// <remarks>Both must have the same Internet checksum: nftables cannot correct the outer UDP checksum of a packet whose
 /// inner checksum is offloaded.</remarks>
@@ -21,6 +22,8 @@ internal static class TunnelAddresses
     internal static IPNetwork HostRange(AddressFamily family) =>
         family == AddressFamily.InterNetwork ? HostRange4 : HostRange6;
 
+    /// <summary>The constants keep the sum of 16-bit words, and so the checksum, equal to that of <see cref="OnWire"/>.
+    /// In IPv4, 169 moves from the first byte to the third. In IPv6, 6e5c + 91a3 = ffff, which adds nothing.</summary>
     internal static IPAddress OnHost(int node, AddressFamily family) => IPAddress.Parse(
         family == AddressFamily.InterNetwork
             ? $"0.254.{169 + (node >> 8)}.{node & 255}"

@@ -25,7 +25,7 @@ internal static partial class UnderlayMtu
 
         // With fibmatch, ip lists all next hops of a route, and omits the learned path MTU, which is transient.
         var queries = view.Nodes.Values
-            .Select(node => IPAddress.TryParse(node.Address, out var address) ? address : null)
+            .Select(node => IpAddresses.ParseOrNull(node.Address))
             .Where(address => address?.AddressFamily == local.AddressFamily)
             .Select(address => $"route get fibmatch {address}{from}\n");
         var routes = await tools.RunAsync(netns, IpBatch, string.Concat(queries), ct);

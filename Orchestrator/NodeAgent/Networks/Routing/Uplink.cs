@@ -19,11 +19,11 @@ internal sealed class Uplink(NetworkTools tools, NodeNetworkSettings settings, s
     private const int DiscardPort = 9;
     private const int SocketLevel = 1, BindToDevice = 25; // SOL_SOCKET, SO_BINDTODEVICE
 
-    private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
-
     /// <summary>Default ranges that the host keeps only for established connections.</summary>
     private readonly HashSet<UplinkRange> _draining = [];
 
+    /// <summary>Outlasts <see cref="ReleaseAsync"/>, which clears <see cref="_draining"/> even if a range is still in
+    /// use. The next <see cref="ApplyAsync"/> then finds that range again.</summary>
     private bool _wasDraining;
 
     internal UplinkRange Range4 { get; private set; } = UplinkRange.Default4;
@@ -44,8 +44,8 @@ internal sealed class Uplink(NetworkTools tools, NodeNetworkSettings settings, s
             Range6 = await ChooseAsync(UplinkRange.Default6, assigned, ct);
         _wasDraining = _draining.Count > 0;
         UplinkRange[] ranges = settings.HasIpv6 ? [Range4, Range6] : [Range4];
-        await tools.RunAsync(settings.HostNetns, Ip, string.Concat(ranges.Select(HostCommands)), ct);
-        await tools.RunAsync(router, Ip, string.Concat(ranges.Select(RouterCommands)), ct);
+        await tools.BatchAsync(settings.HostNetns, "ip", string.Concat(ranges.Select(HostCommands)), ct);
+        await tools.BatchAsync(router, "ip", string.Concat(ranges.Select(RouterCommands)), ct);
     }
 
     /// <summary>Removes replaced ranges that no connection uses anymore. Call it only after the host's firewall rules
@@ -94,18 +94,21 @@ internal sealed class Uplink(NetworkTools tools, NodeNetworkSettings settings, s
         return commands;
     }
 
+    /// <summary>A preferred range that <c>sn0</c> has, and that the fallback replaces, starts to drain.</summary>
     private async Task<UplinkRange> ChooseAsync(
         UplinkRange preferred, ImmutableArray<IPAddress> assigned, CancellationToken ct)
     {
         var fallback = UplinkRange.FallbackOf(preferred.Host);
-        var needsFallback = assigned.Contains(fallback.Host) || await IsRoutedAsync(preferred, ct)
-            || (!preferred.IsIpv6 && IsBlocked(preferred) && !IsBlocked(fallback));
-        if (!needsFallback)
+        var hasFallback = assigned.Contains(fallback.Host);
+        if (!hasFallback && !await IsRoutedAsync(preferred, ct) && !FallbackAvoidsFirewall(preferred, fallback))
             return preferred;
         if (assigned.Contains(preferred.Host))
             _draining.Add(preferred);
         return fallback;
     }
+
+    private bool FallbackAvoidsFirewall(UplinkRange preferred, UplinkRange fallback) =>
+        !preferred.IsIpv6 && IsBlocked(preferred) && !IsBlocked(fallback);
 
     /// <summary>Whether an address, a route or the default gateway of another interface overlaps the range.</summary>
     private async Task<bool> IsRoutedAsync(UplinkRange range, CancellationToken ct)

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using System.Text;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
@@ -69,9 +68,9 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
         var text = new StringBuilder();
         text.AppendLine($"add element inet sn from {{ \"{Outer}\" : jump net_{Attachment.Network} }}");
         foreach (var address in AllowedSources())
-            text.AppendLine($"add element inet sn own{Family(address)} {{ \"{Outer}\" . {address} }}");
+            text.AppendLine($"add element inet sn own{address.Version()} {{ \"{Outer}\" . {address} }}");
         foreach (var address in new[] { Attachment.Address, Attachment.Address6 }.OfType<IPAddress>())
-            text.AppendLine($"add element inet sn hairpin{Family(address)} {{ {address} . {address} }}");
+            text.AppendLine($"add element inet sn hairpin{address.Version()} {{ {address} . {address} }}");
         return text.ToString();
     }
 
@@ -96,8 +95,6 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
             text.AppendLine($"route replace default via {a.Gateway6} dev {Inner}");
         return text.ToString();
     }
-
-    internal static int Family(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6 ? 6 : 4;
 
     private IEnumerable<IPAddress> AllowedSources() =>
         new[] { Attachment.Address, Attachment.Address6 }.OfType<IPAddress>().Concat(Attachment.OtherAddresses);

@@ -23,8 +23,7 @@ internal sealed partial class AttachSocketServer(AgentContext agent, StandaloneA
     /// <summary>Runs until cancelled. The socket is created only once an attachable network exists.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        while (agent.Options.AttachSocket.Length == 0
-            || known.Current?.Networks.Values.Any(net => net.Attachable) != true)
+        while (agent.Options.AttachSocket.Length == 0 || !known.HasAttachable)
             await _changed.WaitAsync(ct);
         while (true)
         {
@@ -57,14 +56,13 @@ internal sealed partial class AttachSocketServer(AgentContext agent, StandaloneA
         while (true)
         {
             using var connection = await listener.AcceptAsync(ct);
-            using var limit = new CancellationTokenSource(RequestTimeout, agent.Clock);
-            using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+            using var deadline = new Deadline(RequestTimeout, agent.Clock, ct);
             try
             {
                 await using var stream = new NetworkStream(connection);
-                if (await ReadAsync(stream, linked.Token) is not { } request)
+                if (await ReadAsync(stream, deadline.Token) is not { } request)
                     continue;
-                var response = await HandleAsync(request, linked.Token, ct);
+                var response = await HandleAsync(request, deadline.Token, ct);
                 var text = JsonSerializer.SerializeToUtf8Bytes(response, AttachSocketJson.Default.AttachSocketResponse);
                 await stream.WriteAsync((byte[])[.. text, (byte)'\n'], ct);
             }

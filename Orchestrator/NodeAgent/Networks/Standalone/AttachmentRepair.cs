@@ -56,8 +56,7 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
         try
         {
             await RemoveOrphansAsync(engine, ct);
-            return known.Current?.Networks.Values.Any(network => network.Attachable) != true
-                || await engine.RestartFailedAsync(ct);
+            return !known.HasAttachable || await engine.RestartFailedAsync(ct);
         }
         catch (Exception e) when (e is RuntimeException or NetworkException)
         {

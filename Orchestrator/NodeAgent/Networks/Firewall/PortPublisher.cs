@@ -1,0 +1,101 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks.Firewall;
+
+/// <summary>Forwards published ports from the host to the router, the network namespace for overlay traffic. A program
+/// on the host that already holds such a port keeps it. Not thread-safe.</summary>
+internal sealed partial class PortPublisher(
+    NetworkTools tools, NodeNetworkSettings settings, Uplink uplink, ILogger logger) : IDisposable
+{
+    private static readonly string LimitReached =
+        $"(limit reached: ports can be published on at most {OverlayAddresses.MaxDnatTargets} addresses of a host)";
+
+    private readonly PortReserver _reserver = new(settings.HostNetns);
+    private readonly HostUdpFlows _udpFlows = new(tools, settings);
+
+    private string _writtenRules = "";
+
+    /// <summary>How nft listed the rules after they were written; empty if the host's rules are unknown.</summary>
+    private string _expectedListing = "";
+
+    /// <summary>Published ports that this node cannot forward, each with a human-readable reason.</summary>
+    internal ImmutableArray<string> Conflicts { get; private set; } = [];
+
+    internal void Invalidate() => _expectedListing = "";
+
+    /// <param name="fullCheck">look up again which programs hold ports</param>
+    /// <param name="repairsDrift">restore the rules if another program has changed them</param>
+    internal async Task ApplyAsync(
+        NetworkView view, LocalPortPlan hostPorts, bool fullCheck, bool repairsDrift, CancellationToken ct)
+    {
+        var published = PublishedPorts(view, hostPorts);
+        var taken = _reserver.Reserve(published, refresh: fullCheck);
+        var resolverPorts = published.SelectMany(PortReserver.ResolverPortsOf).ToHashSet(); // left to the host's DNS
+        var takenReasons = taken.ExceptBy(resolverPorts, port => port.Key).Select(port => $"{port.Key} {port.Value}");
+        var limitReasons = hostPorts.Unmapped.Select(port => $"{port} {LimitReached}");
+        Conflicts = [.. takenReasons.Concat(limitReasons).Order(StringComparer.Ordinal)];
+
+        // A port that is taken only on some addresses is still forwarded on the others.
+        LocalPortKey[] exemptions = [.. taken.Keys.Where(port => port.Address is not null), .. resolverPorts];
+        var forwarded = published.Except(taken.Keys).ToHashSet();
+        var rules = HostRules.Render(view, forwarded, hostPorts.Ports, exemptions, uplink);
+        var areWritten = rules == _writtenRules && _expectedListing.Length > 0;
+        if (areWritten && (!repairsDrift || await AreRulesIntactAsync(ct)))
+            return;
+
+        await tools.NftAsync(settings.HostNetns, rules, ct);
+        if (areWritten)
+            LogRulesRestored(logger);
+        await ResetUdpFlowsAsync(forwarded, exemptions, rulesWereLost: fullCheck || _expectedListing.Length == 0, ct);
+        _writtenRules = rules;
+        _expectedListing = await ListRulesAsync(ct);
+    }
+
+    internal async Task<bool> AreRulesIntactAsync(CancellationToken ct) => await ListRulesAsync(ct) == _expectedListing;
+
+    internal void ReleasePorts() => _reserver.Reserve([], refresh: false);
+
+    internal async Task RemoveForwardingAsync(CancellationToken ct)
+    {
+        await new HostForwarding(tools, settings).RestoreAsync(ct);
+        await tools.NftAsync(settings.HostNetns, Nftables.DeleteTable(HostRules.Table), ct);
+    }
+
+    public void Dispose() => _reserver.Dispose();
+
+    /// <summary>The ports of the routing mesh, of the gateway, and of local tasks in host mode.</summary>
+    private static HashSet<LocalPortKey> PublishedPorts(NetworkView view, LocalPortPlan hostPorts) =>
+    [
+        .. view.Services.Values.SelectMany(service => service.Ports).Where(port => port.Published > 0)
+            .Select(port => new LocalPortKey(port.Protocol, null, port.Published)),
+        .. ProxyRules.GatewayPorts(view).Select(port => new LocalPortKey(PortProtocol.Tcp, null, port)),
+        .. hostPorts.Ports.Select(port => port.Key),
+    ];
+
+    private async Task ResetUdpFlowsAsync(
+        HashSet<LocalPortKey> forwarded, LocalPortKey[] exemptions, bool rulesWereLost, CancellationToken ct)
+    {
+        try
+        {
+            await _udpFlows.ResetAsync(forwarded, exemptions, rulesWereLost, ct);
+        }
+        catch (NetworkException e)
+        {
+            LogUdpResetFailed(logger, e.Message);
+        }
+    }
+
+    /// <returns>empty if the table does not exist</returns>
+    private async Task<string> ListRulesAsync(CancellationToken ct) =>
+        await tools.TryRunAsync(settings.HostNetns, ["nft", "list", "table", .. HostRules.Table.Split(' ')], "", ct)
+        ?? "";
+
+    [LoggerMessage(LogLevel.Warning, "Restored the rules for published ports, which were removed externally")]
+    private static partial void LogRulesRestored(ILogger logger);
+
+    [LoggerMessage(LogLevel.Warning, "Active UDP senders may not reach a newly published port: {Reason}")]
+    private static partial void LogUdpResetFailed(ILogger logger, string reason);
+}

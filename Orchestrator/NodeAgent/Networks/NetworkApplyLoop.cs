@@ -1,0 +1,129 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Networks.Firewall;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks;
+
+/// <summary>Programs the kernel whenever the desired state changes, and releases the tasks that wait for their
+/// networks. Connections depend on this loop, so it never waits for the disk or a slow tool.</summary>
+internal sealed class NetworkApplyLoop(
+    NetworkContext context, NetworkProxyLoop proxy, NetworkMaintenanceLoop maintenance, TimeProvider time,
+    ILogger logger) : IDisposable
+{
+    private readonly NodeNetworkSettings _settings = context.Settings;
+    private readonly TaskCompletionSource _keyChecked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Serializes the calls to the reconciler.</summary>
+    public SemaphoreSlim Lock { get; } = new(1);
+
+    /// <summary>Completes once the status has this host's WireGuard key, if there is one.</summary>
+    public Task KeyChecked => _keyChecked.Task;
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        var (failures, checkedAt) = (0, time.GetTimestamp());
+        string? hostError = null; // why this host cannot run networks; empty once it is initialized
+        while (true)
+        {
+            try
+            {
+                if (hostError != "")
+                    hostError = await TryInitializeAsync(ct);
+                _keyChecked.TrySetResult();
+                var fullCheck = time.GetElapsedTime(checkedAt) >= _settings.CheckInterval;
+                if (fullCheck)
+                    checkedAt = time.GetTimestamp();
+                if (fullCheck && hostError.Length == 0)
+                    await UseSavedViewAsync(repairs: true, ct);
+                await ApplyAsync(hostError, fullCheck, ct);
+                failures = 0;
+            }
+            catch (Exception e) when (!ct.IsCancellationRequested)
+            {
+                failures++;
+                context.Fail(e);
+            }
+            await context.WaitForApplyRequestAsync(PauseAfter(failures), ct);
+        }
+    }
+
+    public void Dispose() => Lock.Dispose();
+
+    private TimeSpan PauseAfter(int failures)
+    {
+        if (failures > 0)
+            return NetworkContext.Retry.Delay(failures, 0);
+        // TCP resets of connections to removed tasks are sent over several passes.
+        return context.Reconciler is { HasPendingResets: true } ? ResetSchedule.Interval : _settings.CheckInterval;
+    }
+
+    /// <returns>why this host cannot run networks; empty on success</returns>
+    private async Task<string> TryInitializeAsync(CancellationToken ct)
+    {
+        if (await NetworkSupport.CheckAsync(context.Tools, ct) is { Length: > 0 } hostError)
+            return hostError;
+        if (await new Tunnel(context.Tools, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
+            context.UpdateStatus(before => before with { PublicKey = key });
+        await UseSavedViewAsync(repairs: false, ct);
+        return "";
+    }
+
+    /// <summary>Uses the saved view, because a reboot deletes the router and managers may be unreachable.</summary>
+    /// <param name="repairs">also use it if the existing router or the host's rules are broken</param>
+    private async Task UseSavedViewAsync(bool repairs, CancellationToken ct)
+    {
+        if (context.Inputs.Desired.HasView || new ViewFile(_settings).Load() is not { } saved)
+            return;
+        var netns = await RouterNamespace.FindAsync(context.Tools, _settings.HostNetns, ct);
+        if (File.Exists(netns.Path) && (!repairs || await IsIntactAsync(netns, ct)))
+            return; // an existing router is more current than the file
+        context.Inputs.Update(state => state.HasView ? state : state with { View = saved with { Version = 0 } });
+    }
+
+    private async Task<bool> IsIntactAsync(RouterNamespace netns, CancellationToken ct) =>
+        new Router(context.Tools, _settings, netns, logger).IsIntact()
+        && (await context.Tools.RunAsync(_settings.HostNetns, ["nft", "list", "tables"], ct))
+            .Split('\n').Contains($"table {HostRules.Table}");
+
+    private async Task ApplyAsync(string hostError, bool fullCheck, CancellationToken ct)
+    {
+        using var permit = await Lock.AcquireAsync(ct);
+        var (desired, waiting, version) = context.Inputs.Snapshot();
+        // Until the managers send a view, the kernel's existing configuration is kept.
+        if (context.IsRemoved || !desired.HasView)
+            return;
+        var programsKernel = hostError.Length == 0 && (desired.NeedsRouter || MayHaveRouter());
+        if (programsKernel)
+            await ProgramKernelAsync(desired, fullCheck, ct);
+        // With nothing to program, skip the proxy loop and acknowledge at once, so that the leader does not wait.
+        var hasNewAck = !programsKernel && context.Inputs.Acknowledge(version);
+        foreach (var task in waiting)
+            CompleteIfPossible(task, desired, hostError);
+        context.ReportError(hostError.Length > 0 ? hostError : maintenance.Error, hasNewAck);
+        if (programsKernel)
+            proxy.OnFullyApplied(desired, version);
+    }
+
+    /// <summary>An earlier daemon may have left a router too, whose addresses may have to change.</summary>
+    private bool MayHaveRouter() => context.Reconciler is not null || File.Exists(_settings.DnsTableFile)
+        || Directory.Exists(_settings.ProxyDirectory);
+
+    private async Task ProgramKernelAsync(DesiredNetworkState desired, bool fullCheck, CancellationToken ct)
+    {
+        var reconciler = await context.EnsureReconcilerAsync(ct);
+        // Not cancellable: a half-applied state would stay until the next daemon reaches the managers.
+        await reconciler.ApplyAsync(desired, fullCheck, () => proxy.OnRoutesApplied(desired), CancellationToken.None);
+        if (!reconciler.Maintenance.IsComplete) // the maintenance loop has work to do before tasks can join
+            maintenance.Wake();
+    }
+
+    private void CompleteIfPossible(WaitingTask task, DesiredNetworkState desired, string hostError)
+    {
+        if (hostError.Length > 0)
+            task.Done.TrySetException(new NetworkException(hostError));
+        else if (context.Reconciler is { Maintenance.IsComplete: true } reconciler
+            && ProxyConfigs.IsMeshReady(desired, reconciler.Mesh, task.Task))
+            task.Done.TrySetResult(reconciler.Devices.TaskMtu);
+    }
+}

@@ -1,0 +1,92 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Networks;
+
+/// <summary>Runs <see cref="NetworkMaintenance"/>, the slow work that starting tasks wait for. It also reports the
+/// host's routes, and saves the view of the cluster for use after a reboot.</summary>
+internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, TimeProvider time, ILogger logger)
+    : IDisposable
+{
+    /// <summary>Short, because DNS fails without its helper process, and a check costs three file lookups.</summary>
+    public static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
+
+    private readonly Signal _wake = new(time);
+    private readonly ViewFile _viewFile = new(context.Settings);
+    private volatile string _error = "";
+
+    /// <summary>Held during each pass.</summary>
+    public SemaphoreSlim Lock { get; } = new(1);
+
+    /// <summary>Why tasks cannot join networks although routing works; empty if they can.</summary>
+    public string Error => _error;
+
+    public void Wake() => _wake.Set();
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        var (failures, checkedAt) = (0, time.GetTimestamp());
+        using var routingChanges = NetlinkMonitor.ForRouting(context.Settings.HostNetns);
+        ReportHostRoutes();
+        while (true)
+        {
+            await _wake.WaitAsync(failures == 0 ? PollInterval : NetworkContext.Retry.Delay(failures, 0), ct);
+            var fullCheck = failures > 0 || time.GetElapsedTime(checkedAt) >= context.Settings.CheckInterval;
+            if (fullCheck)
+                checkedAt = time.GetTimestamp();
+            try
+            {
+                if (routingChanges.Drain() != 0 || fullCheck)
+                    ReportHostRoutes();
+                await MaintainAsync(fullCheck, ct);
+                failures = 0;
+            }
+            catch (Exception e) when (!ct.IsCancellationRequested)
+            {
+                failures++;
+                _error = e.Message;
+                context.Fail(e);
+            }
+        }
+    }
+
+    public void Dispose() => Lock.Dispose();
+
+    private void ReportHostRoutes()
+    {
+        var routes = HostRoutes.Read(context.Settings.HostNetns);
+        context.UpdateStatus(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
+    }
+
+    private async Task MaintainAsync(bool fullCheck, CancellationToken ct)
+    {
+        using var permit = await Lock.AcquireAsync(ct);
+        if (context.IsRemoved || context.Reconciler?.Maintenance is not { } maintenance)
+            return;
+        var hadPendingWork = !maintenance.IsComplete || _error.Length > 0;
+        if (await maintenance.RunAsync(fullCheck, ct) is not { } view)
+            return;
+        _error = "";
+        if (hadPendingWork)
+            context.RequestApply(); // tasks may be waiting for the maintenance
+        if (hadPendingWork || fullCheck || _viewFile.IsUrgent(view))
+            Save(view);
+    }
+
+    /// <summary>A failed save, as on a full disk, only affects the view that is used after a reboot.</summary>
+    private void Save(NetworkView view)
+    {
+        try
+        {
+            _viewFile.Save(view);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            LogNotSaved(logger, e.Message);
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning,
+        "Cannot save the network state, so after a reboot this host's networks will wait for a manager: {Reason}")]
+    private static partial void LogNotSaved(ILogger logger, string reason);
+}
