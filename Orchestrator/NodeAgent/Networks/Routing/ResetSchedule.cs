@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// challenge: an unexpected SYN-ACK, to which it responds with an ACK (RFC 5961). The router answers that ACK with a
 /// reset if the connection is dead. Others are challenged too, in case the task's host has rebooted.</summary>
 /// <remarks>A connection gets up to <see cref="Attempts"/> challenges. A dead one is then dropped from the schedule,
-/// and the caller deletes its conntrack entry. Any other stays, so that it gets no more challenges. Does no I/O.</remarks>
+/// and the caller deletes its conntrack entry. Any other stays, so that its challenges end. Does no I/O.</remarks>
 /// <param name="delay">a task that returns within this time keeps its idle connections</param>
 internal sealed class ResetSchedule(TimeSpan delay)
 {
