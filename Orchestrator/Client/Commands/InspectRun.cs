@@ -30,4 +30,8 @@ internal static class InspectRun
                 found is [var first, ..] ? first.Schema : TemplateSchema.Open, cli.Text("--format"));
         return exitCode;
     }
+
+    /// <summary>Prints settings that exist once in the cluster, as JSON or through <c>--format</c>.</summary>
+    public static void Write<T>(Invocation cli, ApiDocument<T> settings) =>
+        ObjectView.Write(cli.Out, [settings.Json], settings.Schema, cli.Text("--format"));
 }

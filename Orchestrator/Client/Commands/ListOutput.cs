@@ -17,17 +17,26 @@ internal static class ListOutput
     }
 
     /// <summary>For commands whose <c>--format</c> is table or json. Checks the flag before the request.</summary>
-    public static async Task<int> TableOrJsonAsync<T>(
-        Invocation cli, Func<Task<T>> request, Func<T, JsonNode?> toJson, Action<Invocation, T> writeTable)
+    /// <returns>the response that was printed</returns>
+    public static async Task<T> TableOrJsonAsync<T>(
+        Invocation cli, Func<Task<T>> request, Func<T, JsonNode?> toJson, Func<T, Task> writeTable)
     {
         var isJson = cli.Choice("--format", "table", "json") == "json";
         var response = await request();
         if (isJson)
             cli.Out.WriteLine(JsonText.Indented(toJson(response)));
         else
-            writeTable(cli, response);
-        return ExitCode.Ok;
+            await writeTable(response);
+        return response;
     }
+
+    public static Task<T> TableOrJsonAsync<T>(
+        Invocation cli, Func<Task<T>> request, Func<T, JsonNode?> toJson, Action<Invocation, T> writeTable) =>
+        TableOrJsonAsync(cli, request, toJson, response =>
+        {
+            writeTable(cli, response);
+            return Task.CompletedTask;
+        });
 
     /// <summary>For commands that list only with <c>--ls</c>.</summary>
     public static void WarnOfUnusedFlags(Invocation cli)

@@ -1,16 +1,10 @@
-using Orchestrator.Client.Rendering;
-
 namespace Orchestrator.Client.Commands.Access;
 
 internal static class AccessSettingsCommands
 {
     public static CliCommand BuildInspect() => new(
-        "access inspect", "Show the API's addresses and CA, and the allowed registries.", async (cli, ct) =>
-        {
-            var settings = await cli.Api.InspectAccessAsync(ct);
-            ObjectView.Write(cli.Out, [settings.Json], settings.Schema, cli.Text("--format"));
-            return ExitCode.Ok;
-        })
+        "access inspect", "Show the API's addresses and CA, and the allowed registries.",
+        async (cli, ct) => InspectRun.Write(cli, await cli.Api.InspectAccessAsync(ct)))
     {
         Examples = ["swarmnet access inspect"], Flags = [Flag.Format("json, or a template like '{{.Hosts}}'", "-f")],
     };
@@ -27,7 +21,6 @@ internal static class AccessSettingsCommands
             if (settings == new AccessSettingsDto())
                 throw CliException.Usage("nothing to change: use --address or --allow-registry");
             await cli.Api.UpdateAccessAsync(settings, ct);
-            return ExitCode.Ok;
         })
     {
         Examples =
@@ -53,7 +46,6 @@ internal static class AccessSettingsCommands
             }
             cli.Out.WriteLine((await cli.Api.InspectAccessAsync(ct)).Read().CaCertificate ?? throw new CliException(
                 ExitCode.NotFound, "the API has no CA yet", null, "It is created with the first user."));
-            return ExitCode.Ok;
         })
     {
         Examples = ["swarmnet access ca", "swarmnet access ca --rotate"],

@@ -1,13 +1,10 @@
 using System.Globalization;
 using Orchestrator.Client.Rendering;
-using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Commands.Access;
 
 internal static class AuditCommand
 {
-    private static readonly string[] Shown = ["Time", "User", "From", "Namespace", "Action", "Target", "Result"];
-
     public static CliCommand Build() => new(
         "audit", "Search the audit logs of all managers for changes, sessions and denials.", RunAsync)
     {
@@ -33,7 +30,7 @@ internal static class AuditCommand
     {
         var result = await cli.Api.SearchAuditAsync(
         [
-            ("since", Time("--since")), ("until", Time("--until")), ("user", cli.Text("--user")),
+            ("since", cli.Time("--since")), ("until", cli.Time("--until")), ("user", cli.Text("--user")),
             ("result", cli.Text("--result")), ("search", cli.Text("--search")), ("node", cli.Text("--node")),
             ("limit", cli.Count("--limit")?.ToString(CultureInfo.InvariantCulture)),
         ], ct);
@@ -41,23 +38,20 @@ internal static class AuditCommand
             [
                 new("Time", "TIME", entry =>
                     entry.Time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)),
-                new("Node", "NODE", entry => entry.Node),
+                new("Node", "NODE", entry => entry.Node, IsShown: false),
                 new("User", "USER", entry => entry.User),
                 new("From", "FROM", entry => entry.From),
                 new("Namespace", "NAMESPACE", entry => entry.Namespace),
                 new("Action", "ACTION", entry => entry.Action),
                 new("Target", "TARGET", entry => entry.Target),
-                new("Request", "REQUEST", entry => entry.Request),
+                new("Request", "REQUEST", entry => entry.Request, IsShown: false),
                 new("Result", "RESULT", entry => entry.Result),
-                new("Status", "STATUS", entry => entry.Status.ToString(CultureInfo.InvariantCulture)),
-            ], Shown).Write(cli.Out, result.Entries, cli.Text("--format"));
+                new("Status", "STATUS", entry => entry.Status.ToString(CultureInfo.InvariantCulture), IsShown: false),
+            ]).Write(cli.Out, result.Entries, cli.Text("--format"));
         await cli.Out.FlushAsync(ct);
         foreach (var warning in result.Warnings)
             cli.Error.WriteLine($"Warning: {warning}");
         // A script must not take an incomplete search for proof that nothing happened.
         return result.Warnings.Count == 0 ? ExitCode.Ok : ExitCode.Unreachable;
-
-        string? Time(string flag) =>
-            cli.Text(flag) is { } text ? cli.Read(flag, text, value => TimeSyntax.ParseSince(value, cli.Now)) : null;
     }
 }

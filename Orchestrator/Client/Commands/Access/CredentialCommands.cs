@@ -59,18 +59,15 @@ internal static class CredentialCommands
                 await cli.Api.RevokeCredentialAsync(cli.Arguments[0], id, ct);
                 cli.Out.WriteLine(cli.IsOn("--all") ? cli.Arguments[0] : id);
             }
-            return ExitCode.Ok;
         })
     {
         Examples = ["swarmnet user revoke dev 3k2v9x0c8a7m5q1w4e6r8t0y2", "swarmnet user revoke --all dev"],
         Usage = "USER [ID...]",
-        MinArguments = 1,
-        MaxArguments = CliCommand.Unlimited,
         Completes = AccessClient.UserKind,
         Flags = [Flag.Switch("--all", "Revoke all credentials of the user")],
     };
 
-    private static async Task<int> IssueAsync(
+    private static async Task IssueAsync(
         Invocation cli, string ns, Func<CredentialRequestDto, Task<IssuedCredentialDto>> issue, CancellationToken ct)
     {
         var isToken = cli.IsOn("--token");
@@ -93,17 +90,16 @@ internal static class CredentialCommands
         if (path is null)
         {
             cli.Out.WriteLine(issued.Token);
-            return ExitCode.Ok;
+            return;
         }
         var output = file?.Stream ?? cli.Context.OpenOutput();
         await output.WriteAsync(issued.Context, ct);
         await output.FlushAsync(ct);
         if (file is null)
-            return ExitCode.Ok;
+            return;
         file.Publish();
         cli.Error.WriteLine($"The file is a secret, and leads to {string.Join(", ", issued.Hosts)}. Import it with:\n"
             + $"    swarmnet context import NAME {path}" + (isToken ? "" : $"\n    docker context import NAME {path}"));
         cli.Out.WriteLine(path);
-        return ExitCode.Ok;
     }
 }

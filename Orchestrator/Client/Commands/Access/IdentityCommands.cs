@@ -13,9 +13,8 @@ internal static class IdentityCommands
                 new("Roles", "ROLES", identity => string.Join(", ", identity.Roles)),
                 new("ExpiresAt", "EXPIRES", identity =>
                     identity.ExpiresAt is { } end ? $"{end:yyyy-MM-dd HH:mm} UTC" : "never"),
-            ], ["Name", "Namespace", "Roles", "ExpiresAt"])
+            ])
             .Write(cli.Out, [await cli.Api.GetIdentityAsync(null, null, null, ct)], cli.Text("--format"));
-        return ExitCode.Ok;
     })
     {
         Examples = ["swarmnet whoami"], Flags = [Flag.Format()],
@@ -40,7 +39,6 @@ internal static class IdentityCommands
         Examples =
             ["swarmnet can-i update service", "swarmnet can-i --user dev use host-mount", "swarmnet can-i --list"],
         Usage = "[VERB KIND]",
-        MaxArguments = 2,
         Flags =
         [
             Flag.Switch("--list", "List all granted permissions"),

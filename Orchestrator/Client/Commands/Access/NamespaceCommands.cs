@@ -22,7 +22,6 @@ internal static class NamespaceCommands
     {
         await cli.Api.CreateNamespaceAsync(await RequestOfAsync(cli, ct), ct);
         cli.Out.WriteLine(cli.Arguments[0]);
-        return ExitCode.Ok;
     })
     {
         Examples = ["swarmnet namespace create shop", "swarmnet namespace create --quota-memory 16g staging"],
@@ -38,7 +37,6 @@ internal static class NamespaceCommands
                 throw CliException.Usage("nothing to change", null, "See: swarmnet namespace update --help");
             await cli.Api.UpdateNamespaceAsync(request, ct);
             cli.Out.WriteLine(cli.Arguments[0]);
-            return ExitCode.Ok;
         })
     {
         Examples =
@@ -60,9 +58,8 @@ internal static class NamespaceCommands
                     Usage("Memory", quota => quota.MemoryBytes, bytes => $"{bytes / 1048576.0:0.#}MiB"),
                     Usage("Tasks", quota => quota.Tasks, count => $"{count}"),
                     Usage("Ports", quota => quota.Ports, count => $"{count}"),
-                ], ["Name", "CPU", "Memory", "Tasks", "Ports"])
+                ])
                 .Write(cli, await cli.Api.ListNamespacesAsync(ct), ns => ns.Name);
-            return ExitCode.Ok;
         })
     {
         Examples = ["swarmnet namespace ls"], Flags = [Flag.Quiet("Only print names"), Flag.Format()],

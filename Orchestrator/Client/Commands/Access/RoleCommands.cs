@@ -16,7 +16,6 @@ internal static class RoleCommands
     {
         await cli.Api.CreateRoleAsync(RequestOf(cli), ct);
         cli.Out.WriteLine(cli.Arguments[0]);
-        return ExitCode.Ok;
     })
     {
         Examples =
@@ -35,7 +34,6 @@ internal static class RoleCommands
                 throw CliException.Usage("nothing to change: use --allow, --from or --remove");
             await cli.Api.UpdateRoleAsync(request, ct);
             cli.Out.WriteLine(cli.Arguments[0]);
-            return ExitCode.Ok;
         })
     {
         Examples = ["swarmnet role update --allow create:exec releaser"],
@@ -48,9 +46,8 @@ internal static class RoleCommands
             [
                 new("Name", "NAME", role => role.Name),
                 new("Type", "TYPE", role => role.BuiltIn ? "built-in" : "custom"),
-                new("Permissions", "PERMISSIONS", role => Numbers.Text((ulong)role.Permissions.Count)),
-            ], ["Name", "Type", "Permissions"]).Write(cli, await cli.Api.ListRolesAsync(ct), role => role.Name);
-        return ExitCode.Ok;
+                new("Permissions", "PERMISSIONS", role => Numbers.Text(role.Permissions.Count)),
+            ]).Write(cli, await cli.Api.ListRolesAsync(ct), role => role.Name);
     })
     {
         Examples = ["swarmnet role ls"], Flags = [Flag.Quiet("Only print names"), Flag.Format()],
@@ -79,8 +76,7 @@ internal static class RoleCommands
     /// <param name="permissions">each as <c>VERB KIND</c></param>
     public static void WritePermissions(TextWriter output, IEnumerable<string> permissions)
     {
-        var table = new TextTable();
-        table.Add("KIND", "VERBS");
+        var table = new TextTable("KIND", "VERBS");
         foreach (var kind in permissions.Select(text => text.Split(' ')).GroupBy(words => words[^1], words => words[0]))
             table.Add(kind.Key, string.Join(", ", kind));
         table.WriteTo(output);

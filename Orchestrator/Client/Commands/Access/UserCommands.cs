@@ -12,10 +12,9 @@ internal static class UserCommands
                 new("Name", "NAME", user => user.Name),
                 new("Roles", "ROLES", user => string.Join(", ", user.Roles)),
                 new("Credentials", "CREDENTIALS",
-                    user => Numbers.Text((ulong)user.Credentials.Count(item => item.ExpiresAt > cli.Now))),
+                    user => Numbers.Text(user.Credentials.Count(item => item.ExpiresAt > cli.Now))),
                 new("CreatedAt", "CREATED", user => Ages.Ago(user.CreatedAt, cli.Now)),
-            ], ["Name", "Roles", "Credentials", "CreatedAt"]).Write(cli, users, user => user.Name);
-        return ExitCode.Ok;
+            ]).Write(cli, users, user => user.Name);
     })
     {
         Examples = ["swarmnet user ls"], Flags = [Flag.Quiet("Only print names"), Flag.Format()],
@@ -45,7 +44,6 @@ internal static class UserCommands
             throw CliException.Usage("nothing to change: use --role-add or --role-rm");
         await cli.Api.UpdateUserAsync(cli.Arguments[0], update, ct);
         cli.Out.WriteLine(cli.Arguments[0]);
-        return ExitCode.Ok;
     })
     {
         Examples = ["swarmnet user update --role-add deployer:shop --role-rm viewer:shop dev"],

@@ -4,15 +4,26 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Commands.Backups;
 
 /// <summary>Follows runs (backups and restores) until they end. They continue if the command is interrupted.</summary>
-internal static class BackupProgress
+/// <param name="volume">empty for the cluster state</param>
+internal sealed class BackupProgress(Invocation cli, string volume)
 {
     private const int BarWidth = 20;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(30);
 
-    public static async Task<int> FollowAsync(
-        Invocation cli, string volume, BackupResponseDto started, CancellationToken ct)
+    private readonly bool _redraws = cli.Context is { ErrorIsTerminal: true, IsDumbTerminal: false };
+
+    /// <summary>The IDs of the runs whose end has not been reported.</summary>
+    private readonly HashSet<string> _pending = [];
+
+    private IReadOnlyList<BackupRunDto> _lastPolled = [];
+    private string _lastLine = "";
+    private bool _hasFailed;
+
+    private string EraseLine => _redraws ? "\r\e[K" : "";
+
+    public async Task<int> FollowAsync(BackupResponseDto started, CancellationToken ct)
     {
         foreach (var warning in started.Warnings)
             cli.Error.WriteLine($"Warning: {warning}.");
@@ -23,7 +34,7 @@ internal static class BackupProgress
         }
         try
         {
-            return await WaitAsync(cli, volume, started, ct);
+            return await WaitAsync(started, ct);
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested && started.Runs is [var run, ..])
         {
@@ -33,65 +44,67 @@ internal static class BackupProgress
         }
     }
 
-    public static async Task<int> WaitAsync(
-        Invocation cli, string volume, BackupResponseDto started, CancellationToken ct)
+    public async Task<int> WaitAsync(BackupResponseDto started, CancellationToken ct)
     {
-        var pending = started.Runs.Select(run => run.Id).ToHashSet();
-        var exitCode = ExitCode.Ok;
-        var lastLine = "";
-        var redraws = cli.Context is { ErrorIsTerminal: true, IsDumbTerminal: false };
-        var erase = redraws ? "\r\e[K" : "";
-        var runs = started.Runs.ToList();
-        var poller = new Poller(cli.Context.Clock, PollInterval, line => cli.Error.WriteLine(erase + line))
+        _lastPolled = started.Runs;
+        _pending.UnionWith(started.Runs.Select(run => run.Id));
+        var poller = new Poller(cli.Context.Clock, PollInterval, line => cli.Error.WriteLine(EraseLine + line))
         {
-            OutageWarnings = () => runs.SelectMany(OutageWarnings.Of),
+            OutageWarnings = () => _lastPolled.SelectMany(OutageWarnings.Of),
         };
-        await poller.UntilAsync(async () =>
-        {
-            runs = [.. (await cli.Api.ListBackupRunsAsync(volume, ct)).Where(run => pending.Contains(run.Id))];
-            cli.Error.Write(erase);
-            if (runs.Count < pending.Count)
-                throw new CliException(ExitCode.Failed, "the run is gone, because its policy was removed");
-            foreach (var ended in runs.Where(HasEnded))
-                if (pending.Remove(ended.Id) && !Report(cli, ended))
-                    exitCode = ExitCode.Failed;
-            // Shows the progress of one run, and prefers a run that is not waiting.
-            var current = runs.Where(run => pending.Contains(run.Id)).MinBy(run => run.Waiting is not null);
-            if (current is null)
-                return true;
-            var line = $"{NameOf(current)}: {StepOf(current)}";
-            if (redraws)
-                cli.Error.Write(Truncate(line + BarOf(current), cli.Context.TerminalSize().Width));
-            else if (line != lastLine)
-                cli.Error.WriteLine(lastLine = line);
-            return false;
-        }, ct);
-        return exitCode;
+        await poller.UntilAsync(() => PollAsync(ct), ct);
+        return _hasFailed ? ExitCode.Failed : ExitCode.Ok;
     }
 
     /// <summary>Cancels the runs. Waits for restores, whose warnings report any partial data.</summary>
-    public static async Task CancelAsync(Invocation cli, string volume, CancellationToken ct)
+    public async Task CancelAsync(CancellationToken ct)
     {
-        var pending = (await cli.Api.ListBackupRunsAsync(volume, ct))
-            .Where(run => run.Operation == "restore" && !HasEnded(run)).Select(run => run.Id).ToHashSet();
+        _pending.UnionWith((await cli.Api.ListBackupRunsAsync(volume, ct))
+            .Where(run => run.Operation == "restore" && !HasEnded(run)).Select(run => run.Id));
         await cli.Api.CancelBackupRunsAsync(volume, ct);
         var poller = new Poller(cli.Context.Clock, PollInterval, cli.Error.WriteLine) { Limit = CancelTimeout };
-        if (pending.Count > 0 && !await poller.UntilAsync(ReportEndedAsync, ct))
+        if (_pending.Count > 0 && !await poller.UntilAsync(ReportEndedAsync, ct))
             cli.Error.WriteLine("Warning: the end of the restore is not confirmed. A dump may be partly restored.");
 
         async Task<bool> ReportEndedAsync()
         {
             foreach (var ended in (await cli.Api.ListBackupRunsAsync(volume, ct)).Where(HasEnded))
-                if (pending.Remove(ended.Id) && ended.Warning is { } warning)
+                if (_pending.Remove(ended.Id) && ended.Warning is { } warning)
                     cli.Error.WriteLine($"Warning: {warning}.");
-            return pending.Count == 0;
+            return _pending.Count == 0;
         }
+    }
+
+    /// <returns>whether all runs have ended</returns>
+    private async Task<bool> PollAsync(CancellationToken ct)
+    {
+        _lastPolled = [.. (await cli.Api.ListBackupRunsAsync(volume, ct)).Where(run => _pending.Contains(run.Id))];
+        cli.Error.Write(EraseLine);
+        if (_lastPolled.Count < _pending.Count)
+            throw new CliException(ExitCode.Failed, "the run is gone, because its policy was removed");
+        foreach (var ended in _lastPolled.Where(HasEnded))
+            if (_pending.Remove(ended.Id))
+                Report(ended);
+        // Shows the progress of one run, and prefers a run that is not waiting.
+        var current = _lastPolled.Where(run => _pending.Contains(run.Id)).MinBy(run => run.Waiting is not null);
+        if (current is not null)
+            ShowProgress(current);
+        return current is null;
+    }
+
+    private void ShowProgress(BackupRunDto run)
+    {
+        var line = $"{NameOf(run)}: {StepOf(run)}";
+        if (_redraws)
+            cli.Error.Write(Truncate(line + BarOf(run), cli.Context.TerminalSize().Width));
+        else if (line != _lastLine)
+            cli.Error.WriteLine(line);
+        _lastLine = line;
     }
 
     private static bool HasEnded(BackupRunDto run) => run.Phase is BackupRunDto.Succeeded or BackupRunDto.Failed;
 
-    /// <returns>whether the run succeeded</returns>
-    private static bool Report(Invocation cli, BackupRunDto ended)
+    private void Report(BackupRunDto ended)
     {
         if (ended.Warning is { } warning)
             cli.Error.WriteLine($"Warning: {warning}.");
@@ -101,7 +114,8 @@ internal static class BackupProgress
         {
             new CliException(ExitCode.Failed, $"the {ended.Operation} of {NameOf(ended)} failed: {ended.Error}")
                 .WriteTo(cli.Error);
-            return false;
+            _hasFailed = true;
+            return;
         }
         var downtime = ended.Downtime > 0
             ? FormattableString.Invariant($"; tasks were stopped for {ended.Downtime / 1e9:0.0} s")
@@ -116,7 +130,6 @@ internal static class BackupProgress
             cli.Error.WriteLine(FormattableString.Invariant(
                 $"{NameOf(ended)}: the retention deleted snapshot {removed.Id} of {removed.Time.UtcDateTime:u}"));
         cli.Out.WriteLine(BackupReport.ShortId(ended.Snapshot));
-        return true;
     }
 
     private static string NameOf(BackupRunDto run) => run.Volume.Length > 0 ? run.Volume : "the cluster state";

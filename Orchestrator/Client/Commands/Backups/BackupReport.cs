@@ -5,8 +5,6 @@ namespace Orchestrator.Client.Commands.Backups;
 /// <summary>The output of <c>volume backup --show</c>, and the backup column of <c>volume ls</c>.</summary>
 internal static class BackupReport
 {
-    private static readonly string[] ShownColumns = ["Volume", "Operation", "Started", "State", "Snapshot", "Message"];
-
     /// <param name="status">null without a policy</param>
     public static string Summary(BackupStatusDto? status, DateTimeOffset now)
     {
@@ -39,7 +37,7 @@ internal static class BackupReport
             new("Snapshot", "SNAPSHOT", run => ShortId(run.Snapshot)),
             new("Message", "MESSAGE", MessageOf),
         ];
-        new ListView<BackupRunDto>(columns, ShownColumns).Write(cli.Out, runs, format: null);
+        new ListView<BackupRunDto>(columns).Write(cli.Out, runs, format: null);
     }
 
     private static string MessageOf(BackupRunDto run)

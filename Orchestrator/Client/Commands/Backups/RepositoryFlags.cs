@@ -31,7 +31,7 @@ internal static class RepositoryFlags
             AccessKeySecret = cli.Text("--access-key-secret") ?? kept.AccessKeySecret,
             SecretKeySecret = cli.Text("--secret-key-secret") ?? kept.SecretKeySecret,
             Region = cli.Text("--region") ?? kept.Region,
-            CaCertificates = cli.Text("--repository-ca") is { } path ? ReadFile(cli, path) : kept.CaCertificates,
+            CaCertificates = cli.Text("--repository-ca") is { } path ? ReadCa(cli, path) : kept.CaCertificates,
         };
     }
 
@@ -51,19 +51,9 @@ internal static class RepositoryFlags
         return words is [_, ..] ? words : throw CliException.Usage("--command is empty");
     }
 
-    private static string ReadFile(Invocation cli, string path)
-    {
-        try
-        {
-            if (path.Length == 0)
-                return "";
-            return TextFile.Decode(cli.Context.ReadFile(path)) is { Length: > 0 } text
-                ? text
-                : throw new FormatException("the file is empty");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
-        {
-            throw CliException.Usage($"cannot read the CA certificates: {e.Message}", $"in --repository-ca {path}");
-        }
-    }
+    /// <summary>An empty path removes the certificates.</summary>
+    private static string ReadCa(Invocation cli, string path) => path.Length == 0
+        ? ""
+        : UserFile.Read("the CA certificates", $"--repository-ca {path}",
+            () => UserFile.NonEmpty(TextFile.Decode(cli.Context.ReadFile(path))));
 }

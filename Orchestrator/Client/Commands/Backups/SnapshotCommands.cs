@@ -6,8 +6,6 @@ namespace Orchestrator.Client.Commands.Backups;
 
 internal static class SnapshotCommands
 {
-    private static readonly string[] ShownColumns = ["ID", "Time", "Age", "Kind", "Size", "Cluster", "Volume", "Note"];
-
     public static CliCommand BuildList() => new(
         "volume snapshots", "List the snapshots of a volume in its backup repository, oldest first.", ListAsync)
     {
@@ -17,7 +15,6 @@ internal static class SnapshotCommands
             "swarmnet volume snapshots --repository /mnt/backups --password-secret restic shop_data",
         ],
         Usage = "[VOLUME]",
-        MaxArguments = 1,
         Completes = VolumeClient.Kind,
         Flags =
         [
@@ -50,7 +47,7 @@ internal static class SnapshotCommands
         ],
     };
 
-    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
+    private static async Task ListAsync(Invocation cli, CancellationToken ct)
     {
         var volume = RepositoryFlags.VolumeOrCluster(cli);
         var rows = await SnapshotLists.ReadAsync(cli, volume, ct);
@@ -63,13 +60,10 @@ internal static class SnapshotCommands
             new("Kind", "KIND", row => row.Snapshot.Kind),
             new("Size", "SIZE", row => row.Snapshot.Bytes > 0 ? Amounts.OfBytes(row.Snapshot.Bytes) : ""),
             new("Cluster", "CLUSTER", row => row.Snapshot.OtherCluster ?? "this"),
-            new("Volume", "VOLUME", row => row.Volume),
+            new("Volume", "VOLUME", row => row.Volume, IsShown: rows.Exists(row => row.Volume != volume)),
             new("Note", "NOTE", row => NoteOf(row.Snapshot)),
         ];
-        var hasOtherVolumes = rows.Exists(row => row.Volume != volume);
-        new ListView<SnapshotRow>(columns, Array.FindAll(ShownColumns, name => hasOtherVolumes || name != "Volume"))
-            .Write(cli, rows, row => BackupReport.ShortId(row.Snapshot.Id));
-        return ExitCode.Ok;
+        new ListView<SnapshotRow>(columns).Write(cli, rows, row => BackupReport.ShortId(row.Snapshot.Id));
     }
 
     private static string NoteOf(VolumeSnapshotDto snapshot) => snapshot switch
@@ -88,6 +82,7 @@ internal static class SnapshotCommands
             Repository = RepositoryFlags.Read(cli), Node = cli.Text("--node"), Snapshot = cli.Text("--snapshot"),
             From = cli.Text("--from"), Command = RepositoryFlags.Command(cli),
         };
-        return await BackupProgress.FollowAsync(cli, volume, await cli.Api.RestoreVolumeAsync(volume, request, ct), ct);
+        var started = await cli.Api.RestoreVolumeAsync(volume, request, ct);
+        return await new BackupProgress(cli, volume).FollowAsync(started, ct);
     }
 }

@@ -29,6 +29,8 @@ internal static class SnapshotLists
             }
             catch (CliException e) when (e.Status is not null)
             {
+                // A former name may never have been used, so its error is ignored. That of a current name is a
+                // warning, unless all current names fail.
                 if (current.Contains(name))
                     failures.Add((name, e));
                 if (failures.Count == current.Length)
@@ -45,7 +47,8 @@ internal static class SnapshotLists
         Invocation cli, string volume, CancellationToken ct)
     {
         var policy = volume.Length > 0 ? await VolumeBackupCommand.FindAsync(cli, volume, ct) : null;
-        if (policy is { Members: "one" }) // dumps one member (replica) of a database, under the template's name
+        // With --members one, a single replica is dumped, and the dump is stored under the policy's slot template.
+        if (policy is { Members: "one" })
             return ([policy.Volume], policy.Volume == volume ? [] : [volume]);
         if (!volume.Contains(SlotTemplates.Slot, StringComparison.Ordinal))
             return ([volume], []);

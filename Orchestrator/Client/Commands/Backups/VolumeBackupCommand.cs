@@ -21,7 +21,6 @@ internal static class VolumeBackupCommand
             "swarmnet volume backup --cluster --like shop_data --passphrase-file /root/passphrase",
         ],
         Usage = "[VOLUME]",
-        MaxArguments = 1,
         Completes = VolumeClient.Kind,
         Flags =
         [
@@ -57,28 +56,20 @@ internal static class VolumeBackupCommand
     private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         var volume = RepositoryFlags.VolumeOrCluster(cli);
-        // At most one kind of flag is allowed: one action, flags that start a backup, or flags that set the policy.
-        string[] chosen =
-        [
-            .. Actions.Where(cli.IsOn), .. StartFlags.Where(cli.IsOn).Take(1),
-            .. PolicyFlags().Select(flag => flag.Name).Where(cli.IsGiven).Take(1),
-        ];
-        switch (chosen)
+        switch (ChosenFlag(cli))
         {
-            case [var first, var second, ..]:
-                throw CliException.Usage($"{first} and {second} cannot be combined");
-            case [] or ["--detach" or "--accept"]:
+            case null or "--detach" or "--accept":
                 var started = await cli.Api.StartBackupAsync(volume, cli.IsOn("--accept"), ct);
-                return await BackupProgress.FollowAsync(cli, volume, started, ct);
-            case ["--show"]:
+                return await new BackupProgress(cli, volume).FollowAsync(started, ct);
+            case "--show":
                 BackupReport.Write(
                     cli, await FindAsync(cli, volume, ct), await cli.Api.ListBackupRunsAsync(volume, ct), volume);
                 return ExitCode.Ok;
-            case ["--rm"]:
+            case "--rm":
                 await cli.Api.RemoveBackupPolicyAsync(volume, ct);
                 break;
-            case ["--cancel"]:
-                await BackupProgress.CancelAsync(cli, volume, ct);
+            case "--cancel":
+                await new BackupProgress(cli, volume).CancelAsync(ct);
                 break;
             default:
                 await SetPolicyAsync(cli, volume, ct);
@@ -86,6 +77,20 @@ internal static class VolumeBackupCommand
         }
         cli.Out.WriteLine(volume.Length > 0 ? volume : "cluster");
         return ExitCode.Ok;
+    }
+
+    /// <summary>The flags must be of one kind: one action, flags that start a backup, or policy settings.</summary>
+    /// <returns>the first flag of the kind that was given; null without any flag</returns>
+    private static string? ChosenFlag(Invocation cli)
+    {
+        string[] chosen =
+        [
+            .. Actions.Where(cli.IsOn), .. StartFlags.Where(cli.IsOn).Take(1),
+            .. PolicyFlags().Select(flag => flag.Name).Where(cli.IsGiven).Take(1),
+        ];
+        return chosen is [var first, var second, ..]
+            ? throw CliException.Usage($"{first} and {second} cannot be combined")
+            : chosen.FirstOrDefault();
     }
 
     public static Task<BackupPolicyDto?> FindAsync(Invocation cli, string volume, CancellationToken ct) =>
@@ -105,7 +110,8 @@ internal static class VolumeBackupCommand
                 + "outside the cluster. To test the policy, run this command again without its flags.");
     }
 
-    /// <summary>A setting without a flag keeps its value, unless <c>--like</c> copies it from another policy.</summary>
+    /// <summary>A setting without a flag keeps its old value. With <c>--like</c>, the repository, schedule and
+    /// retention come from the other volume's policy instead.</summary>
     private static async Task<BackupPolicyDto> ApplyFlagsAsync(
         Invocation cli, string volume, BackupPolicyDto old, CancellationToken ct)
     {
@@ -125,9 +131,10 @@ internal static class VolumeBackupCommand
             : null;
         if (restore is [_, ..])
             await cli.Api.RequireBackupFeatureAsync("--restore-command", ct);
-        // The manager keeps a stored command that the request omits. If the old policy has another name, the volume
-        // only inherits it from its slot template. No command is stored for the volume then, so it must be sent.
-        if (consistency == "command" && old.Volume != volume)
+        // The manager keeps a stored command that the request omits. But a volume such as db-1 that only inherits the
+        // policy of db-{{.Task.Slot}} has no stored command, so the inherited one must be sent.
+        var hasOwnPolicy = old.Volume == volume;
+        if (consistency == "command" && !hasOwnPolicy)
             (command, restore) = (command ?? old.Command, restore ?? old.RestoreCommand);
         return new BackupPolicyDto
         {

@@ -1,6 +1,5 @@
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Contexts;
-using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Certificates;
 
@@ -33,7 +32,7 @@ internal static class AcmeSettingsCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         if (cli.Text("--acme-root") == "-" && cli.Text("--acme-eab-key-file") == "-")
             throw CliException.Usage("only one of --acme-root and --acme-eab-key-file can read standard input");
@@ -58,8 +57,8 @@ internal static class AcmeSettingsCommand
             WriteDnsAdvice(cli, document.Read().Dns ?? []);
         if (cli.Has("--format"))
         {
-            ObjectView.Write(cli.Out, [document.Json], document.Schema, cli.Text("--format"));
-            return ExitCode.Ok;
+            InspectRun.Write(cli, document);
+            return;
         }
         var (settings, text) = (document.Read(), new PrettyText(cli.Out));
         text.Line("Directory", settings.Directory);
@@ -68,7 +67,6 @@ internal static class AcmeSettingsCommand
         text.Line("EAB key ID", settings.EabKeyId);
         text.Line("Account", settings.Account);
         text.List("DNS-01", [.. (settings.Dns ?? []).Select(DnsDomainSyntax.Format)]);
-        return ExitCode.Ok;
     }
 
     private static void WriteDnsAdvice(Invocation cli, IReadOnlyList<DnsDomainDto> domains)

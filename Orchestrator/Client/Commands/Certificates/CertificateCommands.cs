@@ -39,13 +39,12 @@ internal static class CertificateCommands
         async (cli, ct) =>
         {
             cli.Out.WriteLine((await cli.Api.ReadInternalCaAsync(ct)).Certificate);
-            return ExitCode.Ok;
         })
     {
         Examples = ["swarmnet certificate ca"],
     };
 
-    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
+    private static async Task ListAsync(Invocation cli, CancellationToken ct)
     {
         var errorLength = cli.IsOn("--no-trunc") || cli.Text("--format") == "json" ? int.MaxValue : MaxErrorLength;
         new ListView<CertificateDto>(
@@ -53,16 +52,14 @@ internal static class CertificateCommands
                 new("Host", "HOST", cert => cert.Host),
                 new("Source", "SOURCE", cert => cert.Source),
                 new("State", "STATE", cert => cert.State),
-                new("Issuer", "ISSUER", cert => cert.Issuer ?? ""),
-                new("Services", "SERVICES", cert => string.Join(", ", cert.Services)),
+                new("Issuer", "ISSUER", cert => cert.Issuer ?? "", IsShown: false),
+                new("Services", "SERVICES", cert => string.Join(", ", cert.Services), IsShown: false),
                 new("Expires", "EXPIRES", cert => Relative(cert.NotAfter, cli.Now)),
                 new("NextAttempt", "NEXT RENEWAL",
                     cert => cert.NextAttempt <= cli.Now ? "now" : Relative(cert.NextAttempt, cli.Now)),
                 new("Error", "ERROR", cert => TextFormat.Truncate(cert.Error ?? "", errorLength)),
-            ],
-            ["Host", "Source", "State", "Expires", "NextAttempt", "Error"])
+            ])
             .Write(cli, await cli.Api.ListCertificatesAsync(ct), cert => cert.Host);
-        return ExitCode.Ok;
     }
 
     private static void Write(Invocation cli, CertificateDto certificate)

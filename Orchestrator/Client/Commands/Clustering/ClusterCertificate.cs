@@ -27,7 +27,7 @@ internal static class ClusterCertificate
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         if (!cli.IsOn("--rotate") && RotationFlags.FirstOrDefault(cli.IsGiven) is { } flag)
             throw CliException.Usage($"{flag} requires --rotate");
@@ -39,7 +39,7 @@ internal static class ClusterCertificate
             if (cli.IsOn("--detach"))
             {
                 ReportSkipped(cli, down);
-                return ExitCode.Ok;
+                return;
             }
             swarm = await WaitAsync(cli, swarm, ct);
             Report(cli, "The CA was rotated, and the join tokens have changed. Take a new backup.");
@@ -48,7 +48,6 @@ internal static class ClusterCertificate
         else if (swarm.RootRotationInProgress)
             Report(cli, ProgressOf(swarm));
         cli.Out.WriteLine((swarm.TlsInfo.TrustRoot ?? "").TrimEnd('\n'));
-        return ExitCode.Ok;
     }
 
     private static Task StartAsync(Invocation cli, SwarmDto swarm, CancellationToken ct)
@@ -120,17 +119,9 @@ internal static class ClusterCertificate
     {
         if (cli.Text(flag) is not { } path)
             return null;
-        try
-        {
-            using var reader = new StreamReader(new MemoryStream(cli.Context.ReadFile(path)));
-            // An empty value would request a generated CA.
-            return reader.ReadToEnd() is { Length: > 0 } text
-                ? text
-                : throw CliException.Usage("the file is empty", $"in {flag} {path}");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw CliException.Usage($"cannot read the file: {e.Message}", $"in {flag} {path}");
-        }
+        var text = UserFile.DecodeLeniently(
+            UserFile.Read("the file", $"{flag} {path}", () => cli.Context.ReadFile(path)));
+        // An empty value would request a generated CA.
+        return text.Length > 0 ? text : throw CliException.Usage("the file is empty", $"in {flag} {path}");
     }
 }

@@ -27,11 +27,11 @@ internal static class ClusterInit
 
     private const string Force = "--force-new-cluster";
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var spec = new SwarmSpecDto();
         await PrometheusFlags.RequireSupportAsync(cli, ct);
-        await MemoryEvictionFlag.RequireSupportAsync(cli, ct);
+        await ClusterLabels.RequireEvictionSupportAsync(cli, ct);
         ClusterSettings.Apply(cli, spec);
         var request = new SwarmInitDto
         {
@@ -48,14 +48,14 @@ internal static class ClusterInit
             Spec = spec,
             AutoLockManagers = spec.EncryptionConfig?.AutoLockManagers ?? false,
         };
-        await UsageWeightsFlag.RequireSupportAsync(cli, ct);
+        await ClusterLabels.RequireWeightsSupportAsync(cli, ct);
         var id = await cli.Api.InitSwarmAsync(request, ct);
         if (request.ForceNewCluster)
         {
             WriteForced(cli.Error, id);
             if (request.AutoLockManagers)
                 await UnlockKeyCommand.PrintAsync(cli, ct);
-            return ExitCode.Ok;
+            return;
         }
         cli.Error.WriteLine($"This host is now a manager of a new cluster, as node {id}.");
         cli.Error.WriteLine();
@@ -67,7 +67,6 @@ internal static class ClusterInit
             cli.Error.WriteLine();
         }
         cli.Error.WriteLine("Create a first service: swarmnet service create --name web --replicas 3 IMAGE");
-        return ExitCode.Ok;
     }
 
     /// <summary>Returns 0, which selects the default, if the flag is not given.</summary>

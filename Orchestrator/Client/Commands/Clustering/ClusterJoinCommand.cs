@@ -22,7 +22,7 @@ internal static class ClusterJoinCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         if (cli.Text("--token") is not { Length: > 0 } token)
             throw CliException.Usage(
@@ -42,6 +42,5 @@ internal static class ClusterJoinCommand
         var info = await NameSearch.SwarmInfoAsync(cli, ct);
         var role = info.ControlAvailable ? "manager" : "worker";
         cli.Error.WriteLine($"This host joined the cluster as a {role}, as node {info.NodeId}.");
-        return ExitCode.Ok;
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Specs;
 using Orchestrator.Client.Syntax;
 using Orchestrator.Core.Names;
@@ -10,8 +11,11 @@ namespace Orchestrator.Client.Commands.Clustering;
 /// <summary>Cluster settings that are stored as labels, because Docker's swarm spec has no field for them.</summary>
 internal static class ClusterLabels
 {
+    public const string MemoryEviction = "--memory-eviction";
+
     private const decimal MaxOvercommit = 9;
 
+    private const string UsageWeights = "--usage-weights";
     private const string Suspect = "--suspect-after";
     private const string Down = "--down-after";
     private const string Reschedule = "--reschedule-after";
@@ -27,7 +31,7 @@ internal static class ClusterLabels
     [
         Flag.Text("--strategy", "Strategy for choosing among eligible nodes: spread, binpack, random, usage "
             + "(default spread)", "strategy"),
-        Flag.Text(UsageWeightsFlag.Name, "Weights of the resources for the usage strategy "
+        Flag.Text(UsageWeights, "Weights of the resources for the usage strategy "
             + "(default cpu=1,memory=1,network=1)", "list"),
         Flag.Text("--overcommit", "Fraction by which reservations may exceed a node's CPU and memory; 0.1 is 10% "
             + "(default 0)", "decimal"),
@@ -36,27 +40,34 @@ internal static class ClusterLabels
         Flag.Text(Down, "Heartbeat timeout after which a node is marked down (default: three heartbeats)", "duration"),
         Flag.Text(Reschedule, "Delay before tasks of a down node are replaced, unless their service sets --reschedule "
             + "(default 0s)", "never|duration"),
-        Flag.Switch(MemoryEvictionFlag.Name, "Evict tasks from nodes under memory pressure (default false)"),
+        Flag.Switch(MemoryEviction, "Evict tasks from nodes under memory pressure (default false)"),
         Flag.Switch("--volume-failover", "Let tasks start without their local volumes when a node is down or "
             + "drained (default false; true in upgraded clusters)"),
     ];
+
+    /// <summary>Versions before 0.3 would store the label and ignore it.</summary>
+    public static Task RequireEvictionSupportAsync(Invocation cli, CancellationToken ct) =>
+        cli.IsOn(MemoryEviction) ? cli.Api.RequireFormatAsync(Formats.Usage, MemoryEviction, ct) : Task.CompletedTask;
+
+    /// <inheritdoc cref="RequireEvictionSupportAsync"/>
+    public static Task RequireWeightsSupportAsync(Invocation cli, CancellationToken ct) =>
+        cli.Has(UsageWeights) ? cli.Api.RequireFormatAsync(Formats.Usage, UsageWeights, ct) : Task.CompletedTask;
 
     /// <returns>whether any setting was given</returns>
     public static bool Apply(Invocation cli, SwarmSpecDto spec)
     {
         var before = spec.Labels;
         spec.Labels = OptionFlags.Apply(cli, ServiceOptions.Strategy, spec.Labels);
-        UsageWeightsFlag.Apply(cli, spec);
+        if (cli.Text(UsageWeights) is { } weights)
+            SetLabel(spec, LabelNames.UsageWeights, cli.Read(UsageWeights, weights, ValidateWeights));
         if (cli.Parse("--overcommit", ParseOvercommit) is { } fraction)
-            spec.Labels = KeyValues.With(
-                spec.Labels, $"{LabelNames.Overcommit}={fraction.ToString(CultureInfo.InvariantCulture)}");
+            SetLabel(spec, LabelNames.Overcommit, fraction.ToString(CultureInfo.InvariantCulture));
         ApplyTimeout(cli, spec, Suspect, LabelNames.SuspectAfter);
         ApplyTimeout(cli, spec, Down, LabelNames.DownAfter);
         ApplyTimeout(cli, spec, Reschedule, LabelNames.RescheduleAfter);
         spec.Labels = OptionFlags.Apply(cli, ServiceOptions.VolumeFailover, spec.Labels);
-        if (cli.Has(MemoryEvictionFlag.Name))
-            spec.Labels = KeyValues.With(
-                spec.Labels, $"{LabelNames.MemoryEviction}={(cli.IsOn(MemoryEvictionFlag.Name) ? "true" : "false")}");
+        if (cli.Has(MemoryEviction))
+            SetLabel(spec, LabelNames.MemoryEviction, cli.IsOn(MemoryEviction) ? "true" : "false");
         return !ReferenceEquals(before, spec.Labels);
     }
 
@@ -67,8 +78,15 @@ internal static class ClusterLabels
         var value = flag == Reschedule && text == "never"
             ? text
             : DurationSyntax.Format(cli.Read(flag, text, DurationSyntax.ParseNanoseconds));
-        spec.Labels = KeyValues.With(spec.Labels, $"{label}={value}");
+        SetLabel(spec, label, value);
     }
+
+    private static void SetLabel(SwarmSpecDto spec, string label, string value) =>
+        spec.Labels = KeyValues.With(spec.Labels, $"{label}={value}");
+
+    private static string ValidateWeights(string text) => UsageOptions.ParseWeights(text).Expected is { } expected
+        ? throw new FormatException($"expected {expected}")
+        : text;
 
     private static decimal ParseOvercommit(string text) =>
         decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var fraction)

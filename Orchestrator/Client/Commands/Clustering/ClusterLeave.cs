@@ -13,11 +13,10 @@ internal static class ClusterLeave
         Flags = [Flag.Switch("--force", "Leave even as a manager, which can lose quorum or the cluster state", "-f")],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = RequestTimeout };
         await api.LeaveSwarmAsync(cli.IsOn("--force"), ct);
         cli.Error.WriteLine("This host left the cluster.");
-        return ExitCode.Ok;
     }
 }

@@ -10,7 +10,7 @@ internal static class ClusterUnlock
         Examples = ["swarmnet unlock", "swarmnet unlock < unlock-key.txt"],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         // Check the state first, so that the user is not prompted for a key that cannot be used.
         switch ((await cli.Api.GetInfoAsync(ct)).Swarm.LocalNodeState)
@@ -34,7 +34,6 @@ internal static class ClusterUnlock
                 + "A manager that was offline during a key rotation needs the earlier key.");
         }
         cli.Error.WriteLine("This manager is unlocked.");
-        return ExitCode.Ok;
     }
 
     private static async Task<string> ReadLineAsync(Invocation cli, CancellationToken ct)

@@ -8,20 +8,19 @@ internal static class ClusterUpdate
         Flags = [.. ClusterSettings.Options()],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         await PrometheusFlags.RequireSupportAsync(cli, ct);
-        await MemoryEvictionFlag.RequireSupportAsync(cli, ct);
+        await ClusterLabels.RequireEvictionSupportAsync(cli, ct);
         var swarm = await cli.Api.GetSwarmAsync(ct);
         if (!ClusterSettings.Apply(cli, swarm.Spec))
             throw CliException.Usage("nothing to change", fix: "see all settings: swarmnet update --help");
-        await UsageWeightsFlag.RequireSupportAsync(cli, ct);
+        await ClusterLabels.RequireWeightsSupportAsync(cli, ct);
         await cli.Api.UpdateSwarmAsync(swarm, ct);
-        cli.Error.WriteLine(cli.IsOn(MemoryEvictionFlag.Name)
+        cli.Error.WriteLine(cli.IsOn(ClusterLabels.MemoryEviction)
             ? "Cluster updated. Tasks are evicted from nodes under memory pressure."
             : "Cluster updated. Tasks stay on their nodes, unless the change reduces a node's reservable capacity.");
         if (cli.IsOn("--autolock"))
             await UnlockKeyCommand.PrintAsync(cli, ct);
-        return ExitCode.Ok;
     }
 }

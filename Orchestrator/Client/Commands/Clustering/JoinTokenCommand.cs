@@ -18,7 +18,7 @@ internal static class JoinTokenCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var role = cli.Arguments[0];
         if (role is not (Worker or Manager))
@@ -35,7 +35,6 @@ internal static class JoinTokenCommand
             await PrintAsync(cli, role, ct);
         else
             cli.Out.WriteLine(TokenOf(await cli.Api.GetSwarmAsync(ct), role));
-        return ExitCode.Ok;
     }
 
     /// <summary>Prints the join command to stdout, so that it can be piped, and the explanation to stderr.</summary>

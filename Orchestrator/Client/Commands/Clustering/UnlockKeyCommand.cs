@@ -21,7 +21,7 @@ internal static class UnlockKeyCommand
         cli.Error.WriteLine("Store the key outside the cluster. Without it, a restarted manager cannot be unlocked.");
     }
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         if (cli.IsOn("--rotate"))
         {
@@ -36,7 +36,6 @@ internal static class UnlockKeyCommand
             cli.Out.WriteLine(await KeyAsync(cli, ct));
         else
             await PrintAsync(cli, ct);
-        return ExitCode.Ok;
     }
 
     private static async Task<string> KeyAsync(Invocation cli, CancellationToken ct) =>

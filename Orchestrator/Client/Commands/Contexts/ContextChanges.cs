@@ -10,7 +10,7 @@ internal static class ContextChanges
         "context import", "Create a context from the file that \"swarmnet user create\" wrote.", ImportAsync)
     {
         Examples = ["swarmnet context import prod dev.context", "swarmnet context import --force prod - < dev.context"],
-        Usage = "NAME FILE|-", MinArguments = 2, MaxArguments = 2,
+        Usage = "NAME FILE|-",
         Flags = [Flag.Switch("--force", "Replace an existing context of this name", "-f")],
     };
 
@@ -40,7 +40,7 @@ internal static class ContextChanges
     public static CliCommand BuildRemove() => new("context rm", "Remove contexts and their credentials.", RemoveAsync)
     {
         Examples = ["swarmnet context rm prod"],
-        Usage = "NAME [NAME...]", MinArguments = 1, MaxArguments = CliCommand.Unlimited,
+        Usage = "NAME [NAME...]",
         Flags = [Flag.Switch("--force", "Also remove the current context, and switch to default", "-f")],
     };
 
@@ -55,11 +55,11 @@ internal static class ContextChanges
         Flag.Text("--description", "Description of the context"),
     ];
 
-    private static Task<int> ImportAsync(Invocation cli, CancellationToken ct) => CreateAsync(
+    private static Task ImportAsync(Invocation cli, CancellationToken ct) => CreateAsync(
         cli, CredentialFile.Read(cli.Context, cli.Arguments[1], "swarmnet context import", ContextImport.Read),
         cli.IsOn("--force"), ct);
 
-    private static async Task<int> CreateAsync(Invocation cli, ClusterContext saved, bool replace, CancellationToken ct)
+    private static async Task CreateAsync(Invocation cli, ClusterContext saved, bool replace, CancellationToken ct)
     {
         var (store, name) = (ContextStore.Of(cli.Context), cli.Arguments[0]);
         using var storeLock = await store.LockAsync(ct);
@@ -73,7 +73,6 @@ internal static class ContextChanges
             cli.Error.WriteLine(LoginRenewal.HintFor(name));
         if (store.Current() != name)
             cli.Error.WriteLine($"Make it the current context: swarmnet context use {name}");
-        return ExitCode.Ok;
     }
 
     /// <summary>A renewed credential must not move later commands to another namespace.</summary>
@@ -89,7 +88,7 @@ internal static class ContextChanges
         }
     }
 
-    private static async Task<int> UpdateAsync(Invocation cli, CancellationToken ct)
+    private static async Task UpdateAsync(Invocation cli, CancellationToken ct)
     {
         var (store, name) = (ContextStore.Of(cli.Context), cli.Arguments[0]);
         if (!Array.Exists(Settings(), flag => cli.IsGiven(flag.Name)))
@@ -97,7 +96,6 @@ internal static class ContextChanges
         using var storeLock = await store.LockAsync(ct);
         store.Write(name, ApplyFlags(cli, store.Read(name)));
         cli.Out.WriteLine(name);
-        return ExitCode.Ok;
     }
 
     private static ClusterContext ApplyFlags(Invocation cli, ClusterContext saved)
@@ -134,7 +132,7 @@ internal static class ContextChanges
             cli.Text(flag) is { } path ? CredentialFile.ReadText(cli.Context, path, flag) : null;
     }
 
-    private static async Task<int> UseAsync(Invocation cli, CancellationToken ct)
+    private static async Task UseAsync(Invocation cli, CancellationToken ct)
     {
         var (store, name) = (ContextStore.Of(cli.Context), cli.Arguments[0]);
         using var storeLock = await store.LockAsync(ct);
@@ -145,7 +143,6 @@ internal static class ContextChanges
         foreach (var variable in (string[])[AddressSelection.ContextVariable, ApiAddress.Variable])
             if (!string.IsNullOrEmpty(cli.Context.Variable(variable)))
                 cli.Error.WriteLine($"Warning: {variable} is set, and overrides the current context.");
-        return ExitCode.Ok;
     }
 
     private static async Task<int> RemoveAsync(Invocation cli, CancellationToken ct)

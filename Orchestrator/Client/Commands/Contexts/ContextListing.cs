@@ -9,8 +9,6 @@ namespace Orchestrator.Client.Commands.Contexts;
 /// <summary><c>context ls</c>, <c>show</c> and <c>inspect</c>. They print no secret and contact no cluster.</summary>
 internal static class ContextListing
 {
-    private static readonly string[] Shown = ["Name", "Current", "Hosts", "Namespace", "Credential", "Description"];
-
     public static CliCommand BuildList() => new("context ls", "List the contexts.", (cli, _) => List(cli))
     {
         Examples = ["swarmnet context ls"], Flags = [Flag.Format(), Flag.Quiet("Only print names")],
@@ -29,7 +27,7 @@ internal static class ContextListing
         "context inspect", "Show the details of contexts, without their secrets.", (cli, _) => Inspect(cli))
     {
         Examples = ["swarmnet context inspect prod", "swarmnet context inspect --format '{{.CaCertificate}}'"],
-        Usage = "[NAME...]", MaxArguments = CliCommand.Unlimited,
+        Usage = "[NAME...]",
         Flags = [Flag.Format("json, or a template like '{{.Hosts}}'", "-f")],
     };
 
@@ -52,8 +50,8 @@ internal static class ContextListing
                 new("Namespace", "NAMESPACE", row => row.Saved.Namespace ?? ""),
                 new("Credential", "CREDENTIAL", row => CredentialOf(row.Saved)),
                 new("Description", "DESCRIPTION", row => row.Saved.Description ?? ""),
-            ],
-            Shown).Write(cli.Out, names.ConvertAll(name => (name, ReadOrDescribe(cli, name))), cli.Text("--format"));
+            ])
+            .Write(cli.Out, names.ConvertAll(name => (name, ReadOrDescribe(cli, name))), cli.Text("--format"));
         return Task.FromResult(ExitCode.Ok);
     }
 

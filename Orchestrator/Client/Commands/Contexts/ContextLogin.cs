@@ -16,7 +16,7 @@ internal static class ContextLogin
         "context login", "Log in to a cluster with an OpenID Connect identity provider.", LoginAsync)
     {
         Examples = ["swarmnet context login prod", "swarmnet context login --device"],
-        Usage = "[NAME]", MaxArguments = 1,
+        Usage = "[NAME]",
         Flags =
         [
             Flag.Text("--provider", "Identity provider, if the cluster has several", "name"),
@@ -27,12 +27,12 @@ internal static class ContextLogin
 
     public static CliCommand BuildLogout() => new("context logout", "Delete the tokens of a login.", LogoutAsync)
     {
-        Examples = ["swarmnet context logout prod"], Usage = "[NAME]", MaxArguments = 1,
+        Examples = ["swarmnet context logout prod"], Usage = "[NAME]",
     };
 
     private static string NameOf(Invocation cli) => cli.Arguments is [var name] ? name : ContextListing.Current(cli);
 
-    private static async Task<int> LoginAsync(Invocation cli, CancellationToken ct)
+    private static async Task LoginAsync(Invocation cli, CancellationToken ct)
     {
         var (store, name) = (ContextStore.Of(cli.Context), NameOf(cli));
         if (cli.IsOn("--device") && cli.Has("--port"))
@@ -61,7 +61,6 @@ internal static class ContextLogin
             cli.Error.WriteLine(
                 $"The provider issued no refresh token, so the login ends in {result.Seconds / 60} minutes. "
                 + "Most providers issue one only if the client requests, and may use, the scope offline_access.");
-        return ExitCode.Ok;
     }
 
     private static ClusterContext RequireLoginPossible(string name, ClusterContext saved)
@@ -137,13 +136,12 @@ internal static class ContextLogin
         }
     }
 
-    private static async Task<int> LogoutAsync(Invocation cli, CancellationToken ct)
+    private static async Task LogoutAsync(Invocation cli, CancellationToken ct)
     {
         var (store, name) = (ContextStore.Of(cli.Context), NameOf(cli));
         using var storeLock = await store.LockAsync(ct);
         var saved = store.Read(name);
         store.Write(name, saved with { Login = null });
         cli.Out.WriteLine(saved.Login is null ? $"Context {name} has no login" : $"Logged out of context {name}");
-        return ExitCode.Ok;
     }
 }

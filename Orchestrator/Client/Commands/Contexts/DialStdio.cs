@@ -11,7 +11,7 @@ internal static class DialStdio
             Examples = ["swarmnet system dial-stdio"],
         };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         if (!cli.Context.OwnsProcess || cli.Address.SocketPath is null)
             throw CliException.Usage("this command needs its own process and a unix:// address");
@@ -20,6 +20,5 @@ internal static class DialStdio
         // Either side ends the connection. A blocked read of standard input ends with the process.
         await Task.WhenAny(
             StreamCopy.CopyAsync(daemon, output, ct), cli.Context.OpenInput().CopyToAsync(daemon, ct));
-        return ExitCode.Ok;
     }
 }

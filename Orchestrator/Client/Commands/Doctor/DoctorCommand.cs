@@ -20,21 +20,21 @@ internal static class DoctorCommand
 
     private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var isJson = cli.Choice("--format", "table", "json") == "json";
+        var findings = await ListOutput.TableOrJsonAsync(cli, () => ReadAsync(cli, ct), JsonText.NodeOf, Write);
+        return findings.Any(finding => finding.Severity == Error) ? ExitCode.Failed : ExitCode.Ok;
+    }
+
+    private static async Task<IReadOnlyList<FindingDto>> ReadAsync(Invocation cli, CancellationToken ct)
+    {
         // Suggested commands omit the default namespace. Add it if a flag or a remote credential may select another.
         var selectsOther = cli.Address is { Namespace: not null } or { Target: not null };
         var hints = cli.Hints with { Namespace = selectsOther ? TargetNamespaces.Default : null };
-        var findings = (await DiagnoseAsync(cli, ct)).Select(finding => finding with
+        return [.. (await DiagnoseAsync(cli, ct)).Select(finding => finding with
         {
             What = hints.Apply(finding.What),
             Why = finding.Why is null ? null : hints.Apply(finding.Why),
             Fix = finding.Fix is null ? null : hints.Apply(finding.Fix),
-        }).ToList();
-        if (isJson)
-            cli.Out.WriteLine(JsonText.Indented(DoctorClient.ToJson(findings)));
-        else
-            Write(cli.Out, findings);
-        return findings.Any(finding => finding.Severity == Error) ? ExitCode.Failed : ExitCode.Ok;
+        })];
     }
 
     private static async Task<IReadOnlyList<FindingDto>> DiagnoseAsync(Invocation cli, CancellationToken ct)
@@ -59,13 +59,13 @@ internal static class DoctorCommand
         }
     }
 
-    private static void Write(TextWriter output, IReadOnlyList<FindingDto> findings)
+    private static void Write(Invocation cli, IReadOnlyList<FindingDto> findings)
     {
         foreach (var finding in findings)
         {
-            output.WriteLine($"{finding.Severity.ToUpperInvariant(),-6} {finding.Check,-12} {finding.What}");
-            WriteDetail(output, "why", finding.Why);
-            WriteDetail(output, "fix", finding.Fix);
+            cli.Out.WriteLine($"{finding.Severity.ToUpperInvariant(),-6} {finding.Check,-12} {finding.What}");
+            WriteDetail(cli.Out, "why", finding.Why);
+            WriteDetail(cli.Out, "fix", finding.Fix);
         }
     }
 

@@ -29,18 +29,18 @@ internal static class EventsCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var since = cli.Text("--since");
         var follower = new EventFollower(cli)
         {
             Cursor = IsCursor(since) ? since : null,
-            Since = since is null || IsCursor(since) ? null : ParseTime(cli, "--since", since),
-            Until = cli.Text("--until") is { } until ? ParseTime(cli, "--until", until) : null,
+            Since = IsCursor(since) ? null : cli.Time("--since"),
+            Until = cli.Time("--until"),
         };
         var began = cli.Now;
         var first = await follower.OpenAsync(ct);
-        follower.Since ??= ParseTime(cli, "--since", $"{began.ToUnixTimeSeconds()}");
+        follower.Since ??= Numbers.Text(began.ToUnixTimeSeconds());
         await new Poller(cli.Context.Clock, ReconnectDelay).UntilAsync(async () =>
         {
             try
@@ -58,11 +58,7 @@ internal static class EventsCommand
             await cli.Error.WriteLineAsync($"Lost the connection to {cli.Address}; reconnecting.");
             return false;
         }, ct);
-        return ExitCode.Ok;
     }
-
-    private static string ParseTime(Invocation cli, string flag, string text) =>
-        cli.Read(flag, text, value => TimeSyntax.ParseSince(value, cli.Now));
 
     /// <summary>A cursor looks like <c>48123-0</c>, which matches no time format.</summary>
     private static bool IsCursor(string? text) =>

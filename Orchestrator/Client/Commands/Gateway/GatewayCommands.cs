@@ -1,4 +1,3 @@
-using Orchestrator.Client.Rendering;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Options;
 
@@ -12,12 +11,9 @@ internal static class GatewayCommands
     /// <summary>The time for nodes to bind the ports, and to report those that another program uses.</summary>
     private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(3);
 
-    public static CliCommand BuildInspect() => new("gateway inspect", "Show the gateway's settings.", async (cli, ct) =>
-    {
-        var settings = await cli.Api.InspectGatewayAsync(ct);
-        ObjectView.Write(cli.Out, [settings.Json], settings.Schema, cli.Text("--format"));
-        return ExitCode.Ok;
-    })
+    public static CliCommand BuildInspect() => new(
+        "gateway inspect", "Show the gateway's settings.",
+        async (cli, ct) => InspectRun.Write(cli, await cli.Api.InspectGatewayAsync(ct)))
     {
         Examples = ["swarmnet gateway inspect"],
         Flags = [Flag.Format("json, or a template like '{{.TrustedProxies}}'", "-f")],
@@ -44,7 +40,7 @@ internal static class GatewayCommands
         ],
     };
 
-    private static async Task<int> UpdateAsync(Invocation cli, CancellationToken ct)
+    private static async Task UpdateAsync(Invocation cli, CancellationToken ct)
     {
         var (trusted, peers) = (RangeEdit.Of(cli, Trusted), RangeEdit.Of(cli, ProxyProtocol));
         var placement = PlacementEdit.Of(cli);
@@ -60,7 +56,6 @@ internal static class GatewayCommands
             cli.Error.WriteLine("Warning: any client can now forge the address that allow-lists and rate limits see");
         if (!placement.IsEmpty)
             await WarnAsync(cli, ct);
-        return ExitCode.Ok;
     }
 
     private static async Task WarnAsync(Invocation cli, CancellationToken ct)

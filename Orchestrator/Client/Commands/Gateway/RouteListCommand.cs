@@ -6,24 +6,20 @@ namespace Orchestrator.Client.Commands.Gateway;
 
 internal static class RouteListCommand
 {
-    private static readonly string[] Shown = ["Host", "Path", "Service", "Port", "TLS", "Ready", "Status"];
-
     public static CliCommand Build() => new("route ls", "List the domains and redirects of services.", RunAsync)
     {
         Examples = ["swarmnet route ls", "swarmnet route ls --format '{{.URL}} {{.Message}}' shop"],
         Usage = "[SERVICE]",
-        MaxArguments = 1,
         Completes = ServiceClient.Kind,
         Flags = [Flag.Format("table, json, or a template like '{{.Host}}'"), Flag.Quiet("Only print URLs")],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var routes = await cli.Api.ListRoutesAsync(cli.Arguments is [var service] ? service : null, ct);
         foreach (var route in routes.Where(route => route.Message is not null))
             route.Message = cli.Hints.Apply(route.Message!);
-        new ListView<RouteDto>(Columns(), Shown).Write(cli, routes, route => route.Url);
-        return ExitCode.Ok;
+        new ListView<RouteDto>(Columns()).Write(cli, routes, route => route.Url);
     }
 
     private static Column<RouteDto>[] Columns() =>
@@ -37,8 +33,8 @@ internal static class RouteListCommand
             route.RedirectTo is null ? route.ReadyTasks.ToString(CultureInfo.InvariantCulture) : ""),
         new("Status", "STATUS", route =>
             route is { Status: RouteDto.Ready, RedirectTo: { } host } ? $"redirects to {host}" : route.Status),
-        new("URL", "URL", route => route.Url),
-        new("RedirectTo", "REDIRECT TO", route => route.RedirectTo ?? ""),
-        new("Message", "MESSAGE", route => route.Message ?? ""),
+        new("URL", "URL", route => route.Url, IsShown: false),
+        new("RedirectTo", "REDIRECT TO", route => route.RedirectTo ?? "", IsShown: false),
+        new("Message", "MESSAGE", route => route.Message ?? "", IsShown: false),
     ];
 }

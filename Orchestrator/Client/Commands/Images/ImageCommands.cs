@@ -9,8 +9,6 @@ internal static class ImageCommands
     private const string Node = "--node";
     private const string OlderThan = "--older-than";
 
-    private static readonly string[] Shown = ["Name", "ID", "Pushed", "Size", "Nodes", "InUse"];
-
     public static CommandEntry[] Entries =>
     [
         new("image", "Manage images without a registry", CommandTopic.Resource)
@@ -30,7 +28,6 @@ internal static class ImageCommands
     {
         Examples = ["swarmnet image push shop/web:2", "swarmnet image push --input images.tar.gz"],
         Usage = "[IMAGE...]",
-        MaxArguments = CliCommand.Unlimited,
         Flags =
         [
             Flag.Text(Input, "Archive from docker save or an OCI tool, optionally gzipped; - for stdin", "file", "-i"),
@@ -66,7 +63,7 @@ internal static class ImageCommands
         ],
     };
 
-    private static async Task<int> PushAsync(Invocation cli, CancellationToken ct)
+    private static async Task PushAsync(Invocation cli, CancellationToken ct)
     {
         var tags = cli.Arguments.Select(ImageSource.TagOf).Distinct().ToList();
         var path = cli.Text(Input);
@@ -78,7 +75,6 @@ internal static class ImageCommands
         else
             foreach (var tag in tags)
                 await PushAllAsync(ImageSource.FromEngineAsync(cli, tag, ct));
-        return ExitCode.Ok;
 
         async Task PushAllAsync(Task<ImageSource> opening)
         {
@@ -99,13 +95,11 @@ internal static class ImageCommands
                 ExitCode.Failed, "this daemon's version of swarmnet cannot push images", null, "Upgrade the managers.");
     }
 
-    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
+    private static async Task ListAsync(Invocation cli, CancellationToken ct)
     {
         var images = (await cli.Api.ListPushedImagesAsync(ct))
             .OrderBy(image => image.Name, NaturalOrder.Instance).ToList();
-        new ListView<PushedImageDto>(Columns(cli.Now), Shown)
-            .Write(cli, images, image => $"{image.Name}@{image.Digest}");
-        return ExitCode.Ok;
+        new ListView<PushedImageDto>(Columns(cli.Now)).Write(cli, images, image => $"{image.Name}@{image.Digest}");
     }
 
     private static Column<PushedImageDto>[] Columns(DateTimeOffset now) =>
@@ -116,15 +110,15 @@ internal static class ImageCommands
         new("Size", "SIZE", image => Amounts.OfBytes(image.Size)),
         new("Nodes", "NODES", image => image.Nodes.Count.ToString(CultureInfo.InvariantCulture)),
         new("InUse", "IN USE", image => image.InUse ? "yes" : "no"),
-        new("Reference", "REFERENCE", image => $"{image.Name}@{image.Digest}"),
-        new("Hostnames", "HOSTNAMES", image => string.Join(',', image.Nodes)),
+        new("Reference", "REFERENCE", image => $"{image.Name}@{image.Digest}", IsShown: false),
+        new("Hostnames", "HOSTNAMES", image => string.Join(',', image.Nodes), IsShown: false),
     ];
 
     private static async Task UntagAsync(Invocation cli, string image, CancellationToken ct)
     {
         using var api = PushedImageClient.OpenLongRunning(cli);
         var results = await api.UntagImageAsync(ImageSource.TagOf(image), ct);
-        var problems = results.Count(node => NodeResults.WriteProblem(cli, node));
+        var problems = results.Count(node => ImagePush.WriteProblem(cli, node));
         if (problems > 0)
             throw new CliException(
                 ExitCode.Failed, $"some nodes still have the tag {image}", null,
@@ -143,7 +137,7 @@ internal static class ImageCommands
         {
             foreach (var image in node.Removed ?? [])
                 cli.Out.WriteLine($"{node.Hostname}: removed {image}");
-            NodeResults.WriteProblem(cli, node);
+            ImagePush.WriteProblem(cli, node);
         }
         if (results.All(node => node.Removed is null))
             cli.Error.WriteLine("No image was removed.");

@@ -45,7 +45,7 @@ internal sealed class ImagePush(Invocation cli, Stream archive, string tag, Arch
             });
         _bar?.Show(Array.Empty<string>());
         foreach (var (node, bytes) in results.Zip(sent))
-            if (!NodeResults.WriteProblem(cli, node) && !_isQuiet)
+            if (!WriteProblem(cli, node) && !_isQuiet)
                 cli.Error.WriteLine($"{node.Hostname}: sent {image.Layers.Length - node.PresentLayers} of "
                     + $"{image.Layers.Length} layers of {tag} ({Amounts.OfBytes(bytes)})");
         if (!results.Any(IsUsable))
@@ -62,6 +62,16 @@ internal sealed class ImagePush(Invocation cli, Stream archive, string tag, Arch
     {
         using var api = PushedImageClient.OpenLongRunning(cli);
         await PlanAsync(api, [], ct);
+    }
+
+    /// <returns>whether the node was skipped or failed</returns>
+    public static bool WriteProblem(Invocation cli, NodeImageResultDto node)
+    {
+        if (node.Skipped is not null)
+            cli.Error.WriteLine($"{node.Hostname}: skipped: {node.Skipped}");
+        if (node.Error is not null)
+            cli.Error.WriteLine($"{node.Hostname}: failed: {node.Error}");
+        return !IsUsable(node);
     }
 
     private static bool IsUsable(NodeImageResultDto node) => node is { Skipped: null, Error: null };

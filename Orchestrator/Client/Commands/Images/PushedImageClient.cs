@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Images;
@@ -30,7 +29,7 @@ internal static class PushedImageClient
     {
         using var body = new ChunkContent(transfer);
         var path = ApiQuery.With(
-            $"{RootOf(image)}/push", ("image", image), ("node", node), ("tagged-at", Text(taggedAt)));
+            $"{RootOf(image)}/push", ("image", image), ("node", node), ("tagged-at", Numbers.Text(taggedAt)));
         return await api.UploadAsync(path, body, ClusterImageJson.Wire.NodeImageResultDto, ct);
     }
 
@@ -42,13 +41,12 @@ internal static class PushedImageClient
     public static Task<IReadOnlyList<NodeImageResultDto>> PruneImagesAsync(
         this ApiClient api, IEnumerable<string> nodes, long minAgeSeconds, CancellationToken ct) => api.PostAsync(
         ApiQuery.With(
-            $"{Root}/prune", [("older-than", Text(minAgeSeconds)), .. nodes.Select(node => ("node", (string?)node))]),
+            $"{Root}/prune",
+            [("older-than", Numbers.Text(minAgeSeconds)), .. nodes.Select(node => ("node", (string?)node))]),
         null, ClusterImageJson.Wire.IReadOnlyListNodeImageResultDto, ct);
 
     private static string RootOf(string image) =>
         PrivateImages.OwnerOf(image) is null ? Root : "/swarmnet/v1/built-images";
-
-    private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 
     private sealed class ChunkContent(IEnumerable<ReadOnlyMemory<byte>> chunks) : HttpContent
     {

@@ -18,7 +18,6 @@ internal static class RegistryLogin
             "swarmnet login --username ci --password-stdin registry.example.com <password",
         ],
         Usage = "[REGISTRY]",
-        MaxArguments = 1,
         Flags =
         [
             Flag.Text("--username", "Registry username", alias: "-u"),
@@ -31,10 +30,9 @@ internal static class RegistryLogin
     {
         Examples = ["swarmnet logout registry.example.com"],
         Usage = "[REGISTRY]",
-        MaxArguments = 1,
     };
 
-    private static async Task<int> LoginAsync(Invocation cli, CancellationToken ct)
+    private static async Task LoginAsync(Invocation cli, CancellationToken ct)
     {
         var registry = Registry(cli);
         var user = cli.Text("--username") is { Length: > 0 } name
@@ -53,16 +51,14 @@ internal static class RegistryLogin
             cli.Error.WriteLine($"Warning: the password is stored unencrypted in {file}. To protect it, configure a "
                 + "credential helper with credsStore in that file.");
         cli.Out.WriteLine("Login Succeeded");
-        return ExitCode.Ok;
     }
 
-    private static async Task<int> LogoutAsync(Invocation cli, CancellationToken ct)
+    private static async Task LogoutAsync(Invocation cli, CancellationToken ct)
     {
         var registry = Registry(cli);
         cli.Out.WriteLine(await new CredentialStore(cli.Context).RemoveAsync(registry, ct)
             ? $"Removed the credentials for {registry}"
             : $"Not logged in to {registry}");
-        return ExitCode.Ok;
     }
 
     private static string Registry(Invocation cli)

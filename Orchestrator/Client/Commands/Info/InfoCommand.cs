@@ -13,14 +13,13 @@ internal static class InfoCommand
         Flags = [Flag.Format("json, or a template like '{{.Swarm.NodeID}}'", "-f")],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var info = await cli.Api.InspectInfoAsync(ct);
         if (cli.Text("--format") is { Length: > 0 } format)
             SingleView.Write(cli.Out, info.Json, info.Schema, format);
         else
             Write(cli, info.Read());
-        return ExitCode.Ok;
     }
 
     private static void Write(Invocation cli, InfoDto info)

@@ -8,15 +8,13 @@ internal static class LogLevelCommand
     {
         Examples = ["swarmnet log-level", "swarmnet log-level debug", "swarmnet log-level info agents=debug"],
         Usage = "[LEVEL] [AREA=LEVEL...]",
-        MaxArguments = CliCommand.Unlimited,
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var level = cli.Arguments.Count == 0
             ? await cli.Api.GetLogLevelAsync(ct)
             : await cli.Api.SetLogLevelAsync(new LogLevelDto { Level = string.Join(',', cli.Arguments) }, ct);
         cli.Out.WriteLine(level.Level);
-        return ExitCode.Ok;
     }
 }

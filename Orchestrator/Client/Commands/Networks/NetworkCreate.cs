@@ -40,7 +40,7 @@ internal static class NetworkCreate
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var request = new NetworkCreateDto
         {
@@ -62,7 +62,6 @@ internal static class NetworkCreate
         if (response.Warning.Length > 0)
             cli.Error.WriteLine($"Warning: {response.Warning}");
         cli.Out.WriteLine(response.Id);
-        return ExitCode.Ok;
     }
 
     private static IReadOnlyList<IpamPoolDto> Pools(Invocation cli)

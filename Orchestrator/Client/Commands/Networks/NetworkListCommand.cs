@@ -19,14 +19,13 @@ internal static class NetworkListCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var inFull = cli.IsOn("--no-trunc");
         var networks = (await cli.Api.ListNetworksAsync(FilterSyntax.ToJson(cli.Filters()), ct))
             .OrderBy(network => network.Name, NaturalOrder.Instance).ToList();
         new ListView<NetworkDto>(Columns(inFull), DefaultColumns)
             .Write(cli, networks, network => TextFormat.Id(network.Id, inFull));
-        return ExitCode.Ok;
     }
 
     private static Column<NetworkDto>[] Columns(bool inFull) =>

@@ -15,7 +15,7 @@ internal static class NetworkPrune
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var filters = FilterSyntax.ToJson(cli.Filters("label", "label!", "until"));
         if (!cli.IsOn("--force"))
@@ -24,11 +24,10 @@ internal static class NetworkPrune
         if ((await cli.Api.PruneNetworksAsync(filters, ct)).NetworksDeleted is not { Count: > 0 } names)
         {
             cli.Error.WriteLine("Every network is in use: nothing was removed.");
-            return ExitCode.Ok;
+            return;
         }
         cli.Out.WriteLine("Deleted Networks:");
         foreach (var name in names)
             cli.Out.WriteLine(name);
-        return ExitCode.Ok;
     }
 }

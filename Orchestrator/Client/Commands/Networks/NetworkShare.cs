@@ -13,13 +13,10 @@ internal static class NetworkShare
         {
             await cli.Api.ChangeSharingAsync(cli.Arguments[0], action, cli.Arguments.Skip(1), ct);
             cli.Out.WriteLine(cli.Arguments[0]);
-            return ExitCode.Ok;
         })
         {
             Examples = [example],
             Usage = "NETWORK NAMESPACE...",
-            MinArguments = 2,
-            MaxArguments = CliCommand.Unlimited,
             Completes = NetworkClient.Kind,
         };
 }

@@ -18,7 +18,7 @@ internal static class DrainWatcher
     /// <remarks>Only tasks with both a volume and a disruption budget keep running after that deadline.</remarks>
     private static readonly TimeSpan BlockedTimeout = TimeSpan.FromSeconds(70);
 
-    public static async Task<int> WaitAsync(Invocation cli, string node, CancellationToken ct)
+    public static async Task WaitAsync(Invocation cli, string node, CancellationToken ct)
     {
         var reported = "";
         IReadOnlyList<NamespaceView>? namespaces = null;
@@ -42,7 +42,6 @@ internal static class DrainWatcher
                 throw BlockedError(cli, blocked);
             return tasks.Count == 0;
         }, ct);
-        return ExitCode.Ok;
     }
 
     private static async Task<NodeDto> RequireDrainingAsync(Invocation cli, string node, CancellationToken ct)

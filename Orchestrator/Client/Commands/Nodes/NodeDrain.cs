@@ -16,7 +16,7 @@ internal static class NodeDrain
         {
             var deadline = cli.Parse("--deadline", DurationSyntax.ParseNanoseconds);
             var node = await NameSearch.NodeAsync(cli, cli.Arguments[0], ct);
-            return await ApplyAsync(
+            await ApplyAsync(
                 cli, node, node.Spec with { Availability = Availability }, deadline, !cli.IsOn("--detach"), ct);
         })
     {
@@ -32,7 +32,7 @@ internal static class NodeDrain
     };
 
     /// <param name="deadline">nanoseconds</param>
-    public static async Task<int> ApplyAsync(
+    public static async Task ApplyAsync(
         Invocation cli, NodeDto node, NodeSpecDto spec, long? deadline, bool waits, CancellationToken ct)
     {
         var movesVolumes = cli.IsOn(MoveVolumes);
@@ -60,11 +60,11 @@ internal static class NodeDrain
         cli.Error.Write(pathWarnings + deadlineWarnings);
         cli.Out.WriteLine(cli.Arguments[0]);
         if (!waits)
-            return ExitCode.Ok;
+            return;
         if (movesVolumes && !await new MoveWatcher(cli).FollowDrainAsync(node.Id, ct))
             throw new CliException(
                 ExitCode.Failed, "some volumes have not moved, and their tasks stay on the node", null,
                 $"Run the command again to retry, or without {MoveVolumes} to stop those tasks.");
-        return await DrainWatcher.WaitAsync(cli, node.Id, ct);
+        await DrainWatcher.WaitAsync(cli, node.Id, ct);
     }
 }

@@ -7,9 +7,6 @@ internal static class NodeListCommand
 {
     private sealed record Row(NodeDto Node, bool Self);
 
-    private static readonly string[] DefaultColumns =
-        ["ID", "Hostname", "Status", "Availability", "ManagerStatus", "EngineVersion"];
-
     public static CliCommand Build() => new("node ls", "List the nodes of the cluster; * marks this one.", RunAsync)
     {
         Examples = ["swarmnet node ls", "swarmnet node ls --filter role=manager --format '{{.Hostname}} {{.Status}}'"],
@@ -20,7 +17,7 @@ internal static class NodeListCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var quiet = cli.IsOn("--quiet");
         var found = NodesAsync(cli, ct);
@@ -33,7 +30,6 @@ internal static class NodeListCommand
                 cli.Out.WriteLine(node.Id);
         else
             Show(cli, nodes, await swarm);
-        return ExitCode.Ok;
     }
 
     private static void Show(Invocation cli, IReadOnlyList<NodeDto> nodes, SwarmInfoDto swarm)
@@ -42,7 +38,7 @@ internal static class NodeListCommand
         var format = cli.Text("--format");
         var isDefaultTable = format is null or "" or "table";
         var marked = isDefaultTable || format!.StartsWith("table ", StringComparison.Ordinal);
-        new ListView<Row>(Columns(marked), DefaultColumns).Write(cli.Out, rows, format);
+        new ListView<Row>(Columns(marked)).Write(cli.Out, rows, format);
         cli.Out.Flush();
         if (isDefaultTable)
             foreach (var node in nodes.Where(node =>
@@ -70,15 +66,15 @@ internal static class NodeListCommand
     private static Column<Row>[] Columns(bool marked) =>
     [
         new("ID", "ID", row => marked && row.Self ? row.Node.Id + " *" : row.Node.Id),
-        new("Self", "SELF", row => row.Self ? "true" : "false"),
+        new("Self", "SELF", row => row.Self ? "true" : "false", IsShown: false),
         new("Hostname", "HOSTNAME", row => row.Node.Description.Hostname ?? ""),
         new("Status", "STATUS", row => TextFormat.Capitalize(row.Node.Status.State)),
         new("Availability", "AVAILABILITY", row => TextFormat.Capitalize(row.Node.Spec.Availability)),
         new("ManagerStatus", "MANAGER STATUS", row => ManagerStatus(row.Node)),
         new("EngineVersion", "ENGINE VERSION", row => row.Node.Description.Engine.EngineVersion ?? ""),
-        new("Address", "ADDRESS", row => row.Node.Status.Addr ?? ""),
-        new("Role", "ROLE", row => row.Node.Spec.Role ?? ""),
-        new("Message", "MESSAGE", row => row.Node.Status.Message ?? ""),
+        new("Address", "ADDRESS", row => row.Node.Status.Addr ?? "", IsShown: false),
+        new("Role", "ROLE", row => row.Node.Spec.Role ?? "", IsShown: false),
+        new("Message", "MESSAGE", row => row.Node.Status.Message ?? "", IsShown: false),
     ];
 
     private static string ManagerStatus(NodeDto node) => node.ManagerStatus switch

@@ -29,7 +29,7 @@ internal sealed class NodeReplace(Invocation cli)
         Flags = [Flag.Switch("--force", "Do not ask for confirmation", "-f")],
     };
 
-    private async Task<int> RunAsync(CancellationToken ct)
+    private async Task RunAsync(CancellationToken ct)
     {
         var node = await PlanAsync(ct);
         ShowPlan();
@@ -49,7 +49,6 @@ internal sealed class NodeReplace(Invocation cli)
             throw new CliException(ExitCode.Failed,
                 $"these volumes are not restored: {string.Join(", ", _failed.Select(lost => lost.Name))}", null,
                 $"Fix the causes above, and then repeat: swarmnet node replace {node.Hostname}");
-        return ExitCode.Ok;
     }
 
     private static string QuestionFor(NodeReplacementDto node, bool restores) =>
@@ -75,8 +74,7 @@ internal sealed class NodeReplace(Invocation cli)
 
     private void ShowPlan()
     {
-        var table = new TextTable();
-        table.Add("VOLUME", "LAST BACKUP", "AGE", "ACTION");
+        var table = new TextTable("VOLUME", "LAST BACKUP", "AGE", "ACTION");
         foreach (var (view, volume) in _volumes)
         {
             var name = view.Qualify(volume.Name);
@@ -111,7 +109,7 @@ internal sealed class NodeReplace(Invocation cli)
         foreach (var (lost, response) in started)
         {
             using var quiet = lost.View.Cli.WritingTo(TextWriter.Null);
-            if (await BackupProgress.WaitAsync(quiet, lost.Volume.Name, response, ct) != ExitCode.Ok)
+            if (await new BackupProgress(quiet, lost.Volume.Name).WaitAsync(response, ct) != ExitCode.Ok)
                 _failed.Add(lost);
         }
     }

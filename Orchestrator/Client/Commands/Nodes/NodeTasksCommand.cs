@@ -9,7 +9,6 @@ internal static class NodeTasksCommand
     {
         Examples = ["swarmnet node ps", "swarmnet node ps node2 --filter desired-state=running"],
         Usage = "[NODE...]",
-        MaxArguments = CliCommand.Unlimited,
         Completes = NodeClient.Kind,
         Flags =
         [
@@ -18,7 +17,7 @@ internal static class NodeTasksCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var filters = cli.Filters("id", "name", "label", "desired-state").ToList();
         foreach (var name in cli.Arguments.Count == 0 ? [NameSearch.Self] : cli.Arguments)
@@ -28,6 +27,5 @@ internal static class NodeTasksCommand
             (await TaskListing.RowsAsync(view.Cli, filters, named, ct))
                 .Select(row => named ? row with { Service = view.Qualify(row.Service) } : row), ct);
         TaskRows.Write(cli, [.. lists.SelectMany(rows => rows).OrderBy(row => row.Name, NaturalOrder.Instance)]);
-        return ExitCode.Ok;
     }
 }

@@ -27,7 +27,7 @@ internal static class NodeUpdate
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var availability = cli.Choice("--availability", "active", "pause", Drain);
         var role = cli.Choice("--role", "worker", "manager");
@@ -43,9 +43,11 @@ internal static class NodeUpdate
         };
         spec.Labels = cli.EditLabels(spec.Labels);
         if (availability == Drain)
-            return await NodeDrain.ApplyAsync(cli, node, spec, deadline, cli.IsOn("--wait"), ct);
+        {
+            await NodeDrain.ApplyAsync(cli, node, spec, deadline, cli.IsOn("--wait"), ct);
+            return;
+        }
         ServiceUpdateCalls.Warn(cli, await cli.Api.UpdateNodeAsync(node, spec, force: false, ct));
         cli.Out.WriteLine(cli.Arguments[0]);
-        return ExitCode.Ok;
     }
 }

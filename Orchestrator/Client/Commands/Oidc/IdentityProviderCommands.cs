@@ -85,7 +85,7 @@ internal static class IdentityProviderCommands
         Examples = ["swarmnet identity-provider rm sso"], Names = IdentityProviderClient.Kind,
     };
 
-    private static async Task<int> CreateAsync(Invocation cli, CancellationToken ct)
+    private static async Task CreateAsync(Invocation cli, CancellationToken ct)
     {
         if (!cli.Has("--issuer") || cli.Has("--client-id") == cli.Has("--audience"))
             throw CliException.Usage(
@@ -102,10 +102,9 @@ internal static class IdentityProviderCommands
         if (provider is { Groups: [], Rules: [] })
             cli.Error.WriteLine("Warning: without a group or a rule, no token of this provider gets access.");
         WarnOfMissingOfflineScope(cli, provider);
-        return ExitCode.Ok;
     }
 
-    private static async Task<int> UpdateAsync(Invocation cli, CancellationToken ct)
+    private static async Task UpdateAsync(Invocation cli, CancellationToken ct)
     {
         if (!MappingChanges.Concat(Settings).Any(flag => cli.IsGiven(flag.Name)))
             throw CliException.Usage("nothing to update", null, "See: swarmnet identity-provider update --help");
@@ -127,7 +126,6 @@ internal static class IdentityProviderCommands
         }, ct);
         cli.Out.WriteLine(old.Name);
         WarnOfMissingOfflineScope(cli, changes);
-        return ExitCode.Ok;
 
         void RequireRemoved(int count, string what)
         {
@@ -154,7 +152,7 @@ internal static class IdentityProviderCommands
         UserClaim = cli.Text("--user-claim"), GroupsClaim = cli.Text("--groups-claim"),
     };
 
-    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
+    private static async Task ListAsync(Invocation cli, CancellationToken ct)
     {
         new ListView<IdentityProviderDto>(
             [
@@ -162,11 +160,10 @@ internal static class IdentityProviderCommands
                 new("Issuer", "ISSUER", provider => provider.Issuer ?? ""),
                 new("Audience", "AUDIENCE", provider => provider.ClientId ?? provider.Audience ?? ""),
                 new("Login", "LOGIN", provider => provider.ClientId is null ? "no" : "yes"),
-                new("Groups", "GROUPS", provider => Numbers.Text((ulong)(provider.Groups?.Count ?? 0))),
-                new("Rules", "RULES", provider => Numbers.Text((ulong)(provider.Rules?.Count ?? 0))),
-            ], ["Name", "Issuer", "Audience", "Login", "Groups", "Rules"])
+                new("Groups", "GROUPS", provider => Numbers.Text(provider.Groups?.Count ?? 0)),
+                new("Rules", "RULES", provider => Numbers.Text(provider.Rules?.Count ?? 0)),
+            ])
             .Write(cli, await cli.Api.ListIdentityProvidersAsync(ct), provider => provider.Name);
-        return ExitCode.Ok;
     }
 
     private static void Write(Invocation cli, IdentityProviderDto provider)

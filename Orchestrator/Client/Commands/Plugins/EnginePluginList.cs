@@ -9,12 +9,10 @@ internal static class EnginePluginList
 {
     public const string FlagName = "--engine";
 
-    private static readonly string[] DefaultColumns = ["Node", "Type", "Name"];
-
     public static Option CreateFlag() =>
         Flag.Switch(FlagName, "List the volume and log drivers of each node's Docker engine instead");
 
-    public static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    public static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         Driver[] drivers =
         [
@@ -25,12 +23,13 @@ internal static class EnginePluginList
         ];
         var isQuiet = cli.IsOn("--quiet");
         new ListView<Driver>(
-                [new("Node", "NODE", driver => driver.Node), new("Type", "TYPE", driver => driver.Type),
-                    new("Name", "NAME", driver => driver.Name)],
-                DefaultColumns)
+            [
+                new("Node", "NODE", driver => driver.Node),
+                new("Type", "TYPE", driver => driver.Type),
+                new("Name", "NAME", driver => driver.Name),
+            ])
             .Write(cli.Out, isQuiet ? [.. drivers.DistinctBy(driver => driver.Name)] : drivers,
                 isQuiet ? "{{.Name}}" : cli.Text("--format"));
-        return ExitCode.Ok;
     }
 
     private sealed record Driver(string Node, string Type, string Name);

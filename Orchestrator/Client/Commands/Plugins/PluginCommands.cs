@@ -5,8 +5,6 @@ namespace Orchestrator.Client.Commands.Plugins;
 
 internal static class PluginCommands
 {
-    private static readonly string[] Shown = ["Name", "Version", "ExtensionPoints", "Enabled", "Status", "Description"];
-
     public static CliCommand BuildList() => new(
         "plugin ls", "List the plugins that are installed on any node or configured in the cluster.", ListAsync)
     {
@@ -39,10 +37,13 @@ internal static class PluginCommands
         Examples = ["swarmnet plugin disable policy"], Names = PluginClient.Kind,
     };
 
-    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
+    private static async Task ListAsync(Invocation cli, CancellationToken ct)
     {
         if (cli.IsOn(EnginePluginList.FlagName))
-            return await EnginePluginList.RunAsync(cli, ct);
+        {
+            await EnginePluginList.RunAsync(cli, ct);
+            return;
+        }
         var view = new ListView<ClusterPluginDto>(
             [
                 new("Name", "NAME", plugin => plugin.Name),
@@ -51,13 +52,11 @@ internal static class PluginCommands
                 new("Enabled", "ENABLED", plugin => plugin.Enabled ? "true" : "false"),
                 new("Status", "NODES", StatusOf),
                 new("Description", "DESCRIPTION", plugin => plugin.Description),
-                new("Author", "AUTHOR", plugin => plugin.Author),
-            ],
-            Shown);
+                new("Author", "AUTHOR", plugin => plugin.Author, IsShown: false),
+            ]);
         await cli.Api.RequirePluginsAsync(ct);
         var plugins = await cli.Api.ListPluginsAsync(ct);
         view.Write(cli.Out, plugins, cli.IsOn("--quiet") ? "{{.Name}}" : cli.Text("--format"));
-        return ExitCode.Ok;
     }
 
     /// <summary><c>2 running, 1 missing</c></summary>
@@ -88,12 +87,12 @@ internal static class PluginCommands
         ]);
     }
 
-    private static void WriteTable(Invocation cli, ReadOnlySpan<string> header, string[][] rows)
+    private static void WriteTable(Invocation cli, string[] header, string[][] rows)
     {
         if (rows.Length == 0)
             return;
-        var table = new TextTable();
-        foreach (var row in rows.Prepend(header.ToArray()))
+        var table = new TextTable(header);
+        foreach (var row in rows)
             table.Add(row);
         cli.Out.WriteLine();
         table.WriteTo(cli.Out);

@@ -20,7 +20,7 @@ internal static class PluginUpdateCommands
         (cli, ct) => RunAsync(cli, enables: true, ct))
     {
         Examples = ["swarmnet plugin enable policy", "swarmnet plugin enable store url=https://store.example.com"],
-        Usage = Usage, MinArguments = 1, MaxArguments = CliCommand.Unlimited, Completes = PluginClient.Kind,
+        Usage = Usage, Completes = PluginClient.Kind,
         Flags = [.. SharedFlags(), Flag.Switch("--force", "Enable the plugin even if some nodes cannot run it", "-f")],
     };
 
@@ -29,7 +29,7 @@ internal static class PluginUpdateCommands
         (cli, ct) => RunAsync(cli, enables: false, ct))
     {
         Examples = ["swarmnet plugin set policy label=team", "swarmnet plugin set store --from-file token=token.txt"],
-        Usage = Usage, MinArguments = 1, MaxArguments = CliCommand.Unlimited, Completes = PluginClient.Kind,
+        Usage = Usage, Completes = PluginClient.Kind,
         Flags = SharedFlags(),
     };
 
@@ -43,7 +43,7 @@ internal static class PluginUpdateCommands
         Flag.Switch("--detach", "Exit without waiting for the plugin to run", "-d"),
     ];
 
-    private static async Task<int> RunAsync(Invocation cli, bool enables, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, bool enables, CancellationToken ct)
     {
         var name = cli.Arguments[0];
         var update = new PluginUpdateDto
@@ -64,7 +64,6 @@ internal static class PluginUpdateCommands
         if (waits && !cli.IsOn("--detach"))
             await AwaitStartAsync(cli, name, ct);
         cli.Out.WriteLine(name);
-        return ExitCode.Ok;
     }
 
     private static async Task AwaitStartAsync(Invocation cli, string name, CancellationToken ct)

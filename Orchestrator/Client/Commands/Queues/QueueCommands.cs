@@ -21,16 +21,14 @@ internal static class QueueCommands
                     new("Borrowed", "BORROWED", queue => Amounts(queue, resource => resource.Borrowed)),
                     new("Share", "SHARE", queue => Percent(queue.DominantShare)),
                     new("FairShare", "FAIR SHARE", queue => Percent(queue.FairShare)),
-                    new("Reclaim", "RECLAIM", queue => queue.Settings.Reclaim ?? ""),
+                    new("Reclaim", "RECLAIM", queue => queue.Settings.Reclaim ?? "", IsShown: false),
                     new("Waiting", "WAITING", queue => queue.WaitingTasks.ToString(CultureInfo.InvariantCulture)),
                     new("OldestWait", "OLDEST WAIT", queue => OldestWait(cli, queue)),
-                ],
-                ["Name", "Weight", "Guarantee", "Allocated", "Borrowed", "Share", "FairShare", "Waiting", "OldestWait"])
+                ])
                 .Write(cli, queues, queue => queue.Name);
             if (queues is [{ Enabled: false }, ..] && !cli.Has("--format") && !cli.IsOn("--quiet"))
                 cli.Error.WriteLine("Fair sharing is off, because no namespace has queue settings. To "
                     + "enable it: swarmnet namespace update --weight 1 default");
-            return ExitCode.Ok;
         })
     {
         Examples = ["swarmnet queue ls"], Flags = [Flag.Quiet("Only print names"), Flag.Format()],
@@ -57,8 +55,7 @@ internal static class QueueCommands
         text.Line("Fair share", Percent(queue.FairShare));
         text.Line("Waiting tasks", queue.WaitingTasks.ToString(CultureInfo.InvariantCulture));
         text.Line("Oldest wait", OldestWait(cli, queue));
-        var table = new TextTable();
-        table.Add("RESOURCE", "SETTING", "GUARANTEED", "ALLOCATED", "BORROWED", "CLUSTER");
+        var table = new TextTable("RESOURCE", "SETTING", "GUARANTEED", "ALLOCATED", "BORROWED", "CLUSTER");
         foreach (var resource in queue.Resources)
             table.Add(
                 resource.Name,

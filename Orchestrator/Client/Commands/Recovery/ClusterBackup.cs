@@ -19,7 +19,7 @@ internal static class ClusterBackup
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var path = cli.Arguments[0];
         if (path != "-")
@@ -29,7 +29,7 @@ internal static class ClusterBackup
             file.Publish();
             cli.Error.WriteLine($"Backup written to {path}. Keep the passphrase: it is required to restore.");
             WarnIfStale(cli);
-            return ExitCode.Ok;
+            return;
         }
         if (cli.Context.OutIsTerminal)
             throw CliException.Usage(
@@ -38,7 +38,6 @@ internal static class ClusterBackup
         await WriteAsync(cli, output, ct);
         await output.FlushAsync(ct);
         WarnIfStale(cli);
-        return ExitCode.Ok;
     }
 
     private static void WarnIfStale(Invocation cli)

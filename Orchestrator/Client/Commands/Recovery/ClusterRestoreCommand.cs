@@ -21,9 +21,12 @@ internal static class ClusterRestoreCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
-        await using var backup = Open(cli);
+        var path = cli.Arguments[0];
+        await using var backup = path == "-"
+            ? cli.Context.OpenInput()
+            : UserFile.Read("the backup", path, () => cli.Context.OpenFile(path));
         var request = new RestoreRequestDto
         {
             Passphrase = Passphrase.Existing(cli),
@@ -37,22 +40,6 @@ internal static class ClusterRestoreCommand
         {
             cli.Error.WriteLine("Autolock is on, with the key from the time of the backup (swarmnet unlock-key).");
             await UnlockKeyCommand.PrintAsync(cli, ct);
-        }
-        return ExitCode.Ok;
-    }
-
-    private static Stream Open(Invocation cli)
-    {
-        var path = cli.Arguments[0];
-        if (path == "-")
-            return cli.Context.OpenInput();
-        try
-        {
-            return cli.Context.OpenFile(path);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw CliException.Usage($"cannot read the backup: {e.Message}", $"in {path}");
         }
     }
 

@@ -13,11 +13,10 @@ internal static class KeyRotate
         Examples = ["swarmnet rotate-key"],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = RequestTimeout };
         await api.RotateLogKeyAsync(ct);
         cli.Error.WriteLine("Rotated this manager's Raft log key. No data encrypted with the old key remains.");
-        return ExitCode.Ok;
     }
 }

@@ -43,18 +43,9 @@ internal static class Passphrase
 
     private static string FromFile(Invocation cli, string path)
     {
-        string text;
-        try
-        {
-            // Accept any encoding: stricter decoding could reject the passphrase of an existing backup.
-            using var reader = new StreamReader(new MemoryStream(cli.Context.ReadFile(path)));
-            text = reader.ReadToEnd();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw CliException.Usage($"cannot read the passphrase: {e.Message}", $"in {FileFlag} {path}");
-        }
-        var line = text.Split('\n')[0].TrimEnd('\r');
+        var bytes = UserFile.Read("the passphrase", $"{FileFlag} {path}", () => cli.Context.ReadFile(path));
+        // Accept any encoding: stricter decoding could reject the passphrase of an existing backup.
+        var line = UserFile.DecodeLeniently(bytes).Split('\n')[0].TrimEnd('\r');
         return line.Length > 0
             ? line
             : throw CliException.Usage("the passphrase file is empty", $"in {FileFlag} {path}");

@@ -4,6 +4,10 @@ using Orchestrator.Client.Rendering;
 namespace Orchestrator.Client.Commands.Scheduling;
 
 /// <summary>Formats a placement decision: the feasible nodes, best first, then those that filters rejected.</summary>
+/// <remarks>The API and the output have released names for the usual scheduler terms. A node "fits" if it is feasible,
+/// which means that it passes all filters. "Alike" nodes are tied for the best score. A "refusal" is a filter's
+/// rejection of a node, and "Wakes" describes the events that requeue the task. An "unmet wish" is a violated soft
+/// constraint. A "branch" is the node's topology domain for a spread label, such as its zone.</remarks>
 internal static class DecisionText
 {
     /// <summary>The limit for the feasible nodes, and for each filter's rejected nodes. The rest are counted.</summary>
@@ -11,14 +15,13 @@ internal static class DecisionText
 
     public static void Write(TextWriter output, PlacementDecisionDto decision)
     {
-        if (decision.Fitting > 0) // the number of feasible nodes
+        if (decision.Fitting > 0)
             WriteFeasible(output, decision);
         foreach (var rejectedByOneFilter in decision.Refusals)
             WriteRejected(output, rejectedByOneFilter);
     }
 
-    public static string Count(int number, string noun) =>
-        string.Create(CultureInfo.InvariantCulture, $"{number} {noun}{(number == 1 ? "" : "s")}");
+    public static string Count(int number, string noun) => $"{number} {noun}{(number == 1 ? "" : "s")}";
 
     public static string Summary(PlacementDecisionDto decision) => decision switch
     {
@@ -46,8 +49,7 @@ internal static class DecisionText
         var shown = decision.Best.Take(MaxShown).ToArray();
         var columns = ScoreColumns(decision.SpreadOver ?? []).Where(column => column.IsAlwaysShown
             || shown.Any(node => column.Value(node.Score!) is not ("" or "0" or "0 %"))).ToList();
-        var table = new TextTable();
-        table.Add(["NODE", .. columns.Select(column => column.Header)]);
+        var table = new TextTable(["NODE", .. columns.Select(column => column.Header)]);
         foreach (var node in shown)
             table.Add([node.Name, .. columns.Select(column => column.Value(node.Score!))]);
         table.WriteTo(output);
@@ -58,20 +60,19 @@ internal static class DecisionText
 
     private static IEnumerable<Column> ScoreColumns(IReadOnlyList<string> spreadLabels) =>
     [
-        new("FAILURES", score => Text(score.Failures)),
-        new("UNMET WISHES", score => Text(score.UnmetWishes)), // violated soft constraints
-        // For each spread label, the service's tasks in the node's topology domain, such as its zone.
+        new("FAILURES", score => Numbers.Text(score.Failures)),
+        new("UNMET WISHES", score => Numbers.Text(score.UnmetWishes)),
         .. spreadLabels.Select((label, index) =>
-            new Column($"TASKS IN {label}", score => Text(score.TasksInBranches![index]), IsAlwaysShown: true)),
-        new("TASKS OF SERVICE", score => Text(score.TasksOfService)),
+            new Column($"TASKS IN {label}", score => Numbers.Text(score.TasksInBranches![index]), IsAlwaysShown: true)),
+        new("TASKS OF SERVICE", score => Numbers.Text(score.TasksOfService)),
         new("RESERVED", score => Percent(score.ReservedPercent)),
         new("LOAD WITH TASK", OfLoad(load => Percent(load.Percent) + (load.Estimated ? " (estimated)" : ""))),
         new("CPU", OfLoad(load => Percent(load.CpuPercent))),
         new("MEMORY", OfLoad(load => Percent(load.MemoryPercent))),
         new("NETWORK", OfLoad(load => Percent(load.NetworkPercent))),
         new("WEIGHT", OfLoad(load => load.Weight == 1 ? "" : load.Weight.ToString(CultureInfo.InvariantCulture))),
-        new("REPLICAS", OfLoad(load => Text(load.Replicas))),
-        new("TASKS", score => Text(score.Tasks), IsAlwaysShown: true),
+        new("REPLICAS", OfLoad(load => Numbers.Text(load.Replicas))),
+        new("TASKS", score => Numbers.Text(score.Tasks), IsAlwaysShown: true),
     ];
 
     private static Func<NodeScoreDto, string> OfLoad(Func<LoadScoreDto, string> value) =>
@@ -80,9 +81,8 @@ internal static class DecisionText
     private static void WriteRejected(TextWriter output, FilterRefusalsDto rejected)
     {
         output.WriteLine();
-        output.WriteLine($"{rejected.Summary}; retried when {rejected.Wakes}"); // the requeue events, as text
-        var table = new TextTable();
-        table.Add("NODE", "WHY", "WHAT WOULD HELP");
+        output.WriteLine($"{rejected.Summary}; retried when {rejected.Wakes}");
+        var table = new TextTable("NODE", "WHY", "WHAT WOULD HELP");
         foreach (var node in rejected.Shown.Take(MaxShown))
             table.Add(node.Name, node.Detail ?? "", node.Remedy ?? "");
         table.WriteTo(output);
@@ -94,6 +94,4 @@ internal static class DecisionText
         if (more > 0)
             output.WriteLine($"and {more} more");
     }
-
-    private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

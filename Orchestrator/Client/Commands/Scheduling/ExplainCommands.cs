@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Convergence;
@@ -20,7 +19,7 @@ internal static class ExplainCommands
 
     private static CliCommand New(
         string kind, string example, ArgumentKind? completes, string summary,
-        Func<Invocation, CancellationToken, Task<int>> run) => new($"explain {kind}", summary, run)
+        Func<Invocation, CancellationToken, Task> run) => new($"explain {kind}", summary, run)
     {
         Examples = [$"swarmnet explain {kind} {example}", $"swarmnet explain {kind} {example} --format json"],
         OneArgument = kind == "node" ? "self|NODE" : kind.ToUpperInvariant(),
@@ -28,34 +27,34 @@ internal static class ExplainCommands
         Flags = [Flag.Format("table or json", "-f")],
     };
 
-    private static Task<int> RunServiceAsync(Invocation run, CancellationToken ct) => ShowAsync(
-        run, service => WriteServiceAsync(run, service, ct), PlacementClient.ToJson,
-        () => NameSearch.WithHintAsync(run, ServiceClient.Kind, run.Arguments[0], run.Api.ExplainServiceAsync, ct));
+    private static Task RunServiceAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+        cli, () => NameSearch.WithHintAsync(cli, ServiceClient.Kind, cli.Arguments[0], cli.Api.ExplainServiceAsync, ct),
+        JsonText.NodeOf, service => WriteServiceAsync(cli, service, ct));
 
-    private static Task<int> RunTaskAsync(Invocation run, CancellationToken ct) => ShowAsync(
-        run, task => WriteTaskAsync(run, task, ct), PlacementClient.ToJson,
-        () => run.Api.ExplainTaskAsync(run.Arguments[0], ct));
+    private static Task RunTaskAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+        cli, () => cli.Api.ExplainTaskAsync(cli.Arguments[0], ct), JsonText.NodeOf,
+        task => WriteTaskAsync(cli, task, ct));
 
-    private static async Task WriteServiceAsync(Invocation run, ServiceExplanationDto service, CancellationToken ct)
+    private static async Task WriteServiceAsync(Invocation cli, ServiceExplanationDto service, CancellationToken ct)
     {
-        var failures = await run.Api.ListFailuresAsync([service.Name], ct);
-        ExplanationText.Service(run, service, await FailureReport.ReadAsync(run.Api, failures, ct));
+        var failures = await cli.Api.ListFailuresAsync([service.Name], ct);
+        ExplanationText.Service(cli, service, await FailureReport.ReadAsync(cli.Api, failures, ct));
     }
 
-    private static async Task WriteTaskAsync(Invocation run, TaskExplanationDto task, CancellationToken ct)
+    private static async Task WriteTaskAsync(Invocation cli, TaskExplanationDto task, CancellationToken ct)
     {
         var failed = task.Failing?.TaskId ?? (task.Err is null ? null : task.TaskId);
-        ExplanationText.Task(run, task, failed is null ? new() : await run.Api.GetLastOutputAsync(failed, ct));
+        ExplanationText.Task(cli, task, failed is null ? new() : await cli.Api.GetLastOutputAsync(failed, ct));
     }
 
-    private static Task<int> RunNodeAsync(Invocation run, CancellationToken ct) =>
-        ListOutput.TableOrJsonAsync(run, () => ReadNodeAsync(run, ct), PlacementClient.ToJson, ExplanationText.Node);
+    private static Task RunNodeAsync(Invocation cli, CancellationToken ct) =>
+        ListOutput.TableOrJsonAsync(cli, () => ReadNodeAsync(cli, ct), JsonText.NodeOf, ExplanationText.Node);
 
-    private static async Task<NodeExplanationDto> ReadNodeAsync(Invocation run, CancellationToken ct)
+    private static async Task<NodeExplanationDto> ReadNodeAsync(Invocation cli, CancellationToken ct)
     {
-        var name = await NameSearch.ResolveSelfAsync(run, run.Arguments[0], ct);
+        var name = await NameSearch.ResolveSelfAsync(cli, cli.Arguments[0], ct);
         var parts = await NamespaceView.ReadAsync(
-            await NamespaceView.AllAsync(run, ct), view => ExplainNodeAsync(view, name, ct), ct);
+            await NamespaceView.AllAsync(cli, ct), view => ExplainNodeAsync(view, name, ct), ct);
         return parts is [var only] ? only : parts[0] with
         {
             Waiting = [.. parts.SelectMany(part => part.Waiting).OrderBy(waiting => waiting.Since)],
@@ -74,17 +73,5 @@ internal static class ExplainCommands
                 waiting.Verdict.Remedy = view.Cli.Hints.Apply(remedy);
         }
         return node;
-    }
-
-    private static async Task<int> ShowAsync<T>(
-        Invocation run, Func<T, Task> write, Func<T, JsonNode?> toJson, Func<Task<T>> get)
-    {
-        var isJson = run.Choice("--format", "table", "json") == "json";
-        var explanation = await get();
-        if (isJson)
-            run.Out.WriteLine(JsonText.Indented(toJson(explanation)));
-        else
-            await write(explanation);
-        return ExitCode.Ok;
     }
 }

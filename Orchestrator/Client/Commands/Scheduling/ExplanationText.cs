@@ -85,8 +85,7 @@ internal static class ExplanationText
             return;
         }
         cli.Out.WriteLine();
-        var table = new TextTable();
-        table.Add("WAITING SERVICE", "TASKS", "FOR", "VERDICT", "WHAT WOULD HELP");
+        var table = new TextTable("WAITING SERVICE", "TASKS", "FOR", "VERDICT", "WHAT WOULD HELP");
         foreach (var service in pendingServices.Take(MaxPendingServices))
             table.Add(
                 service.Name, service.Tasks.ToString(CultureInfo.InvariantCulture), Age(cli, service.Since),
@@ -119,8 +118,7 @@ internal static class ExplanationText
     {
         output.WriteLine();
         output.WriteLine("the service's published ports are unreachable on some nodes");
-        var table = new TextTable();
-        table.Add("NODE", "WHY");
+        var table = new TextTable("NODE", "WHY");
         foreach (var node in nodes.Take(MaxUnreachableNodes))
             table.Add(node.Name, node.Why);
         table.WriteTo(output);

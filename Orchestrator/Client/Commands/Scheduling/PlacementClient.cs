@@ -1,5 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Scheduling;
@@ -33,19 +31,4 @@ internal static class PlacementClient
         api.PostAsync(
             "/swarmnet/v1/rebalance", ApiBody.Of(request, WireJson.Default.RebalanceRequestDto),
             WireJson.Default.RebalanceDto, ct);
-
-    public static JsonNode? ToJson(ServiceExplanationDto value) =>
-        JsonSerializer.SerializeToNode(value, WireJson.Default.ServiceExplanationDto);
-
-    public static JsonNode? ToJson(TaskExplanationDto value) =>
-        JsonSerializer.SerializeToNode(value, WireJson.Default.TaskExplanationDto);
-
-    public static JsonNode? ToJson(NodeExplanationDto value) =>
-        JsonSerializer.SerializeToNode(value, WireJson.Default.NodeExplanationDto);
-
-    public static JsonNode? ToJson(PlacementPlanDto value) =>
-        JsonSerializer.SerializeToNode(value, WireJson.Default.PlacementPlanDto);
-
-    public static JsonNode? ToJson(RebalanceDto value) =>
-        JsonSerializer.SerializeToNode(value, WireJson.Default.RebalanceDto);
 }

@@ -13,7 +13,6 @@ internal static class RebalanceCommand
     {
         Examples = ["swarmnet rebalance --dry-run", "swarmnet rebalance --max-moves 3 web api"],
         Usage = "[SERVICE...]",
-        MaxArguments = CliCommand.Unlimited,
         Completes = ServiceClient.Kind,
         Flags =
         [
@@ -23,8 +22,8 @@ internal static class RebalanceCommand
         ],
     };
 
-    private static Task<int> RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
-        cli, () => cli.Api.RebalanceAsync(RequestOf(cli), ct), PlacementClient.ToJson, Write);
+    private static Task RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+        cli, () => cli.Api.RebalanceAsync(RequestOf(cli), ct), JsonText.NodeOf, Write);
 
     private static RebalanceRequestDto RequestOf(Invocation cli) => new()
     {
@@ -35,8 +34,7 @@ internal static class RebalanceCommand
 
     private static void Write(Invocation cli, RebalanceDto result)
     {
-        var table = new TextTable();
-        table.Add("SERVICE", "TASK", "FROM", "TO", "WHY");
+        var table = new TextTable("SERVICE", "TASK", "FROM", "TO", "WHY");
         foreach (var move in result.Moves)
             table.Add(move.Service, $"{move.Service}.{move.Slot}", move.From, move.To, move.Why);
         if (result.Moves.Count > 0)

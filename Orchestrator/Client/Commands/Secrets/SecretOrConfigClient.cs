@@ -1,5 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Secrets;
@@ -58,9 +56,6 @@ internal static class SecretOrConfigClient
         api.PostAsync(
             ApiQuery.With(PathOf(kind, name, "/rollback"), ("to", version is { } to ? Numbers.Text(to) : null)),
             body: null, WireJson.Default.TaskFileCreateResponseDto, ct);
-
-    public static JsonNode? ToJson(IReadOnlyList<FileVersionDto> value) =>
-        JsonSerializer.SerializeToNode(value, WireJson.Default.IReadOnlyListFileVersionDto);
 
     private static string PathOf(ArgumentKind kind, string name, string suffix = "") =>
         ApiQuery.Path($"{kind.Name}s", name, suffix);

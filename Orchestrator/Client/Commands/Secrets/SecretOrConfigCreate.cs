@@ -15,8 +15,6 @@ internal static class SecretOrConfigCreate
                 $"printf '%s' \"$VALUE\" | swarmnet {noun} create --label team=a my_{noun} -",
             ],
             Usage = kind == SecretOrConfigClient.Secret ? "SECRET [FILE|-]" : "CONFIG FILE|-",
-            MinArguments = kind == SecretOrConfigClient.Secret ? 1 : 2,
-            MaxArguments = 2,
             Flags =
             [
                 Flag.List("--label", "Label, key=value", alias: "-l"),
@@ -26,7 +24,7 @@ internal static class SecretOrConfigCreate
         };
     }
 
-    private static async Task<int> RunAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)
     {
         var plugin = DriverFlags.Read(cli, kind);
         var request = new TaskFileSpecDto
@@ -39,7 +37,6 @@ internal static class SecretOrConfigCreate
         if (plugin is null)
             request.Data = await ReadAsync(cli, kind.Name, cli.Arguments[1], ct);
         cli.Out.WriteLine((await cli.Api.CreateFileAsync(kind, request, ct)).Id);
-        return ExitCode.Ok;
     }
 
     public static async Task<byte[]> ReadAsync(Invocation cli, string noun, string path, CancellationToken ct)

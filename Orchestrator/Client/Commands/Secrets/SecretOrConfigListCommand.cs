@@ -5,11 +5,6 @@ namespace Orchestrator.Client.Commands.Secrets;
 
 internal static class SecretOrConfigListCommand
 {
-    /// <summary>Docker's default columns.</summary>
-    private static readonly string[] SecretColumns = ["ID", "Name", "Driver", "CreatedAt", "UpdatedAt"];
-
-    private static readonly string[] ConfigColumns = ["ID", "Name", "CreatedAt", "UpdatedAt"];
-
     public static CliCommand Build(ArgumentKind kind)
     {
         var noun = kind.Name;
@@ -20,22 +15,21 @@ internal static class SecretOrConfigListCommand
         };
     }
 
-    private static async Task<int> RunAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)
     {
         var files = (await cli.Api.ListFilesAsync(kind, FilterSyntax.ToJson(cli.Filters()), ct))
             .OrderBy(file => file.Spec.Name, NaturalOrder.Instance).ToList();
-        new ListView<TaskFileDto>(Columns(cli.Now), kind == SecretOrConfigClient.Secret ? SecretColumns : ConfigColumns)
-            .Write(cli, files, file => file.Id);
-        return ExitCode.Ok;
+        new ListView<TaskFileDto>(Columns(kind, cli.Now)).Write(cli, files, file => file.Id);
     }
 
-    private static Column<TaskFileDto>[] Columns(DateTimeOffset now) =>
+    /// <summary>The columns that are shown by default are Docker's.</summary>
+    private static Column<TaskFileDto>[] Columns(ArgumentKind kind, DateTimeOffset now) =>
     [
         new("ID", "ID", file => file.Id),
         new("Name", "NAME", file => file.Spec.Name ?? ""),
-        new("Driver", "DRIVER", file => file.Spec.Driver?.Name ?? ""),
+        new("Driver", "DRIVER", file => file.Spec.Driver?.Name ?? "", IsShown: kind == SecretOrConfigClient.Secret),
         new("CreatedAt", "CREATED", file => Ages.Ago(file.CreatedAt, now)),
         new("UpdatedAt", "UPDATED", file => Ages.Ago(file.UpdatedAt, now)),
-        new("Labels", "LABELS", file => TextFormat.Labels(file.Spec.Labels)),
+        new("Labels", "LABELS", file => TextFormat.Labels(file.Spec.Labels), IsShown: false),
     ];
 }

@@ -2,15 +2,12 @@ namespace Orchestrator.Client.Commands.Secrets;
 
 internal static class SecretOrConfigRemove
 {
-    /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind) => new(
-        $"{kind.Name} rm", $"Remove {kind.Name}s that no service uses.", (cli, ct) => RunAsync(cli, kind, ct))
+        $"{kind.Name} rm", $"Remove {kind.Name}s that no service uses.",
+        (cli, ct) => BatchRun.EchoEachAsync(cli, name => NameSearch.WithHintAsync(
+            cli, kind, name, (id, token) => cli.Api.RemoveFileAsync(kind, id, token), ct)))
     {
         Examples = [$"swarmnet {kind.Name} rm my_{kind.Name}"],
         Names = kind,
     };
-
-    private static Task<int> RunAsync(Invocation cli, ArgumentKind kind, CancellationToken ct) =>
-        BatchRun.EchoEachAsync(cli, name => NameSearch.WithHintAsync(
-            cli, kind, name, (id, token) => cli.Api.RemoveFileAsync(kind, id, token), ct));
 }

@@ -23,8 +23,6 @@ internal static class SecretOrConfigUpdate
                 $"printf '%s' \"$VALUE\" | swarmnet {noun} update my_{noun} -",
             ],
             Usage = isSecret ? "SECRET [FILE|-]" : "CONFIG FILE|-",
-            MinArguments = isSecret ? 1 : 2,
-            MaxArguments = 2,
             Completes = kind,
             Flags =
             [
@@ -53,7 +51,7 @@ internal static class SecretOrConfigUpdate
 
     private static Option DryRunFlag => Flag.Switch("--dry-run", "Only show which services would be updated");
 
-    private static async Task<int> UpdateAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)
+    private static async Task UpdateAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)
     {
         var refreshes = kind == SecretOrConfigClient.Secret && cli.IsOn(Refresh);
         var request = new TaskFileSpecDto
@@ -67,16 +65,16 @@ internal static class SecretOrConfigUpdate
         if (refreshes && (await cli.Api.InspectFileAsync(kind, cli.Arguments[0], ct)).Read().Spec.Driver is null)
             throw new CliException(
                 ExitCode.Failed, $"secret {cli.Arguments[0]} has no driver", null, "Name a file with the new data.");
-        return await AddVersionAsync(cli, kind, name => cli.Api.CreateFileVersionAsync(kind, name, request, ct), ct);
+        await AddVersionAsync(cli, kind, name => cli.Api.CreateFileVersionAsync(kind, name, request, ct), ct);
     }
 
-    private static Task<int> RollBackAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)
+    private static Task RollBackAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)
     {
         var to = cli.Count("--to");
         return AddVersionAsync(cli, kind, name => cli.Api.RollBackFileAsync(kind, name, to, ct), ct);
     }
 
-    private static async Task<int> AddVersionAsync(
+    private static async Task AddVersionAsync(
         Invocation cli, ArgumentKind kind, Func<string, Task<TaskFileCreateResponseDto>> create, CancellationToken ct)
     {
         var name = cli.Arguments[0];
@@ -89,13 +87,13 @@ internal static class SecretOrConfigUpdate
             var followers = before.SelectMany(version => version.Services).Where(service => service.Follow != false);
             cli.Out.WriteLine($"Nothing was changed. The update would create version {before[0].Number + 1}."
                 + NamesWithPrefix(" Services that would be updated: ", followers));
-            return ExitCode.Ok;
+            return;
         }
         var response = await create(name);
         if (response.Id == before[0].Id)
         {
             cli.Out.WriteLine($"{name}: version {before[0].Number} already has this data");
-            return ExitCode.Ok;
+            return;
         }
         var after = await SecretOrConfigHistory.VersionsAsync(cli, kind, name, ct);
         var created = after.FirstOrDefault(version => version.Id == response.Id) ?? after[0];
@@ -106,7 +104,6 @@ internal static class SecretOrConfigUpdate
         foreach (var service in created == after[0] ? skipped : [])
             cli.Error.WriteLine($"Warning: one-shot service {service.Name} keeps an earlier version, and does not run "
                 + $"again. To run it with version {created.Number}, deploy it again.");
-        return ExitCode.Ok;
     }
 
     private static string NamesWithPrefix(string before, IEnumerable<FileUserDto> services)

@@ -26,25 +26,22 @@ internal static class ServiceAccountCommands
         Examples = ["swarmnet service-account rm monitor"], Names = ServiceAccountClient.Kind,
     };
 
-    private static async Task<int> CreateAsync(Invocation cli, CancellationToken ct)
+    private static async Task CreateAsync(Invocation cli, CancellationToken ct)
     {
         if (cli.List("--role") is not { Count: > 0 } roles)
             throw CliException.Usage("--role is required, such as --role viewer");
         await cli.Api.CreateServiceAccountAsync(new() { Name = cli.Arguments[0], Roles = roles }, ct);
         cli.Out.WriteLine(cli.Arguments[0]);
-        return ExitCode.Ok;
     }
 
-    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
+    private static async Task ListAsync(Invocation cli, CancellationToken ct)
     {
         var view = new ListView<ServiceAccountDto>(
             [
                 new("Name", "NAME", account => account.Name),
                 new("Roles", "ROLES", account => string.Join(", ", account.Roles)),
                 new("Services", "SERVICES", account => string.Join(", ", account.Services)),
-            ],
-            ["Name", "Roles", "Services"]);
+            ]);
         view.Write(cli, await cli.Api.ListServiceAccountsAsync(ct), account => account.Name);
-        return ExitCode.Ok;
     }
 }

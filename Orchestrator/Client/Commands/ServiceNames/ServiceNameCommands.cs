@@ -7,8 +7,6 @@ namespace Orchestrator.Client.Commands.ServiceNames;
 /// <summary>A service name is a DNS name and virtual IP in front of services, like a Kubernetes Service.</summary>
 internal static class ServiceNameCommands
 {
-    private static readonly string[] Shown = ["Name", "DnsName", "Network", "Address", "Ports", "Services", "Ready"];
-
     public static CliCommand BuildList() => new("service-name ls", "List service names.", ListAsync)
     {
         Examples = ["swarmnet service-name ls", "swarmnet service-name ls --filter service=web"],
@@ -39,11 +37,11 @@ internal static class ServiceNameCommands
     public static string Summary(ServiceNameDto name) =>
         $"{name.Spec.DnsName} ({string.Join(", ", PortsOf(name).Prepend(AddressOf(name)))})";
 
-    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
+    private static async Task ListAsync(Invocation cli, CancellationToken ct)
     {
         var view = new ListView<ServiceNameDto>(
             [
-                new("ID", "ID", name => name.Id),
+                new("ID", "ID", name => name.Id, IsShown: false),
                 new("Name", "NAME", name => name.Spec.Name ?? ""),
                 new("DnsName", "DNS NAME", name => name.Spec.DnsName ?? ""),
                 new("Network", "NETWORK", name => name.Spec.Network ?? ""),
@@ -51,12 +49,10 @@ internal static class ServiceNameCommands
                 new("Ports", "PORTS", name => string.Join(", ", PortsOf(name))),
                 new("Services", "SERVICES", name => string.Join(", ", name.Spec.Services ?? [])),
                 new("Ready", "READY TASKS", ReadyOf),
-                new("Labels", "LABELS", name => TextFormat.Labels(name.Spec.Labels)),
-            ],
-            Shown);
+                new("Labels", "LABELS", name => TextFormat.Labels(name.Spec.Labels), IsShown: false),
+            ]);
         var names = await cli.Api.ListServiceNamesAsync(FilterSyntax.ToJson(cli.Filters()), ct);
         view.Write(cli, names, name => name.Spec.Name);
-        return ExitCode.Ok;
     }
 
     private static void WritePretty(Invocation cli, ServiceNameDto name)

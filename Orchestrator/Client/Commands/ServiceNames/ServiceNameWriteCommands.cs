@@ -54,7 +54,7 @@ internal static class ServiceNameWriteCommands
         Flag.Text("--balance", "roundrobin (default), or source to keep each client address on one task", "method"),
     ];
 
-    private static async Task<int> CreateAsync(Invocation cli, CancellationToken ct)
+    private static async Task CreateAsync(Invocation cli, CancellationToken ct)
     {
         if (!cli.Has("--network"))
             throw CliException.Usage("--network is required: a service name belongs to one overlay network");
@@ -65,10 +65,10 @@ internal static class ServiceNameWriteCommands
             Services = cli.List("--service"),
             Ports = cli.ParseEach("--port", ServiceNamePortSyntax.Parse),
         });
-        return Report(cli, await cli.Api.CreateServiceNameAsync(spec, ct));
+        Report(cli, await cli.Api.CreateServiceNameAsync(spec, ct));
     }
 
-    private static async Task<int> UpdateAsync(Invocation cli, CancellationToken ct)
+    private static async Task UpdateAsync(Invocation cli, CancellationToken ct)
     {
         var stored = await NameSearch.WithHintAsync(
             cli, ServiceNameClient.Kind, cli.Arguments[0], cli.Api.GetServiceNameAsync, ct);
@@ -80,7 +80,7 @@ internal static class ServiceNameWriteCommands
         };
         if (stored.Spec.Ports is [_, ..] && spec is { Ports: [], Headless: false, ExternalName: null or "" })
             cli.Error.WriteLine("Warning: without a port map, every port leads to the same port of the tasks");
-        return Report(cli, await cli.Api.UpdateServiceNameAsync(stored, spec, ct));
+        Report(cli, await cli.Api.UpdateServiceNameAsync(stored, spec, ct));
     }
 
     private static ServiceNameSpecDto WithCommonFlags(Invocation cli, ServiceNameSpecDto spec)
@@ -117,11 +117,10 @@ internal static class ServiceNameWriteCommands
         static string KeyOf(ServiceNamePortDto port) => $"{port.Port}/{port.Protocol}";
     }
 
-    private static int Report(Invocation cli, ServiceNameDto name)
+    private static void Report(Invocation cli, ServiceNameDto name)
     {
         foreach (var warning in name.Warnings)
             cli.Error.WriteLine($"Warning: {warning}");
         cli.Out.WriteLine(name.Spec.Name);
-        return ExitCode.Ok;
     }
 }

@@ -11,29 +11,25 @@ internal static class DryRun
 
     public static async Task<int> RunAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)
     {
-        var isJson = cli.Choice("--format", "table", "json") == "json";
-        var plan = await ServiceUpdateCalls.PlanAsync(cli, spec, ct);
-        if (isJson)
-            cli.Out.WriteLine(JsonText.Indented(PlacementClient.ToJson(plan)));
-        else
-            Write(cli.Out, plan);
+        var plan = await ListOutput.TableOrJsonAsync(
+            cli, () => ServiceUpdateCalls.PlanAsync(cli, spec, ct), JsonText.NodeOf, Write);
         return plan.Placed == plan.Tasks ? ExitCode.Ok : ExitCode.Failed;
     }
 
-    private static void Write(TextWriter output, PlacementPlanDto plan)
+    private static void Write(Invocation cli, PlacementPlanDto plan)
     {
-        output.WriteLine($"Nothing was created. {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} "
+        cli.Out.WriteLine($"Nothing was created. {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} "
             + "can be scheduled now"
             + (plan.Next.Strategy == "random" ? "; with the random strategy, the actual placement may differ" : ""));
         if (plan.Nodes.Count > 0)
-            WriteNodes(output, plan.Nodes);
+            WriteNodes(cli.Out, plan.Nodes);
         if (plan.Placed < plan.Tasks)
         {
-            output.WriteLine();
-            output.WriteLine($"Next task after these: {DecisionText.Summary(plan.Next)}");
-            WritePreemptions(output, plan.PushedOut ?? []);
+            cli.Out.WriteLine();
+            cli.Out.WriteLine($"Next task after these: {DecisionText.Summary(plan.Next)}");
+            WritePreemptions(cli.Out, plan.PushedOut ?? []);
         }
-        DecisionText.Write(output, plan.Next);
+        DecisionText.Write(cli.Out, plan.Next);
     }
 
     private static void WritePreemptions(TextWriter output, IReadOnlyList<PushedOutDto> preemptions)
@@ -47,8 +43,7 @@ internal static class DryRun
     private static void WriteNodes(TextWriter output, IReadOnlyList<PlannedNodeDto> nodes)
     {
         output.WriteLine();
-        var table = new TextTable();
-        table.Add("NODE", "NEW TASKS");
+        var table = new TextTable("NODE", "NEW TASKS");
         foreach (var node in nodes.Take(MaxNodes))
             table.Add(node.Name, node.Tasks.ToString(CultureInfo.InvariantCulture));
         table.WriteTo(output);

@@ -1,3 +1,4 @@
+using System.Net;
 using Orchestrator.Client.Commands.Images;
 using Orchestrator.Client.Credentials;
 using Orchestrator.Client.Specs;
@@ -8,22 +9,22 @@ namespace Orchestrator.Client.Commands.Services;
 /// <summary>Pins an image tag to its digest, so that all tasks run the same image even if the tag moves.</summary>
 internal static class ImagePinning
 {
-    /// <param name="before">the service's current image; null for a new service</param>
+    /// <param name="oldImage">the service's current image; null for a new service</param>
     /// <returns>the credentials to store with the service; null keeps the stored ones</returns>
     public static async Task<string?> ResolveAsync(
-        Invocation cli, ServiceSpecDto spec, string? before, CancellationToken ct)
+        Invocation cli, ServiceSpecDto spec, string? oldImage, CancellationToken ct)
     {
         var container = spec.Container();
         var when = ImageFlags.WhenToResolve(cli);
-        var isExplicit = before is null || cli.Has("--image");
-        var isNewTag = before is null || StripDigest(container.Image) != StripDigest(before);
+        var isExplicit = oldImage is null || cli.Has("--image");
+        var isNewTag = oldImage is null || StripDigest(container.Image) != StripDigest(oldImage);
         if (isNewTag && spec.TaskTemplate?.Placement is { } placement)
             placement.Platforms = null; // they belong to the previous image
         if (when == ImageFlags.Changed && !isNewTag)
-            container.Image = before;
+            container.Image = oldImage;
         var auth = cli.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(cli, container.Image, ct) : null;
         if (await ShouldResolveAsync(cli, spec, when, isExplicit, isNewTag, ct))
-            await PinAsync(cli, spec, isExplicit, auth, isNewTag ? null : before, ct);
+            await PinAsync(cli, spec, isExplicit, auth, fallback: isNewTag ? null : oldImage, ct);
         return auth;
     }
 
@@ -52,10 +53,10 @@ internal static class ImagePinning
     }
 
     /// <param name="isExplicit">whether the user specified the image; false resolves the current tag again</param>
-    /// <param name="before">the current image, if it has the same tag; kept if the registry lookup fails</param>
+    /// <param name="fallback">the current image, if it has the same tag; kept if the registry lookup fails</param>
     /// <returns>false if the lookup failed, and the current image was kept</returns>
     internal static async Task<bool> PinAsync(
-        Invocation cli, ServiceSpecDto spec, bool isExplicit, string? auth, string? before, CancellationToken ct)
+        Invocation cli, ServiceSpecDto spec, bool isExplicit, string? auth, string? fallback, CancellationToken ct)
     {
         var container = spec.Container();
         var reference = isExplicit ? container.Image : StripDigest(container.Image);
@@ -68,14 +69,19 @@ internal static class ImagePinning
             if (found.Platforms is { Count: > 0 } platforms)
                 spec.Placement().Platforms = [.. platforms.Select(PlatformOf).Distinct()];
         }
-        catch (CliException e) when (e.Status is not (null or 501 or 503))
+        catch (CliException e) when (e.Status is (int)HttpStatusCode.NotImplemented)
         {
-            var isDenied = e.Status is 401 or 403; // the nodes may still have credentials, stored with the service
-            var mayKeepDigest = !isDenied || !isExplicit;
-            var keepsDigest = mayKeepDigest && ImageName.TryParse(before, out var pinned) && pinned.Digest.Length > 0;
+            // No node runs images: there is nothing to pin.
+        }
+        catch (CliException e) when (e.Status is not (null or (int)HttpStatusCode.ServiceUnavailable))
+        {
+            var isDenied = e.Status is (int)HttpStatusCode.Unauthorized or (int)HttpStatusCode.Forbidden;
+            // The nodes may have credentials, stored with the service, to pull the image that the user specified.
+            var leavesTagToNodes = isDenied && isExplicit;
+            var keepsDigest = !leavesTagToNodes && IsPinned(fallback);
             if (keepsDigest)
             {
-                container.Image = before; // otherwise an unreachable registry would cause all tasks to be replaced
+                container.Image = fallback; // otherwise an unreachable registry would cause all tasks to be replaced
                 cli.Error.WriteLine($"Warning: {reference} keeps its previous digest: {e.Message}");
             }
             else
@@ -86,12 +92,10 @@ internal static class ImagePinning
                     + $"then use {ImageFlags.WithAuth}");
             return !keepsDigest;
         }
-        catch (CliException e) when (e.Status == 501)
-        {
-            // No node runs images: there is nothing to pin.
-        }
         return true;
     }
+
+    private static bool IsPinned(string? image) => ImageName.TryParse(image, out var name) && name.Digest.Length > 0;
 
     private static void LeaveUnpinned(
         Invocation cli, ServiceSpecDto spec, bool isExplicit, string? reference, CliException e)

@@ -22,21 +22,25 @@ internal static class PodImages
             auth = await FindCredentialsAsync(cli, spec, ct) ?? auth;
         var resolveMode = ImageFlags.WhenToResolve(cli);
         foreach (var podContainer in spec.PodContainers())
-        {
-            var wrapper = AsService(podContainer);
-            var (container, oldImage) = (wrapper.Container(), before.GetValueOrDefault(podContainer.Name!));
-            var isNewReference = container.Image != oldImage; // compares name, tag and digest
-            var isNewTag =
-                oldImage is null || ImagePinning.StripDigest(container.Image) != ImagePinning.StripDigest(oldImage);
-            if (resolveMode == ImageFlags.Changed && !isNewTag)
-                container.Image = oldImage; // the same tag keeps its pinned digest
-            var fallbackImage = isNewTag ? null : oldImage; // kept if the registry lookup fails
-            var registryAuth =
-                RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] text ? text : null;
-            if (await ImagePinning.ShouldResolveAsync(cli, wrapper, resolveMode, isNewReference, isNewTag, ct))
-                await ImagePinning.PinAsync(cli, wrapper, isNewReference, registryAuth, fallbackImage, ct);
-        }
+            await PinContainerAsync(
+                cli, AsService(podContainer), before.GetValueOrDefault(podContainer.Name!), resolveMode, auth, ct);
         return auth;
+    }
+
+    /// <param name="oldImage">null for a new container</param>
+    private static async Task PinContainerAsync(
+        Invocation cli, ServiceSpecDto wrapper, string? oldImage, string? resolveMode, string? serviceAuth,
+        CancellationToken ct)
+    {
+        var container = wrapper.Container();
+        var isExplicit = container.Image != oldImage; // the user gave another name, tag or digest
+        var isNewTag =
+            oldImage is null || ImagePinning.StripDigest(container.Image) != ImagePinning.StripDigest(oldImage);
+        if (resolveMode == ImageFlags.Changed && !isNewTag)
+            container.Image = oldImage; // the same tag keeps its pinned digest
+        var auth = RegistryCredentials.HeaderFor(container.Image ?? "", serviceAuth ?? "") is [_, ..] own ? own : null;
+        if (await ImagePinning.ShouldResolveAsync(cli, wrapper, resolveMode, isExplicit, isNewTag, ct))
+            await ImagePinning.PinAsync(cli, wrapper, isExplicit, auth, fallback: isNewTag ? null : oldImage, ct);
     }
 
     /// <summary>Chooses the credentials for an update of one init container or sidecar. A service stores credentials

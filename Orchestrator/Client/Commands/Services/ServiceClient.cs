@@ -95,9 +95,6 @@ internal static class ServiceClient
 
     public static ServiceSpecDto SpecFrom(JsonNode json) => json.Deserialize(WireJson.Default.ServiceSpecDto)!;
 
-    public static JsonNode? ToJson(IReadOnlyList<RevisionDto> value) =>
-        JsonSerializer.SerializeToNode(value, WireJson.Default.IReadOnlyListRevisionDto);
-
     private static string ActionPath(ServiceDto service, string action) =>
         ApiQuery.With(ApiQuery.Path(Extensions, service.Id, action), ApiQuery.Version(service.Version.Index));
 }

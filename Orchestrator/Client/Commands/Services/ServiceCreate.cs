@@ -15,8 +15,6 @@ internal static class ServiceCreate
             "swarmnet service create --name ping --limit-memory 64m alpine ping -c 100 10.0.0.1",
         ],
         Usage = "IMAGE [COMMAND] [ARG...]",
-        MinArguments = 1,
-        MaxArguments = CliCommand.Unlimited,
         StopsAtFirstArgument = true,
         Flags =
         [
@@ -33,7 +31,7 @@ internal static class ServiceCreate
         if (cli.Has("--format") && !cli.IsOn("--dry-run"))
             throw CliException.Usage("--format requires --dry-run");
         var spec = await SpecBuilder.CreateAsync(cli, ct);
-        var auth = await ImagePinning.ResolveAsync(cli, spec, before: null, ct);
+        var auth = await ImagePinning.ResolveAsync(cli, spec, oldImage: null, ct);
         auth = await PodImages.PinAsync(cli, spec, PodImages.Of(null), auth, ct);
         if (cli.IsOn("--dry-run"))
             return await DryRun.RunAsync(cli, spec, ct);

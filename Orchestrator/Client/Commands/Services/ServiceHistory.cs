@@ -12,16 +12,15 @@ internal static class ServiceHistory
         Flags = [Flag.Format("table or json")],
     };
 
-    private static Task<int> RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
-        cli, () => ReadAsync(cli, ct), ServiceClient.ToJson, Write);
+    private static Task RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+        cli, () => ReadAsync(cli, ct), JsonText.NodeOf, Write);
 
     private static async Task<IReadOnlyList<RevisionDto>> ReadAsync(Invocation cli, CancellationToken ct) =>
         await cli.Api.ListRevisionsAsync((await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct)).Id, ct);
 
     private static void Write(Invocation cli, IReadOnlyList<RevisionDto> revisions)
     {
-        var table = new TextTable();
-        table.Add("REVISION", "MADE", "RUNNING", "CHANGE");
+        var table = new TextTable("REVISION", "MADE", "RUNNING", "CHANGE");
         foreach (var revision in revisions.Reverse())
         {
             string[] changes = revision.Changes is { Count: > 0 } all ? [.. all.Select(SpecChanges.Line)]
@@ -29,7 +28,7 @@ internal static class ServiceHistory
             table.Add(
                 Numbers.Text(revision.Number) + (revision.Current ? " *" : ""),
                 Ages.Ago(revision.CreatedAt, cli.Now),
-                Numbers.Text((ulong)revision.Running), changes[0]);
+                Numbers.Text(revision.Running), changes[0]);
             foreach (var change in changes[1..])
                 table.Add("", "", "", change);
             if (revision.MadeBy is { } author)

@@ -8,8 +8,6 @@ namespace Orchestrator.Client.Commands.Services;
 
 internal static class ServiceListCommand
 {
-    private static readonly string[] DefaultColumns = ["ID", "Name", "Mode", "Replicas", "Image", "Ports"];
-
     public static CliCommand Build() => new("service ls", "List the services.", RunAsync)
     {
         Examples =
@@ -17,11 +15,10 @@ internal static class ServiceListCommand
         Flags = [Flag.Filter("id, label, mode, name"), Flag.Format(), Flag.Quiet(), Flag.NoTrunc()],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var withStatus = !cli.IsOn("--quiet");
         Write(cli, await cli.Api.ListServicesAsync(FilterSyntax.ToJson(cli.Filters()), withStatus, ct));
-        return ExitCode.Ok;
     }
 
     public static void Write(Invocation cli, IReadOnlyList<ServiceDto> found)
@@ -29,11 +26,11 @@ internal static class ServiceListCommand
         var inFull = cli.IsOn("--no-trunc");
         var services = found.OrderBy(service => service.Spec.Name, NaturalOrder.Instance).ToList();
         var hasUrls = services.Exists(service => ServiceUrls.Of(service.Spec).Length > 0);
-        new ListView<ServiceDto>(Columns(inFull), hasUrls ? [.. DefaultColumns, "URLs"] : DefaultColumns)
+        new ListView<ServiceDto>(Columns(inFull, hasUrls))
             .Write(cli, services, service => TextFormat.Id(service.Id, inFull));
     }
 
-    private static Column<ServiceDto>[] Columns(bool inFull) =>
+    private static Column<ServiceDto>[] Columns(bool inFull, bool hasUrls) =>
     [
         new("ID", "ID", service => TextFormat.Id(service.Id, inFull)),
         new("Name", "NAME", service => service.Spec.Name ?? ""),
@@ -41,10 +38,10 @@ internal static class ServiceListCommand
         new("Replicas", "REPLICAS", ServiceText.Replicas),
         new("Image", "IMAGE", service => TextFormat.Image(service.Spec.TaskTemplate?.ContainerSpec?.Image, inFull)),
         new("Ports", "PORTS", PortFormat.OfService),
-        new("URLs", "URLS", service => ServiceUrls.Column(service, inFull)),
-        new("UpdateState", "UPDATE", service => service.UpdateStatus?.State ?? ""),
+        new("URLs", "URLS", service => ServiceUrls.Column(service, inFull), IsShown: hasUrls),
+        new("UpdateState", "UPDATE", service => service.UpdateStatus?.State ?? "", IsShown: false),
         new("CreatedAt", "CREATED AT", service =>
-            service.CreatedAt.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)),
+            service.CreatedAt.UtcDateTime.ToString("O", CultureInfo.InvariantCulture), IsShown: false),
     ];
 }
 
@@ -63,14 +60,13 @@ internal static class ServiceText
     {
         var status = service.ServiceStatus
             ?? new ServiceStatusDto { DesiredTasks = service.Spec.Mode?.Replicated?.Replicas ?? 0 };
-        var text = string.Create(CultureInfo.InvariantCulture, $"{status.RunningTasks}/{status.DesiredTasks}");
+        var text = $"{status.RunningTasks}/{status.DesiredTasks}";
         if (service.Spec.Mode?.ReplicatedJob is { } job)
-            text += string.Create(
-                CultureInfo.InvariantCulture, $" ({status.CompletedTasks}/{job.TotalCompletions ?? 1} completed)");
+            text += $" ({status.CompletedTasks}/{job.TotalCompletions ?? 1} completed)";
         if (AutoscaledService.PolicyOf(service.Spec) is { } policy)
-            text += string.Create(CultureInfo.InvariantCulture, $" (auto {policy.Min}-{policy.Max})");
+            text += $" (auto {policy.Min}-{policy.Max})";
         if (service.Spec.TaskTemplate?.Placement?.MaxReplicas is { } max and > 0)
-            text += string.Create(CultureInfo.InvariantCulture, $" (max {max} per node)");
+            text += $" (max {max} per node)";
         return text;
     }
 }

@@ -11,8 +11,6 @@ internal static class ServiceScale
     {
         Examples = ["swarmnet service scale web=5", "swarmnet service scale web=5 worker=0"],
         Usage = "SERVICE=REPLICAS [SERVICE=REPLICAS...]",
-        MinArguments = 1,
-        MaxArguments = CliCommand.Unlimited,
         Completes = ServiceClient.Kind,
         Flags = ConvergenceOptions.Flags(),
     };
@@ -27,8 +25,7 @@ internal static class ServiceScale
             var service = await NameSearch.ServiceAsync(cli, target.Service, ct);
             Apply(service, target);
             await ServiceUpdateCalls.UpdateAsync(cli, service, rollback: false, auth: null, ct);
-            cli.Out.WriteLine(
-                string.Create(CultureInfo.InvariantCulture, $"{target.Service} scaled to {target.Replicas}"));
+            cli.Out.WriteLine($"{target.Service} scaled to {target.Replicas}");
             ids.Add(service.Id);
         }
         foreach (var id in ids)

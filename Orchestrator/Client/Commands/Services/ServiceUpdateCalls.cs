@@ -8,26 +8,23 @@ internal static class ServiceUpdateCalls
     public static async Task UpdateAsync(
         Invocation cli, ServiceDto service, bool rollback, string? auth, CancellationToken ct)
     {
-        await cli.Api.RequirePodsAsync(service.Spec, ct);
-        var response = await WithPublishHintAsync(
-            service.Spec, () => cli.Api.UpdateServiceAsync(service, rollback, auth, ct));
+        var response = await SendAsync(
+            cli, service.Spec, () => cli.Api.UpdateServiceAsync(service, rollback, auth, ct), ct);
         Warn(cli, response.Warnings);
     }
 
     public static async Task<string> CreateAsync(
         Invocation cli, ServiceSpecDto spec, string? auth, CancellationToken ct)
     {
-        await cli.Api.RequirePodsAsync(spec, ct);
-        var response = await WithPublishHintAsync(spec, () => cli.Api.CreateServiceAsync(spec, auth, ct));
+        var response = await SendAsync(cli, spec, () => cli.Api.CreateServiceAsync(spec, auth, ct), ct);
         Warn(cli, response.Warnings);
         return response.Id;
     }
 
     public static async Task<ServiceChangeDto> PlanUpdateAsync(Invocation cli, ServiceDto service, CancellationToken ct)
     {
-        await cli.Api.RequirePodsAsync(service.Spec, ct);
-        var plan = await WithPublishHintAsync(
-            service.Spec, () => cli.Api.CompareServiceAsync(service, skipsAdmission: false, ct));
+        var plan = await SendAsync(
+            cli, service.Spec, () => cli.Api.CompareServiceAsync(service, skipsAdmission: false, ct), ct);
         Warn(cli, plan.Warnings);
         return plan;
     }
@@ -35,8 +32,7 @@ internal static class ServiceUpdateCalls
     /// <summary>A dry run of the placement of a new service's tasks.</summary>
     public static async Task<PlacementPlanDto> PlanAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)
     {
-        await cli.Api.RequirePodsAsync(spec, ct);
-        var plan = await WithPublishHintAsync(spec, () => cli.Api.PlanPlacementAsync(spec, ct));
+        var plan = await SendAsync(cli, spec, () => cli.Api.PlanPlacementAsync(spec, ct), ct);
         Warn(cli, plan.Warnings);
         return plan;
     }
@@ -48,8 +44,11 @@ internal static class ServiceUpdateCalls
             cli.Error.WriteLine($"Warning: {warning}");
     }
 
-    private static async Task<T> WithPublishHintAsync<T>(ServiceSpecDto spec, Func<Task<T>> send)
+    /// <summary>Sends a spec if the daemon supports its features. Without ingress, suggests host mode.</summary>
+    private static async Task<T> SendAsync<T>(
+        Invocation cli, ServiceSpecDto spec, Func<Task<T>> send, CancellationToken ct)
     {
+        await cli.Api.RequirePodsAsync(spec, ct);
         try
         {
             return await send();

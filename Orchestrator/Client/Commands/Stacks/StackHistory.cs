@@ -33,14 +33,13 @@ internal static class StackHistory
         }
     }
 
-    private static Task<int> RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+    private static Task RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
         cli, () => ReadAsync(cli, stack => cli.Api.ListStackRevisionsAsync(stack, ct)), StackHistoryClient.ToJson,
         Write);
 
     private static void Write(Invocation cli, IReadOnlyList<StackRevisionDto> revisions)
     {
-        var table = new TextTable();
-        table.Add("REVISION", "MADE", "STATUS", "CHANGE");
+        var table = new TextTable("REVISION", "MADE", "STATUS", "CHANGE");
         foreach (var revision in revisions.Reverse())
         {
             var lines = revision.Changes.SelectMany(Lines).DefaultIfEmpty("none").ToList();

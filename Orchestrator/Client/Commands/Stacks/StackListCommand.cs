@@ -7,7 +7,7 @@ internal static class StackListCommand
     private static readonly Column<IGrouping<string, ServiceDto>>[] Columns =
     [
         new("Name", "NAME", stack => stack.Key),
-        new("Services", "SERVICES", stack => Numbers.Text((ulong)stack.Count())),
+        new("Services", "SERVICES", stack => Numbers.Text(stack.Count())),
     ];
 
     public static CliCommand Build() => new("stack ls", "List the stacks, with the number of their services.", RunAsync)
@@ -16,10 +16,7 @@ internal static class StackListCommand
         Flags = [Flag.Quiet("Only print names"), Flag.Format()],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
-    {
-        new ListView<IGrouping<string, ServiceDto>>(Columns, [.. Columns.Select(column => column.Field)])
+    private static async Task RunAsync(Invocation cli, CancellationToken ct) =>
+        new ListView<IGrouping<string, ServiceDto>>(Columns)
             .Write(cli, await StackNames.ListAsync(cli, ct), stack => stack.Key);
-        return ExitCode.Ok;
-    }
 }

@@ -12,7 +12,7 @@ internal static class StackServices
         Flags = [Flag.Filter("id, label, mode, name"), Flag.Format(), Flag.Quiet(), Flag.NoTrunc()],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var stack = cli.Arguments[0];
         var filters = FilterSyntax.ToJson([.. cli.Filters(), StackNames.Filter(stack)]);
@@ -21,6 +21,5 @@ internal static class StackServices
             cli.Error.WriteLine($"Nothing found in stack: {stack}");
         else
             ServiceListCommand.Write(cli, services);
-        return ExitCode.Ok;
     }
 }

@@ -16,7 +16,7 @@ internal static class StackTasks
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var stack = cli.Arguments[0];
         var filters = cli.Filters("id", "name", "node", "desired-state");
@@ -25,6 +25,5 @@ internal static class StackTasks
         if (rows.Count == 0)
             throw await StackNames.NoStackAsync(cli, stack, ct);
         TaskRows.Write(cli, rows);
-        return ExitCode.Ok;
     }
 }

@@ -18,8 +18,6 @@ internal static class CopyCommand
             "swarmnet cp db:/backup - | gzip > backup.tar.gz",
         ],
         Usage = "SOURCE DESTINATION",
-        MinArguments = 2,
-        MaxArguments = 2,
         Flags =
         [
             Flag.Switch("--archive", "Keep the user and group IDs of the source", "-a"),

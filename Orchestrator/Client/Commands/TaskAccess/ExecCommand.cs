@@ -23,8 +23,6 @@ internal static class ExecCommand
             "swarmnet exec --new web ./manage.py migrate",
         ],
         Usage = "TASK COMMAND [ARG...]",
-        MinArguments = 2,
-        MaxArguments = CliCommand.Unlimited,
         StopsAtFirstArgument = true,
         HasTargetBeforeCommand = true,
         ForwardsSignals = true,

@@ -15,7 +15,6 @@ internal static class PortForwardCommand
         Examples = ["swarmnet port-forward db 5432", "swarmnet port-forward web.2 8080:80 :9090"],
         Usage = "TASK [LOCAL_PORT:]PORT [[LOCAL_PORT:]PORT...]",
         MinArguments = 2,
-        MaxArguments = CliCommand.Unlimited,
         Completes = ServiceClient.Kind,
         Flags = [Flag.Text("--address", "Local IP address to listen on (default 127.0.0.1)", "ip")],
     };

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Rendering;
-using Orchestrator.Client.Syntax;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Traffic;
@@ -20,7 +19,6 @@ internal static class RouteLogsCommand
             "swarmnet route logs --format json",
         ],
         Usage = "[SERVICE]",
-        MaxArguments = 1,
         Completes = ServiceClient.Kind,
         Flags =
         [
@@ -37,11 +35,9 @@ internal static class RouteLogsCommand
     private static string Escape(string text) =>
         text.Any(IsUnsafe) ? string.Concat(text.Select(c => IsUnsafe(c) ? $"\\u{(int)c:x4}" : $"{c}")) : text;
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
-        var since = cli.Text("--since") is { } time
-            ? cli.Read("--since", time, text => TimeSyntax.ParseSince(text, cli.Now))
-            : null;
+        var since = cli.Time("--since");
         var tail = cli.Text("--tail") is { } count ? cli.Read("--tail", count, ParseTail) : since is null ? "100" : All;
         var query = new AccessLogQuery(
             cli.Arguments is [var service] ? service : null, cli.IsOn("--follow"), tail, since, cli.Text("--status"));
@@ -51,7 +47,6 @@ internal static class RouteLogsCommand
             if (query.Follow)
                 await cli.Out.FlushAsync(ct);
         }
-        return ExitCode.Ok;
     }
 
     private static void Print(Invocation cli, ApiDocument<AccessLogLineDto> document)

@@ -18,7 +18,6 @@ internal static class RecommendCommand
             "swarmnet service recommend --apply web",
         ],
         Usage = "[SERVICE...]",
-        MaxArguments = CliCommand.Unlimited,
         Completes = ServiceClient.Kind,
         Flags =
         [
@@ -73,8 +72,7 @@ internal static class RecommendCommand
 
     private static void Write(TextWriter output, List<RecommendationDto> proposals)
     {
-        var table = new TextTable();
-        table.Add("SERVICE", "DATA", "RESOURCE", "P90", "PEAK", "RESERVATION", "LIMIT");
+        var table = new TextTable("SERVICE", "DATA", "RESOURCE", "P90", "PEAK", "RESERVATION", "LIMIT");
         foreach (var rec in proposals)
         {
             Add("cpu", amounts => amounts.NanoCpus, Amounts.OfCpus);

@@ -8,7 +8,7 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Commands.Usage;
 
 /// <summary>Like <c>docker stats</c>, for the whole cluster.</summary>
-internal static class TopCommand
+internal sealed class TopCommand(Invocation cli, string subject, ClusterUsage usage)
 {
     private const string Nodes = "nodes";
     private const string Services = "services";
@@ -24,8 +24,12 @@ internal static class TopCommand
 
     private static readonly string[] ServiceRates = ["Requests", "ErrorPerc", "P95"];
 
-    private static readonly string[] CallerFields =
-        ["Name", "Caller", "Requests", "ErrorPerc", "P50", "P95", "P99", "Retries", "Limited"];
+    private readonly bool _isLive =
+        cli.Context is { OutIsTerminal: true, IsDumbTerminal: false } && !cli.IsOn("--no-stream");
+
+    private readonly ProgressPrinter _printer = new(cli.Out, LineStyle.Plain, redraw: true);
+    private UsageDto _previousSample = new();
+    private bool _hasPrinted;
 
     public static CliCommand Build() => new(
         "top", "Show the resource usage, reservations and limits of running tasks, or the HTTP traffic between "
@@ -37,7 +41,6 @@ internal static class TopCommand
             "swarmnet top tasks --no-stream --format json",
         ],
         Usage = "[nodes|services|tasks|containers|traffic]",
-        MaxArguments = 1,
         Flags =
         [
             Flag.Switch("--no-stream", "Print once and exit"), Flag.Format(),
@@ -46,46 +49,56 @@ internal static class TopCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var subject = SubjectOf(cli);
         if (subject == Containers)
             await cli.Api.RequirePodsAsync($"top {Containers}", ct);
-        var live = cli.Context is { OutIsTerminal: true, IsDumbTerminal: false } && !cli.IsOn("--no-stream");
-        var printer = new ProgressPrinter(cli.Out, LineStyle.Plain, redraw: true);
         var coversAll = subject == Nodes || cli.Address.Namespace is null || cli.IsOn(NamespacedLists.FlagName);
         var usage = new ClusterUsage(coversAll ? await NamespaceView.AllAsync(cli, ct) : NamespaceView.Only(cli));
-        var before = subject == Traffic ? null : await usage.ReadAsync(ct); // traffic comes as rates already
-        for (var hasPrinted = false; ; hasPrinted = true)
-        {
-            var pause = Task.Delay(SampleInterval, cli.Context.Clock, ct);
-            var traffic = await ReadAsync(() => TrafficOfAsync(subject, usage, ct));
-            await pause;
-            using var text = new StringWriter { NewLine = "\n" };
-            if (before is null)
-                WriteCallers(text, traffic, cli.Text("--format"));
-            else
-            {
-                var now = await ReadAsync(() => usage.ReadAsync(ct));
-                var rows = RowsOf(subject, before, now, cli.Text(ContainerFlag.Name));
-                UsageView(subject, traffic).Write(text, rows, cli.Text("--format"));
-                before = now;
-            }
-            foreach (var warning in traffic.Warnings)
-                (live ? text : cli.Error).WriteLine($"Warning: {warning}");
-            if (!live)
-            {
-                cli.Out.Write(text.ToString());
-                return ExitCode.Ok;
-            }
-            printer.Show(Crop(cli, text.ToString()));
+        await new TopCommand(cli, subject, usage).ShowAsync(ct);
+    }
 
-            // Once there is output, a failed read is retried instead of ending the command.
-            Task<T> ReadAsync<T>(Func<Task<T>> read) => hasPrinted
-                ? Poller.RetryAsync(cli.Context.Clock, line => printer.Show(Crop(cli, line)), read, ct)
-                : read();
+    private async Task ShowAsync(CancellationToken ct)
+    {
+        if (subject != Traffic) // traffic comes as rates already
+            _previousSample = await usage.ReadAsync(ct);
+        if (!_isLive)
+        {
+            cli.Out.Write(await NextScreenAsync(ct));
+            return;
+        }
+        while (true)
+        {
+            Redraw(await NextScreenAsync(ct));
+            _hasPrinted = true;
         }
     }
+
+    /// <summary>Waits for the next sample, and formats it. Warnings are part of a live screen only.</summary>
+    private async Task<string> NextScreenAsync(CancellationToken ct)
+    {
+        var pause = Task.Delay(SampleInterval, cli.Context.Clock, ct);
+        var traffic = await ReadAsync(() => TrafficOfAsync(ct), ct);
+        await pause;
+        using var text = new StringWriter { NewLine = "\n" };
+        if (subject == Traffic)
+            WriteCallers(text, traffic, cli.Text("--format"));
+        else
+        {
+            var sample = await ReadAsync(() => usage.ReadAsync(ct), ct);
+            var rows = RowsOf(_previousSample, sample);
+            UsageView(traffic).Write(text, rows, cli.Text("--format"));
+            _previousSample = sample;
+        }
+        foreach (var warning in traffic.Warnings)
+            (_isLive ? text : cli.Error).WriteLine($"Warning: {warning}");
+        return text.ToString();
+    }
+
+    /// <summary>Once there is output, a failed read is retried instead of ending the command.</summary>
+    private Task<T> ReadAsync<T>(Func<Task<T>> read, CancellationToken ct) =>
+        _hasPrinted ? Poller.RetryAsync(cli.Context.Clock, Redraw, read, ct) : read();
 
     private static string SubjectOf(Invocation cli)
     {
@@ -99,25 +112,24 @@ internal static class TopCommand
         return subject;
     }
 
-    private static async Task<TrafficDto> TrafficOfAsync(string subject, ClusterUsage usage, CancellationToken ct) =>
-        subject switch
-        {
-            Traffic => await usage.ReadTrafficAsync(ct),
-            Services => // versions before 0.3 have no such route
-                await OptionalCall.TryAsync(() => usage.ReadTrafficAsync(ct), e => e.Status == 404) ?? new TrafficDto(),
-            _ => new TrafficDto(),
-        };
+    private async Task<TrafficDto> TrafficOfAsync(CancellationToken ct) => subject switch
+    {
+        Traffic => await usage.ReadTrafficAsync(ct),
+        Services => // versions before 0.3 have no such route
+            await OptionalCall.TryAsync(() => usage.ReadTrafficAsync(ct), e => e.Status == 404) ?? new TrafficDto(),
+        _ => new TrafficDto(),
+    };
 
     /// <summary>The table has the columns for requests only if a service uses the proxy.</summary>
-    private static ListView<UsageRow> UsageView(string subject, TrafficDto traffic)
+    private ListView<UsageRow> UsageView(TrafficDto traffic)
     {
         var rates = traffic.Services.ToDictionary(svc => svc.Name, svc => svc.Rates, StringComparer.Ordinal);
         return new(
             [
-                .. Columns(subject),
+                .. Columns,
                 .. subject == Services ? TrafficColumns.Of<UsageRow>(row => rates.GetValueOrDefault(row.Name)) : [],
             ],
-            [.. KeyColumns(subject), .. UsageFields, .. rates.Count > 0 ? ServiceRates : []]);
+            [.. KeyColumns, .. UsageFields, .. rates.Count > 0 ? ServiceRates : []]);
     }
 
     private static void WriteCallers(TextWriter output, TrafficDto traffic, string? format) =>
@@ -126,12 +138,12 @@ internal static class TopCommand
                 new("Name", "SERVICE", row => row.Service),
                 new("Caller", "CALLER", row => row.Caller.Kind == "service" ? row.Caller.Name : $"({row.Caller.Name})"),
                 .. TrafficColumns.Of<(string Service, CallerTrafficDto Caller)>(row => row.Caller.Rates),
-            ],
-            CallerFields)
+            ])
         .Write(output, [.. traffic.Services.SelectMany(svc => svc.Callers, (svc, row) => (svc.Name, row))], format);
 
-    private static IReadOnlyList<UsageRow> RowsOf(string subject, UsageDto before, UsageDto now, string? container)
+    private IReadOnlyList<UsageRow> RowsOf(UsageDto before, UsageDto now)
     {
+        var container = cli.Text(ContainerFlag.Name);
         var samples = subject == Containers
             ? new UsageRows(ContainerUsageRows.Of(before, null), ContainerUsageRows.Of(now, container))
             : new UsageRows(before, now);
@@ -145,24 +157,20 @@ internal static class TopCommand
     }
 
     /// <summary>Crops the text to the terminal, because a wrapped line cannot be redrawn.</summary>
-    private static IReadOnlyList<string> Crop(Invocation cli, string text)
+    private void Redraw(string text)
     {
         var (width, height) = cli.Context.TerminalSize();
-        return
-        [
-            .. text.TrimEnd('\n').Split('\n').Take(Math.Max(1, height - 1))
-                .Select(line => line.Length < width ? line : line[..(width - 1)]),
-        ];
+        var lines = text.TrimEnd('\n').Split('\n').Take(Math.Max(1, height - 1));
+        _printer.Show([.. lines.Select(line => line.Length < width ? line : line[..(width - 1)])]);
     }
 
-    private static string[] KeyColumns(string subject) =>
-        subject is Tasks or Containers ? ["Name", "Node"] : ["Name", "Tasks"];
+    private string[] KeyColumns => subject is Tasks or Containers ? ["Name", "Node"] : ["Name", "Tasks"];
 
-    private static Column<UsageRow>[] Columns(string subject) =>
+    private Column<UsageRow>[] Columns =>
     [
         new("Name", subject[..^1].ToUpperInvariant(), row => row.Name),
         new("Node", "NODE", row => row.Node),
-        new("Tasks", "TASKS", row => Numbers.Text((ulong)row.Tasks)),
+        new("Tasks", "TASKS", row => Numbers.Text(row.Tasks)),
         new("CPUPerc", "CPU %", row => row.Cpu),
         new("CPUBounds", "RESERVED / LIMIT", row => $"{row.CpuReserved} / {row.CpuLimit}"),
         new("CPUReserved", "CPU RESERVED", row => row.CpuReserved),

@@ -32,7 +32,7 @@ internal static class UsageHistoryCommands
         Flags = [PeriodFlag.Of("1h"), Flag.Format("table or json")],
     };
 
-    private static Task<int> RunAsync(Invocation cli, Func<ulong?, Task<UsageHistoryDto>> read) =>
+    private static Task<UsageHistoryDto> RunAsync(Invocation cli, Func<ulong?, Task<UsageHistoryDto>> read) =>
         ListOutput.TableOrJsonAsync(cli, () => read(PeriodFlag.Read(cli)), UsageHistoryClient.ToJson, Write);
 
     private static void Write(Invocation cli, UsageHistoryDto history)
@@ -42,8 +42,7 @@ internal static class UsageHistoryCommands
             cli.Out.WriteLine("No usage was recorded in this period.");
             return;
         }
-        var table = new TextTable();
-        table.Add("METRIC", "LAST", "AVERAGE", "MAX", "OVER TIME");
+        var table = new TextTable("METRIC", "LAST", "AVERAGE", "MAX", "OVER TIME");
         Add("CPU (cores)", history.Cpu, Number);
         Add("CPU, largest task", history.PeakTaskCpu, Number);
         Add("Memory", history.Memory, Bytes);
@@ -56,8 +55,7 @@ internal static class UsageHistoryCommands
         if (history.Marks is not { Count: > 0 } annotations)
             return;
         cli.Out.WriteLine();
-        var changes = new TextTable();
-        changes.Add("WHEN", "CHANGE");
+        var changes = new TextTable("WHEN", "CHANGE");
         foreach (var annotation in annotations.Reverse().Take(MaxAnnotations))
             changes.Add(Ages.Ago(annotation.Time, cli.Now), string.Join(", ", ChangesOf(annotation)));
         changes.WriteTo(cli.Out);

@@ -46,15 +46,11 @@ internal static class PathClient
     public static async Task<IReadOnlyList<string>> ListPathWarningsAsync(
         this ApiClient api, string node, CancellationToken ct)
     {
-        try
-        {
-            var pinned = await api.GetAsync(
-                ApiQuery.Path("swarmnet/v1/nodes", node, "/paths"), () => PathJson.Wire.BoundPathsDto, ct);
-            return pinned.Warnings;
-        }
-        catch (CliException)
-        {
-            return []; // versions before 0.4 pin no paths, and the node command reports all other errors
-        }
+        // Versions before 0.4 pin no paths, and the node command reports all other errors.
+        var pinned = await OptionalCall.TryAsync(
+            () => api.GetAsync(
+                ApiQuery.Path("swarmnet/v1/nodes", node, "/paths"), () => PathJson.Wire.BoundPathsDto, ct),
+            _ => true);
+        return pinned?.Warnings ?? [];
     }
 }

@@ -74,7 +74,7 @@ internal static class VolumeChanges
             cli.Error.WriteLine($"Path {item.Source} of service {item.Service} is bound to node {item.Node}");
     }
 
-    private static async Task<int> PruneAsync(Invocation cli, CancellationToken ct)
+    private static async Task PruneAsync(Invocation cli, CancellationToken ct)
     {
         var node = await SelectedNodeIdAsync(cli, ct);
         var listed = new List<string>();
@@ -101,7 +101,6 @@ internal static class VolumeChanges
         listed.ForEach(cli.Out.WriteLine);
         if (listed.Count > 0)
             cli.Error.WriteLine("Nothing was deleted. To delete these copies, add --force.");
-        return ExitCode.Ok;
     }
 
     private static bool IsStaleOrIncomplete(VolumeCopyDto copy) =>

@@ -5,8 +5,6 @@ namespace Orchestrator.Client.Commands.Volumes;
 
 internal static class VolumeListing
 {
-    private static readonly string[] DefaultColumns = ["Name", "Node", "NodeState", "State", "UsedBy", "EngineName"];
-
     public static CliCommand BuildList() => new("volume ls", "List the local volumes of services.", ListAsync)
     {
         Examples = ["swarmnet volume ls", "swarmnet volume ls --node node2"],
@@ -28,22 +26,20 @@ internal static class VolumeListing
         Flags = InspectRun.Flags("{{.Node}}"),
     };
 
-    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
+    private static async Task ListAsync(Invocation cli, CancellationToken ct)
     {
         var volumes = (await cli.Api.ListVolumesAsync(cli.Text("--node"), ct))
             .OrderBy(volume => volume.Name, NaturalOrder.Instance).ToList();
         var hasBackups = volumes.Exists(volume => volume.Backup is not null);
-        var shown = hasBackups ? [.. DefaultColumns, "LastBackup"] : DefaultColumns;
         if (cli.IsOn("--quiet"))
             volumes.ForEach(volume => cli.Out.WriteLine(volume.Name));
         else
-            new ListView<Row>(Columns(cli.Now), shown).Write(
+            new ListView<Row>(Columns(cli.Now, hasBackups)).Write(
                 cli.Out, [.. volumes.SelectMany(volume => volume.Copies, (volume, copy) => new Row(volume, copy))],
                 cli.Text("--format"));
-        return ExitCode.Ok;
     }
 
-    private static Column<Row>[] Columns(DateTimeOffset now) =>
+    private static Column<Row>[] Columns(DateTimeOffset now, bool hasBackups) =>
     [
         new("Name", "NAME", row => row.Volume.Name),
         new("Node", "NODE", row => row.Copy.Node),
@@ -52,8 +48,9 @@ internal static class VolumeListing
         new("UsedBy", "USED BY", row => string.Join(", ", row.Copy.UsedBy)),
         new("EngineName", "DOCKER VOLUME", row => row.Copy.EngineName),
         new("LastBackup", "LAST BACKUP",
-            row => row.Copy == row.Volume.Copies[0] ? BackupReport.Summary(row.Volume.Backup, now) : ""),
-        new("CreatedAt", "CREATED", row => Ages.Ago(row.Copy.CreatedAt, now)),
+            row => row.Copy == row.Volume.Copies[0] ? BackupReport.Summary(row.Volume.Backup, now) : "",
+            IsShown: hasBackups),
+        new("CreatedAt", "CREATED", row => Ages.Ago(row.Copy.CreatedAt, now), IsShown: false),
     ];
 
     private static void Write(Invocation cli, ClusterVolumeDto volume)

@@ -10,8 +10,6 @@ internal static class VolumeMoveCommand
     {
         Examples = ["swarmnet volume move shop_data node3", "swarmnet volume move --cancel shop_data"],
         Usage = "VOLUME [NODE]",
-        MinArguments = 1,
-        MaxArguments = 2,
         Completes = VolumeClient.Kind,
         Flags =
         [

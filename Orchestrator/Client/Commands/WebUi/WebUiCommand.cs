@@ -24,7 +24,7 @@ internal static class WebUiCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var createsToken = !cli.IsOn("--ls") && cli.List("--revoke").Count == 0;
         if (!createsToken && (cli.Text("--for") is not null || cli.IsOn("--read-only")))
@@ -40,7 +40,6 @@ internal static class WebUiCommand
             await ListAsync(cli, ct);
         else if (createsToken)
             await OpenAsync(cli, ct);
-        return ExitCode.Ok;
     }
 
     /// <summary>The column names are released output, so they must not change.</summary>
@@ -50,7 +49,7 @@ internal static class WebUiCommand
             new("May", "MAY", token => PermissionText(isReadOnly: token.LooksOnly)),
             new("CreatedAt", "CREATED", token => Ages.Ago(token.CreatedAt, cli.Now)),
             new("ExpiresAt", "ENDS IN", token => Ages.Describe(token.ExpiresAt - cli.Now).ToLowerInvariant()),
-        ], ["ID", "May", "CreatedAt", "ExpiresAt"])
+        ])
         .Write(cli, await cli.Api.ListTokensAsync(ct), token => token.Id);
 
     private static string PermissionText(bool isReadOnly) => isReadOnly ? "look" : "change";
@@ -83,5 +82,5 @@ internal static class WebUiCommand
 
     private static string? PortToForward(Invocation cli, string url) =>
         !string.IsNullOrEmpty(cli.Context.Variable("SSH_CONNECTION"))
-            && new Uri(url) is { IsLoopback: true } uri ? Numbers.Text((ulong)uri.Port) : null;
+            && new Uri(url) is { IsLoopback: true } uri ? Numbers.Text(uri.Port) : null;
 }

@@ -5,8 +5,6 @@ namespace Orchestrator.Client.Commands.Webhooks;
 
 internal static class DeployWebhookCommand
 {
-    private static readonly string[] Shown = ["ID", "Service", "CreatedAt"];
-
     public static CliCommand Build() => new(
         "service webhook", "Create a deploy webhook: a secret URL that updates the service's image on a POST request.",
         RunAsync)
@@ -17,7 +15,7 @@ internal static class DeployWebhookCommand
             "curl -X POST 'URL?tag=1.2'",
         ],
         Usage = "SERVICE | --ls [SERVICE] | --rm ID [ID...]",
-        MaxArguments = CliCommand.Unlimited,
+        MinArguments = 0, // --ls needs none
         Completes = ServiceClient.Kind,
         Flags =
         [
@@ -64,7 +62,7 @@ internal static class DeployWebhookCommand
     {
         var service = cli.Arguments.Count > 0 ? (await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct)).Id : null;
         var webhooks = await cli.Api.ListDeployWebhooksAsync(service, ct);
-        new ListView<ServiceHookDto>(Columns(cli.Now), Shown).Write(cli, webhooks, webhook => webhook.Id);
+        new ListView<ServiceHookDto>(Columns(cli.Now)).Write(cli, webhooks, webhook => webhook.Id);
         return ExitCode.Ok;
     }
 

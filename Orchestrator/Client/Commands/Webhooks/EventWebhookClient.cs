@@ -1,5 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Webhooks;
@@ -36,7 +34,4 @@ internal static class EventWebhookClient
         api.PostAsync(
             ApiQuery.With(ApiQuery.Path("hooks", name, "/redeliver"), ("place", cursor), ("from", from)), body: null,
             ct);
-
-    public static JsonNode? ToJson(IReadOnlyList<HookDeliveryDto> value) =>
-        JsonSerializer.SerializeToNode(value, WireJson.Default.IReadOnlyListHookDeliveryDto);
 }

@@ -37,7 +37,7 @@ internal static class EventWebhookCreate
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         if (cli.Text("--url") is not { Length: > 0 } url)
             throw CliException.Usage("--url is required", "in \"swarmnet webhook create\"");
@@ -62,12 +62,11 @@ internal static class EventWebhookCreate
         if (response.Secret is null)
         {
             cli.Out.WriteLine(response.Id);
-            return ExitCode.Ok;
+            return;
         }
         cli.Error.WriteLine("The receiver uses this secret to verify request signatures. It is shown only once:");
         await cli.Error.FlushAsync(ct);
         cli.Out.WriteLine(response.Secret);
-        return ExitCode.Ok;
     }
 
     private static HookNatsDto? NatsOf(Invocation cli)
@@ -84,19 +83,8 @@ internal static class EventWebhookCreate
         return nats == new HookNatsDto() ? null : nats;
     }
 
-    private static string? Read(Invocation cli, string flag)
-    {
-        if (cli.Text(flag) is not { } file)
-            return null;
-        try
-        {
-            return TextFile.Decode(cli.Context.ReadFile(file)).Trim() is { Length: > 0 } text
-                ? text
-                : throw new FormatException("the file is empty");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
-        {
-            throw CliException.Usage($"cannot read the file: {e.Message}", $"in {flag} {file}");
-        }
-    }
+    private static string? Read(Invocation cli, string flag) => cli.Text(flag) is { } path
+        ? UserFile.Read("the file", $"{flag} {path}",
+            () => UserFile.NonEmpty(TextFile.Decode(cli.Context.ReadFile(path)).Trim()))
+        : null;
 }

@@ -3,6 +3,9 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Webhooks;
 
+/// <summary>Lists and repeats deliveries. A delivery is the sending of one event to a webhook, with retries.</summary>
+/// <remarks>The API and the table have released names for the usual terms: "place" is the event's cursor, a "try" is
+/// an attempt, and the "answer" is the receiver's HTTP response.</remarks>
 internal static class EventWebhookDeliveries
 {
     public static CliCommand Build() => new(
@@ -18,28 +21,22 @@ internal static class EventWebhookDeliveries
     {
         Examples = ["swarmnet webhook redeliver alarm 41-0", "swarmnet webhook redeliver --from 41-0 alarm"],
         Usage = "WEBHOOK [CURSOR]",
-        MinArguments = 1,
-        MaxArguments = 2,
         Completes = EventWebhookClient.Kind,
         Flags = [Flag.Text("--from", "Resend the event at this cursor and all later events", "cursor")],
     };
 
-    private static Task<int> ShowAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+    private static Task ShowAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
         cli,
         () => NameSearch.WithHintAsync(cli, EventWebhookClient.Kind, cli.Arguments[0], cli.Api.ListDeliveriesAsync, ct),
-        EventWebhookClient.ToJson, Write);
+        JsonText.NodeOf, Write);
 
     private static void Write(Invocation cli, IReadOnlyList<HookDeliveryDto> deliveries)
     {
-        var table = new TextTable();
-        // The columns are the cursor, event, object, state, number of attempts, last attempt, and HTTP response.
-        table.Add("PLACE", "EVENT", "OBJECT", "STATE", "TRIES", "LAST TRY", "ANSWER");
+        var table = new TextTable("PLACE", "EVENT", "OBJECT", "STATE", "TRIES", "LAST TRY", "ANSWER");
         foreach (var item in deliveries)
-        {
-            var (cursor, attempts) = (item.Place, item.Tries.ToString(CultureInfo.InvariantCulture));
-            var (lastAttempt, response) = (Ages.Ago(item.LastTry, cli.Now), ResponseOf(item));
-            table.Add(cursor, item.Event, item.Subject, StateOf(item, cli.Now), attempts, lastAttempt, response);
-        }
+            table.Add(
+                item.Place, item.Event, item.Subject, StateOf(item, cli.Now), Numbers.Text(item.Tries),
+                Ages.Ago(item.LastTry, cli.Now), ResponseOf(item));
         table.WriteTo(cli.Out);
     }
 
@@ -50,7 +47,7 @@ internal static class EventWebhookDeliveries
     private static string ResponseOf(HookDeliveryDto item) =>
         string.Join(": ", new[] { item.Status?.ToString(CultureInfo.InvariantCulture), item.Error }.OfType<string>());
 
-    private static async Task<int> RedeliverAsync(Invocation cli, CancellationToken ct)
+    private static async Task RedeliverAsync(Invocation cli, CancellationToken ct)
     {
         var (name, from) = (cli.Arguments[0], cli.Text("--from"));
         var cursor = cli.Arguments.Count > 1 ? cli.Arguments[1] : null;
@@ -62,6 +59,5 @@ internal static class EventWebhookDeliveries
         await NameSearch.WithHintAsync(cli, EventWebhookClient.Kind, name, (id, token) =>
             cli.Api.RedeliverEventsAsync(id, cursor, from, token), ct);
         cli.Out.WriteLine(name);
-        return ExitCode.Ok;
     }
 }
