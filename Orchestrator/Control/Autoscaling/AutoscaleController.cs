@@ -72,6 +72,7 @@ public sealed class AutoscaleController : IController
         if (decision.To == decision.From && !hasProblemChanged)
             return new([], now + Interval);
         var message = ScalingText.Of(decision, policy) + (policy.Predicts ? $"; {ForecastText(context, service)}" : "");
+        // An update of a service at zero starts one task to test the new template, although no request has arrived.
         if (decision is { Cause: ScalingCause.Request, To: > 0 } && state.AwaitsVerification(service))
             message = "scaled from 0 to 1: an update is verified with one task";
         return new([TransactionFor(state, service, record, decision with { Message = message })], now + Interval);
@@ -139,6 +140,7 @@ public sealed class AutoscaleController : IController
     private static Transaction TransactionFor(
         StateSnapshot state, Service service, AutoscaleRecord? old, ScalingDecision decision)
     {
+        // A decision without a change only reports a problem, which the new decision supersedes.
         var earlier = (old?.Decisions ?? []).Where(past => past.From != past.To);
         var record = new AutoscaleRecord
         {
@@ -159,12 +161,8 @@ public sealed class AutoscaleController : IController
         return new Transaction { Changes = [.. changes], At = decision.At };
     }
 
-    private sealed class ScalingState(string policy, Autoscaler scaler)
+    private sealed record ScalingState(string Policy, Autoscaler Scaler)
     {
-        public string Policy => policy;
-
-        public Autoscaler Scaler => scaler;
-
         public IdleTimer Idle { get; } = new();
 
         public DateTimeOffset EvaluatedAt { get; set; }

@@ -30,45 +30,37 @@ public enum TrafficDemand
 }
 
 /// <summary>
-/// The algorithm of Kubernetes' HorizontalPodAutoscaler for one service and one policy. It remembers recent
-/// recommendations and changes. A new instance does not scale down before it has seen a whole window of data.
+/// The algorithm of Kubernetes' HorizontalPodAutoscaler for one service and one policy. The metric that needs the most
+/// replicas sets the desired count. The policy's range, stabilization windows and rate limits then restrict it. A new
+/// instance does not scale down before it has seen a whole window of data.
 /// </summary>
 public sealed class Autoscaler(AutoscalePolicy policy)
 {
-    /// <summary>Data that is missing for this long restarts the window for scaling down.</summary>
-    private static readonly TimeSpan LongGap = TimeSpan.FromSeconds(15);
-
-    private readonly SlidingMaximum _highestRecommendation = new(policy.Down.Window);
-
-    /// <summary>The lowest recommendation in the scale-up window, stored as negated counts.</summary>
-    private readonly SlidingMaximum _negatedLowestRecommendation = new(policy.Up.Window);
-
+    private readonly StabilizationWindows _windows = new(policy);
     private readonly ScalingRates _rateLimits = new(policy);
     private ScalingInput? _last;
-
-    /// <summary>Null while there is data. MinValue (at startup and at zero replicas) counts as a long gap.</summary>
-    private DateTimeOffset? _dataMissingSince = DateTimeOffset.MinValue;
 
     /// <summary>Counts a decision of an earlier instance against the rate limits. Replay the oldest first.</summary>
     public void Replay(ScalingDecision decision) => _rateLimits.Add(decision.At, decision.To - decision.From);
 
-    /// <summary>Time must not go back. Rate limits count observed changes, so the result may be ignored.</summary>
+    /// <summary>Time must not go back. The caller need not apply the decision, because the rate limits count only the
+    /// changes of <see cref="ScalingInput.Current"/> between calls.</summary>
     public ScalingDecision Decide(ScalingInput input)
     {
-        if (_last is not null)
+        if (_last is null)
+            _windows.Start(input.Now, input.Current);
+        else
             _rateLimits.Add(_last.Now, input.Current - _last.Current);
-        else if (policy.Up.Window > TimeSpan.Zero)
-            _negatedLowestRecommendation.Add(input.Now, -input.Current); // at first, scaling up waits a whole window
         _last = input;
         var decision = input.Current == 0 ? FromZero(input) : FromMetrics(input);
-        if (decision.To > policy.Max)
-            return decision with { To = policy.Max, Limit = ScalingLimit.Maximum };
-        return decision.To < policy.Min ? decision with { To = policy.Min, Limit = ScalingLimit.Minimum } : decision;
+        return decision.To > policy.Max
+            ? AtMost(decision, policy.Max, ScalingLimit.Maximum)
+            : AtLeast(decision, policy.Min, ScalingLimit.Minimum);
     }
 
     private ScalingDecision FromZero(ScalingInput input)
     {
-        _dataMissingSince = DateTimeOffset.MinValue;
+        _windows.RecordZeroReplicas();
         var (cause, desired) = input switch
         {
             { ForecastMinimum: > 0 } => (ScalingCause.Forecast, input.ForecastMinimum),
@@ -98,7 +90,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
             At = now, From = current, Metrics = metrics, Desired = Math.Max(measured, input.ForecastMinimum),
             Cause = input.ForecastMinimum > measured ? ScalingCause.Forecast : ScalingCause.Metrics,
         };
-        var stable = Stabilize(input, measured, lacksData);
+        var stable = _windows.Stabilize(input, measured, lacksData);
         var mayScaleToZero = policy.Min == 0 && policy.Down.Select != RateSelection.Disabled;
         var isIdle = input is { Traffic: TrafficDemand.Idle, ForecastMinimum: 0, IsUpdating: false } && measured <= 1;
         if (mayScaleToZero && isIdle && !lacksData)
@@ -110,40 +102,27 @@ public sealed class Autoscaler(AutoscalePolicy policy)
     private ScalingDecision ApplyLimits(ScalingDecision decision, ScalingInput input, int stable, bool lacksData)
     {
         var (now, current) = (input.Now, input.Current);
-        AdjustTo(Math.Max(decision.To, Math.Max(policy.Min, 1)), ScalingLimit.Minimum);
-        AdjustTo(Math.Min(decision.To, policy.Max), ScalingLimit.Maximum);
+        decision = AtLeast(decision, Math.Max(policy.Min, 1), ScalingLimit.Minimum);
+        decision = AtMost(decision, policy.Max, ScalingLimit.Maximum);
         if (lacksData && decision.Desired <= current)
             return decision with { To = current, Limit = ScalingLimit.MissingData };
-        var stabilized = decision.To > current
-            ? Math.Min(decision.To, stable)
-            : Math.Max(decision.To, Math.Min(stable, current));
-        AdjustTo(stabilized, ScalingLimit.Stabilization);
+        decision = decision.To > current
+            ? AtMost(decision, stable, ScalingLimit.Stabilization)
+            : AtLeast(decision, Math.Min(stable, current), ScalingLimit.Stabilization);
         if (input.IsUpdating)
-            AdjustTo(Math.Max(decision.To, current), ScalingLimit.Update);
+            decision = AtLeast(decision, current, ScalingLimit.Update);
         var rules = decision.To > current ? policy.Up : policy.Down;
         if (rules.Select == RateSelection.Disabled)
-            AdjustTo(current, ScalingLimit.Disabled);
-        AdjustTo(_rateLimits.Limit(now, current, decision.To), ScalingLimit.Rate);
-        return decision;
-
-        void AdjustTo(int count, ScalingLimit limit) =>
-            decision = count == decision.To ? decision : decision with { To = count, Limit = limit };
+            decision = Exactly(decision, current, ScalingLimit.Disabled);
+        return Exactly(decision, _rateLimits.Limit(now, current, decision.To), ScalingLimit.Rate);
     }
 
-    /// <summary>The count nearest to the current one that all recommendations within the windows agree on.</summary>
-    private int Stabilize(ScalingInput input, int measured, bool lacksData)
-    {
-        var (now, current) = (input.Now, input.Current);
-        if (now - _dataMissingSince >= LongGap)
-            _highestRecommendation.Add(now, current);
-        _dataMissingSince = lacksData ? _dataMissingSince ?? now : null;
-        // A metric without data recommends the current count, which is no evidence that so many tasks are needed.
-        if (!lacksData || measured > current)
-            _highestRecommendation.Add(now, measured);
-        // A forecast that adds tasks holds them for a whole window. One that only prevents a scale-down does not.
-        _highestRecommendation.Add(now, input.ForecastMinimum > current ? input.ForecastMinimum : 0);
-        _negatedLowestRecommendation.Add(now, -measured);
-        var raised = Math.Max(current, -_negatedLowestRecommendation.At(now));
-        return Math.Max(Math.Min(raised, _highestRecommendation.At(now)), input.ForecastMinimum);
-    }
+    private static ScalingDecision AtLeast(ScalingDecision decision, int count, ScalingLimit limit) =>
+        Exactly(decision, Math.Max(decision.To, count), limit);
+
+    private static ScalingDecision AtMost(ScalingDecision decision, int count, ScalingLimit limit) =>
+        Exactly(decision, Math.Min(decision.To, count), limit);
+
+    private static ScalingDecision Exactly(ScalingDecision decision, int count, ScalingLimit limit) =>
+        count == decision.To ? decision : decision with { To = count, Limit = limit };
 }

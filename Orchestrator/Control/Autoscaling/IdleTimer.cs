@@ -31,6 +31,7 @@ public sealed class IdleTimer
     public void Activate() => _hasNewActivation = true;
 
     /// <summary>Must be called at least once per usage report period while the service has replicas.</summary>
+    /// <returns>Wanted if a task is needed now, Idle if none is, and None to leave the service as it is</returns>
     public TrafficDemand Next(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now)
     {
         var isContinuous = now >= _checkedAt && now - _checkedAt <= MaxGap && service.Revision == _revision;
@@ -49,7 +50,7 @@ public sealed class IdleTimer
         else if (!isContinuous || _idleSince is null)
             _idleSince = now;
         if (!IsIdleLongEnough(service, usage, now) && state.ReplicasOf(service) > 0)
-            return TrafficDemand.None; // neither scale to zero nor activate
+            return TrafficDemand.None;
         // A proxy of version 0.2 or earlier would not queue the requests for a service without tasks.
         return HasProxyWithoutQueueing(state) ? TrafficDemand.Wanted : TrafficDemand.Idle;
     }

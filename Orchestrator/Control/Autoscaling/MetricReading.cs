@@ -19,7 +19,8 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
     public static MetricReading Failed(MetricTarget target, string problem) =>
         new(target, double.NaN, 0) { Problem = problem };
 
-    /// <summary>The replicas that would bring the metric to its target, by Kubernetes' rules.</summary>
+    /// <summary>The replicas that would bring the metric to its target, by Kubernetes' rules. CPU and memory are
+    /// averaged over the measured tasks, a query value is taken as is, and others are shared by all replicas.</summary>
     /// <param name="current">at least 1</param>
     public MetricVerdict Evaluate(AutoscalePolicy policy, int current)
     {
@@ -33,7 +34,6 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
         if (!double.IsFinite(Total) || Total < 0 || (needsTasks && Measured == 0))
             return verdict with { Problem = Problem.Length > 0 ? Problem : NoDataReason };
         var count = needsTasks ? Measured : current;
-        // As in a HorizontalPodAutoscaler, a Value target is compared as is, and the others as averages per replica.
         var value = Total / (Target.Metric == AutoscaleMetric.QueryValue ? 1 : count);
         var ratio = value / Target.Value;
         if (IsTolerated(ratio, policy))

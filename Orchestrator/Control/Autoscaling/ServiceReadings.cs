@@ -32,57 +32,55 @@ public static class ServiceReadings
 
         MetricReading Read(MetricTarget target) => target.Metric switch
         {
-            AutoscaleMetric.Cpu or AutoscaleMetric.Memory => target.PerTask(service.Spec) > 0
-                ? SumOverSlots(target, slots, state, service, usage, now)
-                    with { Problem = isCrashing ? "tasks are restarting after failures" : "" }
-                : MetricReading.Failed(target, "the tasks have neither a memory reservation nor a limit"),
-            AutoscaleMetric.Requests => usage.RequestsOf(service.Id) switch
-            {
-                { IsComplete: true } rate => new(target, rate.PerSecond, ready),
-                var rate => new(target, rate.PerSecond > 0 ? rate.PerSecond : double.NaN, ready)
-                {
-                    Problem = "not every node has reported its requests",
-                },
-            },
+            AutoscaleMetric.Cpu or AutoscaleMetric.Memory when target.PerTask(service.Spec) > 0 =>
+                SumOverSlots(target, slots, state, service, usage, now)
+                    with { Problem = isCrashing ? "tasks are restarting after failures" : "" },
+            AutoscaleMetric.Cpu or AutoscaleMetric.Memory =>
+                MetricReading.Failed(target, "the tasks have neither a memory reservation nor a limit"),
+            AutoscaleMetric.Requests => OfRequests(target, usage.RequestsOf(service.Id), ready),
             AutoscaleMetric.Query or AutoscaleMetric.QueryValue =>
                 new(target, query.Value, ready) { Problem = query.Problem },
         };
     }
 
+    private static MetricReading OfRequests(MetricTarget target, ServiceRequests rate, int ready) =>
+        new(target, rate.IsComplete || rate.PerSecond > 0 ? rate.PerSecond : double.NaN, ready)
+        {
+            Problem = rate.IsComplete ? "" : "not every node has reported its requests",
+        };
+
     private static MetricReading SumOverSlots(
         MetricTarget target, IEnumerable<IEnumerable<ServiceTask>> slots, StateSnapshot state, Service service,
         UsageSnapshot usage, DateTimeOffset now)
     {
+        var isCpu = target.Metric == AutoscaleMetric.Cpu;
         var (total, measured, missing) = (0.0, 0, 0);
         foreach (var slot in slots)
         {
-            var (load, lacksSample) = ((double?)null, false);
-            foreach (var task in slot)
+            double?[] loads = [.. slot.Where(task => !isCpu || !IsStarting(task, usage, now)).Select(LoadOf)];
+            if (loads.Any(load => load is not null))
             {
-                var sample = usage.Of(task);
-                if (target.Metric == AutoscaleMetric.Cpu && IsStarting(task, sample, usage, now))
-                    continue;
-                if (sample is null)
-                    lacksSample = true;
                 // Two tasks of a slot share its work, but each needs its own memory.
-                else if (target.Metric == AutoscaleMetric.Cpu)
-                    load = (load ?? 0) + InUnitOf(target, state, service, task, sample.Value.Rates.Cpu);
-                else
-                    load = Math.Max(load ?? 0, InUnitOf(target, state, service, task, sample.Value.Rates.Memory));
+                total += (isCpu ? loads.Sum() : loads.Max()) ?? 0;
+                measured++;
             }
-            (total, measured) = (total + (load ?? 0), measured + (load is null ? 0 : 1));
-            missing += load is null && lacksSample ? 1 : 0;
+            else if (loads.Length > 0)
+                missing++;
         }
         return new(target, total, measured) { Missing = missing };
+
+        double? LoadOf(ServiceTask task) => usage.Of(task)?.Rates is { } rates
+            ? InUnitOf(target, state, service, task, isCpu ? rates.Cpu : rates.Memory)
+            : null;
     }
 
     /// <summary>A sample that began before the task was ready includes the work of starting.</summary>
-    private static bool IsStarting(ServiceTask task, TaskSample? sample, UsageSnapshot usage, DateTimeOffset now)
+    private static bool IsStarting(ServiceTask task, UsageSnapshot usage, DateTimeOffset now)
     {
         if (task.RunningSince is not { } since || now - since >= Initialization)
             return false;
         return !task.Status.IsServing
-            || (sample is not null && usage.Nodes[task.NodeId!.Value].At - sample.Value.Window < since);
+            || (usage.Of(task) is { } sample && usage.Nodes[task.NodeId!.Value].At - sample.Window < since);
     }
 
     /// <summary>Percentages refer to the task's own reservation: in a paused update, old tasks keep theirs.</summary>

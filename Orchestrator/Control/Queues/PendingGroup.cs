@@ -4,27 +4,26 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>Identical pending tasks that may preempt tasks of other fair-share queues (namespaces).</summary>
-/// <param name="Preemptor">the tasks' priority and placement requirements</param>
+/// <summary>Identical tasks that fit nowhere, and may preempt tasks of other fair-share queues (namespaces).</summary>
+/// <param name="Requested">the resources of one task</param>
 /// <param name="Since">when the oldest of the tasks began to wait</param>
+/// <param name="IsReplacement">in a rolling update: they wait for the old tasks' capacity, not for a fair share</param>
 internal sealed record PendingGroup(
-    Preemptor Preemptor, QueueShare Queue, ImmutableArray<ResourceAmount> Requested, DateTimeOffset Since)
+    BlockedTasks Tasks, QueueShare Queue, ImmutableArray<ResourceAmount> Requested, DateTimeOffset Since,
+    bool IsReplacement)
 {
     /// <summary>Limits the cost of one search for victims.</summary>
     private const int MaxNodes = 100;
 
-    /// <summary>True in a rolling update: the tasks wait for the old tasks' capacity, not for a fair share.</summary>
-    public bool IsReplacement { get; init; }
+    public Preemptor Preemptor => Tasks.Preemptor;
 
     public TaskGroupContext Group => Preemptor.Group;
 
     /// <summary>The nodes on which a task would fit if other tasks had not reserved the resources.</summary>
-    public IEnumerable<Candidate> FullNodes(CandidateTable table) =>
-        (Preemptor.OnlyNode is { } pinnedNode ? [pinnedNode] : Enumerable.Range(0, table.Count).Select(at => table[at]))
-            .Where(LacksOnlyResources);
+    public IEnumerable<Candidate> FullNodes(CandidateTable table) => Preemptor.NodesIn(table).Where(LacksOnlyResources);
 
     /// <summary>The task would fit without others' reservations. Queues do not compete for host ports.</summary>
-    public bool LacksOnlyResources(Candidate node) => (Preemptor.OnlyNode is null || Preemptor.OnlyNode == node)
+    public bool LacksOnlyResources(Candidate node) => Preemptor.MayUse(node)
         && !NodeFilters.HasResources(Group.Request, node.Allocated, node.Capacity)
         && NodeFilters.HasResources(Group.Request, NodeAllocation.None, node.Capacity)
         && NodeFilters.Static.PassAll(Group, node) // filters on the node's own properties

@@ -37,12 +37,12 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
         IsActive = true;
     }
 
-    /// <summary>Counts tasks that were placed, or for which capacity was set aside.</summary>
-    public void Admit(ImmutableArray<ResourceAmount> requested, int tasks)
+    /// <summary>Counts a task that was placed, or for which capacity was reserved.</summary>
+    public void Admit(ImmutableArray<ResourceAmount> requested)
     {
-        WeightedShare = WeightedShareWith(requested, tasks);
+        WeightedShare = WeightedShareWith(requested, tasks: 1);
         foreach (var (resource, amount) in requested)
-            _allocated[resource] = Allocated(resource) + (amount * tasks);
+            _allocated[resource] = Allocated(resource) + amount;
     }
 
     public void Evict(ImmutableArray<ResourceAmount> requested)

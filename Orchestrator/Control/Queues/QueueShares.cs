@@ -64,12 +64,7 @@ public sealed class QueueShares
     public static bool AddsCapacity(Node node) => !node.IsDown && node.Spec.Availability != Availability.Drain;
 
     /// <param name="ns">"" for the default namespace</param>
-    internal QueueShare Of(string ns)
-    {
-        if (!_queues.TryGetValue(ns, out var queue))
-            _queues.Add(ns, queue = new(ns, DefaultSettings, Capacity));
-        return queue;
-    }
+    internal QueueShare Of(string ns) => _queues.Entry(ns) ??= new(ns, DefaultSettings, Capacity);
 
     /// <summary>Excludes tasks on down or drained nodes, which would otherwise use up their queue's share.</summary>
     private void LoadAllocations(StateSnapshot state)
@@ -86,21 +81,21 @@ public sealed class QueueShares
         }
     }
 
-    /// <summary>Grants the explicit guarantees, and then the implied ones from the remaining capacity. A queue's
-    /// smallest explicit share applies to the resources that it does not list: 50% of the CPUs and 25% of the GPUs
+    /// <summary>Grants the listed guarantees, and then the implied ones from the remaining capacity. A queue's
+    /// smallest listed share applies to the resources that it does not list: 50% of the CPUs and 25% of the GPUs
     /// imply 25% of the memory. Guarantees that exceed the capacity are scaled down proportionally.</summary>
     private void LoadGuarantees()
     {
         QueueShare[] guaranteed = [.. All.Where(queue => !queue.Settings.Guarantees.IsEmpty)];
         foreach (var (resource, total) in Capacity)
         {
-            var (stated, implied) = (new List<(QueueShare, long)>(), new List<(QueueShare, long)>());
+            var (listed, implied) = (new List<(QueueShare, long)>(), new List<(QueueShare, long)>());
             foreach (var queue in guaranteed)
-                if (queue.Settings.Guarantees.FirstOrDefault(item => item.Resource == resource) is { } given)
-                    stated.Add((queue, AmountOf(given, total)));
+                if (queue.Settings.Guarantees.FirstOrDefault(item => item.Resource == resource) is { } guarantee)
+                    listed.Add((queue, AmountOf(guarantee, total)));
                 else
                     implied.Add((queue, ImpliedAmount(queue, total)));
-            var remainder = total - Distribute(resource, stated, total);
+            var remainder = total - Distribute(resource, listed, total);
             Distribute(resource, implied, remainder);
         }
     }
@@ -112,7 +107,7 @@ public sealed class QueueShares
     private long ImpliedAmount(QueueShare queue, long total) => queue.Settings.Guarantees
         .Where(item => item.Amount > 0 && Capacity.GetValueOrDefault(item.Resource) > 0)
         .Select(item => item.IsRelative ? AmountOf(item, total)
-            : (long)((Int128)total * item.Amount / Math.Max(item.Amount, Capacity[item.Resource])))
+            : (long)((Int128)total * item.Amount / Math.Max(item.Amount, Capacity[item.Resource]))) // at most 100%
         .DefaultIfEmpty().Min();
 
     /// <returns>the part of <paramref name="available"/> that was given</returns>

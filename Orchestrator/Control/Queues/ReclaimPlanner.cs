@@ -9,15 +9,19 @@ namespace Orchestrator.Control.Queues;
 /// <summary>Chooses the tasks to preempt so that a pending task (the preemptor) gets its fair share.</summary>
 /// <remarks>A queue is a namespace under fair-share scheduling, as in Kueue. Its weighted share is its fraction of the
 /// cluster divided by its weight. A donor is a victim's queue. In at least one resource that the victim reserves, the
-/// donor must keep its guarantee and a minimum weighted share. This prevents preemption loops: the victim's replacement
-/// would take the donor above its guarantee and above that share, so it cannot preempt in return.</remarks>
+/// donor must keep its guarantee and the minimum share of <see cref="MinDonorShareFor"/>.
+/// For example, two queues of equal weight use 30 and 70 of 100 CPUs. The first may preempt until the second is down to
+/// 50. A victim's replacement would take the second queue above 50 again, and could only preempt a queue that keeps
+/// even more. So it cannot preempt in return, and there are no preemption loops.</remarks>
 internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemptions, QueueShares shares)
 {
     /// <summary>The search ends when it has found this many nodes to choose from.</summary>
     private const int MaxPlans = 16;
 
-    /// <summary>The weighted share that donors keep: an equal share, or the preemptor queue's if higher.</summary>
-    /// <returns>0 for a task within its guarantee; null if it may not preempt, or no queue has a surplus</returns>
+    /// <summary>The weighted share that donors must keep: the fair share, or the share of the preemptor's queue with
+    /// the new task if that is higher. It is 0 if the task is within its queue's guarantee, because donors then keep
+    /// only their own guarantee.</summary>
+    /// <returns>null if the task may not preempt, or no queue has a surplus</returns>
     public double? MinDonorShareFor(PendingGroup pending)
     {
         var (queue, requested) = (pending.Queue, pending.Requested);
@@ -49,15 +53,15 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     {
         var placedTasks = preemptions.PlacedTasks.Of(node.Node);
         var initial = preemptions.AllocatedBeforeVictims(pending.Preemptor, node);
-        var (chosen, remaining) = (new List<PlacedTask[]>(), initial);
+        var (chosen, remaining) = (new List<VictimSet>(), initial);
         var candidates = placedTasks.Where(placed => donorShares.ContainsKey(QueueOf(placed)));
         foreach (var placed in candidates.OrderByDescending(candidate => donorShares[QueueOf(candidate)]))
         {
             if (Fits(remaining))
                 break;
-            if (VictimSetOf(placed, placedTasks) is not { } victims
-                || !FreesLackingResource(victims, pending, remaining, node)
-                || !CanSpare([.. chosen, victims], minShare))
+            if (VictimSetOf(placed, placedTasks) is not { } victims)
+                continue;
+            if (!FreesLackingResource(victims, pending, remaining, node) || !DonorCanSpare(victims, chosen, minShare))
                 continue;
             chosen.Add(victims);
             remaining = AllocatedWithout(chosen);
@@ -69,16 +73,14 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
                 chosen.RemoveAt(i);
         return new EvictionPlan(node, [.. TasksOf(chosen)], AllocatedWithout(chosen));
 
-        bool Fits(NodeAllocation allocated) => Preemptions.FitsWith(allocated, pending.Group, node);
+        bool Fits(NodeAllocation allocated) => NodeFilters.FitsWith(allocated, pending.Group, node);
 
-        NodeAllocation AllocatedWithout(IEnumerable<PlacedTask[]> victimSets) =>
-            TasksOf(victimSets).Aggregate(initial, (allocated, victim) => victim.SubtractFrom(allocated));
+        NodeAllocation AllocatedWithout(IEnumerable<VictimSet> sets) => PlacedTask.SubtractAll(TasksOf(sets), initial);
     }
 
-    /// <summary>The tasks that are preempted together: the target and those that use its network or volumes.</summary>
-    /// <returns>null if any of them is pinned to the node, or if the target is already stopping or itself uses another
-    /// task's network or volumes</returns>
-    private PlacedTask[]? VictimSetOf(PlacedTask target, ImmutableArray<PlacedTask> placedTasks)
+    /// <returns>null if any task of the set is pinned to the node, or if the target is already stopping or itself uses
+    /// another task's network or volumes</returns>
+    private VictimSet? VictimSetOf(PlacedTask target, PlacedTask[] placedTasks)
     {
         if (target.IsStopping || target.Record is { Eviction: not null } or { Allocation.Shared.IsEmpty: false })
             return null;
@@ -87,17 +89,17 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
             ? [target]
             : [target, .. placedTasks.Where(
                 peer => !peer.IsStopping && dependents.Any(task => task.Id == peer.Record.Id))];
-        return victims.Any(IsPinnedToNode) ? null : victims;
+        return victims.Any(IsPinnedToNode) ? null : new VictimSet(QueueOf(target), victims);
     }
 
     private bool IsPinnedToNode(PlacedTask placed) =>
         placed.Record.PinnedNode is not null || LocalData.Has(state, placed.Record);
 
     private static bool FreesLackingResource(
-        PlacedTask[] victims, PendingGroup pending, NodeAllocation allocated, Candidate node)
+        VictimSet victims, PendingGroup pending, NodeAllocation allocated, Candidate node)
     {
         var request = pending.Group.Request;
-        var remaining = victims.Aggregate(allocated, (rest, victim) => victim.SubtractFrom(rest));
+        var remaining = PlacedTask.SubtractAll(victims.Tasks, allocated);
         if (remaining.NanoCpus < allocated.NanoCpus
             && !NodeFilters.HasRoomFor(request.NanoCpus, allocated.NanoCpus, node.Capacity.NanoCpus))
             return true;
@@ -111,20 +113,27 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         });
     }
 
-    /// <summary>Whether the donor of the last victim set can afford to lose all victims chosen from it.</summary>
-    private bool CanSpare(PlacedTask[][] victimSets, double minShare)
+    /// <summary>Whether the donor can afford to lose these victims in addition to those already chosen from it. Each of
+    /// its sets must reserve some resource of which the donor keeps enough after losing all of them.</summary>
+    private static bool DonorCanSpare(VictimSet victims, List<VictimSet> chosen, double minShare)
     {
-        var queue = QueueOf(victimSets[^1][0]);
-        PlacedTask[][] setsOfQueue = [.. victimSets.Where(victims => QueueOf(victims[0]) == queue)];
-        var lostByResource = TasksOf(setsOfQueue).SelectMany(victim => ResourceAmount.Of(victim.Spec))
+        var donor = victims.Donor;
+        VictimSet[] lostSets = [.. chosen.Where(set => set.Donor == donor), victims];
+        var lostAmounts = TasksOf(lostSets).SelectMany(victim => ResourceAmount.Of(victim.Spec))
             .AggregateBy(item => item.Resource, 0.0, (sum, item) => sum + item.Amount).ToDictionary();
-        return setsOfQueue.All(victims => victims.SelectMany(victim => ResourceAmount.Of(victim.Spec))
-            .Any(item => queue.CanSpare(item.Resource, lostByResource[item.Resource], minShare)));
+        return lostSets.All(set => set.Resources.Any(name => donor.CanSpare(name, lostAmounts[name], minShare)));
     }
 
     /// <summary>Removes duplicates: a task that uses the network or volumes of two others is in two sets.</summary>
-    private static IEnumerable<PlacedTask> TasksOf(IEnumerable<PlacedTask[]> victimSets) =>
-        victimSets.SelectMany(victims => victims).DistinctBy(victim => victim.Record.Id);
+    private static IEnumerable<PlacedTask> TasksOf(IEnumerable<VictimSet> sets) =>
+        sets.SelectMany(set => set.Tasks).DistinctBy(victim => victim.Record.Id);
 
     private QueueShare QueueOf(PlacedTask placed) => shares.Of(placed.Spec.Namespace);
+
+    /// <summary>Tasks that are preempted together: a target, and those that use its network or volumes.</summary>
+    private sealed record VictimSet(QueueShare Donor, PlacedTask[] Tasks)
+    {
+        public IEnumerable<string> Resources =>
+            Tasks.SelectMany(task => ResourceAmount.Of(task.Spec)).Select(item => item.Resource);
+    }
 }

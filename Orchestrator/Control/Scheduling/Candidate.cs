@@ -9,11 +9,8 @@ internal sealed class Candidate
 {
     private const string ClassicSlotsLabel = "containerslots";
 
-    /// <summary>The ID of the task group that the counters describe. For any other group they read as zero.</summary>
-    private long _groupId;
-    private int _tasks;
-    private int _terminating;
-    private int _failures;
+    /// <summary>Belongs to the <see cref="TaskGroupContext"/> that used this node last.</summary>
+    public GroupCounters Counters;
 
     /// <param name="overcommit">the fraction by which CPU and memory may be overcommitted</param>
     public Candidate(int index, Node node, NodeAllocation allocated, double overcommit)
@@ -58,28 +55,11 @@ internal sealed class Candidate
     /// <summary>Null (no limit) if the label is missing or invalid.</summary>
     private static int? LimitIn(ImmutableSortedDictionary<string, string> labels, string name) =>
         int.TryParse(labels.GetValueOrDefault(name), out var slots) && slots >= 0 ? slots : null;
-
-    public bool HasCountersFor(long groupId) => _groupId == groupId;
-
-    /// <summary>Tasks of the group's service that hold resources here.</summary>
-    public int TasksIn(long groupId) => _groupId == groupId ? _tasks : 0;
-
-    public int ActiveTasksIn(long groupId) => _groupId == groupId ? _tasks - _terminating : 0;
-
-    public int FailuresIn(long groupId) => _groupId == groupId ? _failures : 0;
-
-    /// <returns>true if the counters described another group, and were therefore reset</returns>
-    public bool UseCountersFor(long groupId)
-    {
-        if (_groupId == groupId)
-            return false;
-        (_groupId, _tasks, _terminating, _failures) = (groupId, 0, 0, 0);
-        return true;
-    }
-
-    public void AddTasks(int count) => _tasks += count;
-
-    public void AddTerminating() => _terminating++;
-
-    public void AddFailure() => _failures++;
 }
+
+/// <summary>What one group of identical pending tasks has counted on a node.</summary>
+/// <param name="GroupId">the group that the counters describe; any other group must read them as zero</param>
+/// <param name="Tasks">the tasks of the group's service that hold resources on the node</param>
+/// <param name="Terminating">those of the tasks that are being replaced</param>
+/// <param name="Failures">the recent failures of the group's revision on the node</param>
+internal record struct GroupCounters(long GroupId, int Tasks = 0, int Terminating = 0, int Failures = 0);

@@ -13,7 +13,6 @@ namespace Orchestrator.Control.Scheduling;
 /// </remarks>
 internal sealed class CandidateTable
 {
-    private readonly Candidate[] _candidates;
     private readonly Dictionary<string, Candidate> _byId;
     private readonly double _overcommit;
     private long _lastGroupId;
@@ -21,25 +20,34 @@ internal sealed class CandidateTable
     public CandidateTable(StateSnapshot state, UsageSnapshot? usage = null)
     {
         _overcommit = OvercommitOf(state);
-        _candidates = [.. state.Nodes.Values.Select(
+        All = [.. state.Nodes.Values.Select(
             (node, at) => new Candidate(at, node, state.AllocatedOn(node.Id), _overcommit))];
-        _byId = _candidates.ToDictionary(candidate => candidate.Node.Key, StringComparer.Ordinal);
+        _byId = All.ToDictionary(candidate => candidate.Node.Key, StringComparer.Ordinal);
         Loads = new NodeLoads(this);
         Loads.BeginCycle(state, usage);
     }
 
     public NodeLoads Loads { get; }
 
-    public ReadOnlySpan<Candidate> All => _candidates;
+    public Candidate[] All { get; }
 
-    public int Count => _candidates.Length;
+    public int Count => All.Length;
 
     /// <summary>The indexes of changed nodes: <c>i</c> if reservations changed, <c>~i</c> if the node did.</summary>
     public List<int> ChangeLog { get; } = [];
 
-    public Candidate this[int index] => _candidates[index];
+    public Candidate this[int index] => All[index];
 
     public Candidate? Find(string node) => _byId.GetValueOrDefault(node);
+
+    public Candidate? Find(NodeId? node) => node is { } id ? Find(id.Value) : null;
+
+    /// <summary>Changes a node's reservations, and logs the change for the rankings.</summary>
+    public void SetAllocated(Candidate candidate, NodeAllocation allocated)
+    {
+        candidate.Allocated = allocated;
+        ChangeLog.Add(candidate.Index);
+    }
 
     /// <summary>A unique number for a group of identical tasks, which tags its counters in each candidate.</summary>
     public long NextGroupId() => ++_lastGroupId;
@@ -68,21 +76,18 @@ internal sealed class CandidateTable
 
     private static double OvercommitOf(StateSnapshot state) => state.Cluster?.Spec.Overcommit ?? 0;
 
-    private bool TryUpdate(int at, Node node, NodeAllocation usage)
+    private bool TryUpdate(int at, Node node, NodeAllocation allocated)
     {
-        var candidate = _candidates[at];
+        var candidate = All[at];
         if (!ReferenceEquals(candidate.Node, node))
         {
             if (candidate.Node.Id != node.Id)
                 return false;
-            _byId[node.Key] = _candidates[at] = new Candidate(at, node, usage, _overcommit);
+            _byId[node.Key] = All[at] = new Candidate(at, node, allocated, _overcommit);
             ChangeLog.Add(~at);
         }
-        else if (!ReferenceEquals(candidate.Allocated, usage))
-        {
-            candidate.Allocated = usage;
-            ChangeLog.Add(at);
-        }
+        else if (!ReferenceEquals(candidate.Allocated, allocated))
+            SetAllocated(candidate, allocated);
         return true;
     }
 }

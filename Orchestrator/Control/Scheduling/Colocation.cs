@@ -32,11 +32,6 @@ internal sealed class Colocation(StateSnapshot state, CandidateTable table)
         request.Dependencies, IndexOf(request).NeededBy(request), state.In(request.Spec.Namespace));
 
     /// <summary>Affinities match only within the request's namespace.</summary>
-    private AffinityIndex IndexOf(SchedulingRequest request)
-    {
-        var ns = request.Spec.Namespace;
-        if (!_affinities.TryGetValue(ns, out var index))
-            _affinities.Add(ns, index = new AffinityIndex(state.In(ns), table, Placed));
-        return index;
-    }
+    private AffinityIndex IndexOf(SchedulingRequest request) =>
+        _affinities.Entry(request.Spec.Namespace) ??= new(state.In(request.Spec.Namespace), table, Placed);
 }

@@ -16,8 +16,7 @@ public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Rejec
         StateSnapshot state, ServiceSpec spec, Func<Node, string?> extraFilter, NodeId? preferred, string seed,
         UsageSnapshot? usage = null)
     {
-        var (nodes, addresses) = (new CandidateTable(state, usage), new TaskAddresses());
-        addresses.Begin(state);
+        var (nodes, addresses) = (new CandidateTable(state, usage), new TaskAddresses(state));
         RetainedResources.AddTo(nodes, state); // the capacity that is reserved for replacements of stopped tasks
         // The filters and the ranking work on groups of tasks, so the container poses as a service with one task.
         var request = new SchedulingRequest(new ServiceId(seed), revision: 0, spec, state);

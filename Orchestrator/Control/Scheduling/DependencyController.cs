@@ -31,8 +31,7 @@ public sealed class DependencyController : IController
             .Where(dependent => SharedTasks.IsActive(dependent) && !SharedTasks.IsActiveFor(shared, dependent))
             .Where(dependent => !ServesDuringStop(state, dependent, shared))
             .Select(dependent => Change.Update(permit.Evict(dependent, ReasonOf(dependent, key, state))));
-        var parts = evictions.Chunk(ControllerDecision.MaxPartSize)
-            .Select(part => new Transaction { Changes = [.. part] });
+        var parts = evictions.Chunk(ControllerDecision.MaxPartSize).Select(part => Transaction.Of(part));
         return new ControllerDecision([.. parts], null);
     }
 

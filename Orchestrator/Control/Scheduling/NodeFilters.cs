@@ -32,15 +32,17 @@ internal enum FilterScope
 /// <param name="Name">identifies the filter in rejection counts</param>
 /// <param name="Passes">pure; false rejects the node</param>
 /// <param name="Explain">the rejection message for a number of nodes</param>
+/// <param name="RequeueOn">the events after which a task that this filter has rejected is scheduled again</param>
+/// <param name="Detail">what a node lacks; called only for nodes that the filter rejects</param>
 internal sealed record NodeFilter(
     string Name, FilterScope Scope, Func<TaskGroupContext, Candidate, bool> Passes,
-    Func<TaskGroupContext, int, string> Explain)
+    Func<TaskGroupContext, int, string> Explain, RequeueEvents RequeueOn,
+    Func<TaskGroupContext, Candidate, RejectionDetail> Detail)
 {
-    /// <summary>The events after which a task that this filter has rejected is scheduled again.</summary>
-    public required RequeueEvents RequeueOn { get; init; }
-
-    /// <summary>What a node lacks. Called only for nodes that the filter rejects.</summary>
-    public required Func<TaskGroupContext, Candidate, RejectionDetail> Detail { get; init; }
+    /// <param name="message">the rejection message, without the number of nodes at its end</param>
+    public static NodeFilter Of(string name, FilterScope scope, Func<TaskGroupContext, Candidate, bool> passes,
+        string message, RequeueEvents requeueOn, Func<TaskGroupContext, Candidate, RejectionDetail> detail) =>
+        new(name, scope, passes, (_, count) => $"{message} {NodeFilters.Nodes(count)}", requeueOn, detail);
 }
 
 /// <summary>The filters in order. The first one that rejects a node is the reported reason.</summary>
@@ -54,54 +56,56 @@ internal static class NodeFilters
         ClusterFilter("addresses", HasFreeIpAddresses, RequeueEvents.TaskEnds, NetworkRejections.Addresses),
         ClusterFilter("published ports", AvoidsIngressPorts, RequeueEvents.TaskEnds, NetworkRejections.PublishedPort),
         // The scheduler only tries nodes that have the task's volumes. This filter supplies the reason for the others.
-        Filter("volumes", FilterScope.Slot, (group, candidate) => group.Locality.MissingOn(candidate.Node.Id) is null,
+        NodeFilter.Of("volumes", FilterScope.Slot,
+            (group, candidate) => group.Locality.MissingOn(candidate.Node.Id) is null,
             "volume not on", RequeueEvents.Volumes,
             (group, candidate) => group.Locality.MissingOn(candidate.Node.Id)!.Detail),
         new("ready", FilterScope.Static, (_, candidate) => candidate.Node.IsAvailable,
-            (_, n) => $"{Nodes(n)} not available for new tasks")
-        {
-            RequeueOn = RequeueEvents.NodeReady,
-            Detail = (_, candidate) => RejectionDetails.NotReady(candidate),
-        },
+            (_, n) => $"{Nodes(n)} not available for new tasks",
+            RequeueEvents.NodeReady, (_, candidate) => RejectionDetails.NotReady(candidate)),
         PressureToleration.Disk,
         PressureToleration.Memory,
         SecurityFilters.ProcessRuntime,
-        Filter("resources", FilterScope.Capacity, HasResources, "insufficient resources on",
+        NodeFilter.Of("resources", FilterScope.Capacity, HasResources, "insufficient resources on",
             RequeueEvents.TaskEnds | RequeueEvents.Capacity, RejectionDetails.Resources),
-        Filter("constraints", FilterScope.Static, MeetsConstraints, "scheduling constraints not satisfied on",
+        NodeFilter.Of("constraints", FilterScope.Static, MeetsConstraints, "scheduling constraints not satisfied on",
             RequeueEvents.NodeLabels, RejectionDetails.Constraints),
-        Filter("affinities", FilterScope.Group, (group, candidate) => group.MeetsAffinities(candidate),
+        NodeFilter.Of("affinities", FilterScope.Group, (group, candidate) => group.Affinities.AreMet(candidate),
             "affinities not satisfied on",
             RequeueEvents.TaskPlaced | RequeueEvents.TaskEnds | RequeueEvents.NodeLabels | RequeueEvents.NodeReady
                 | RequeueEvents.NodeContent, // a node's content is its images and plugins
             RejectionDetails.Affinities),
-        Filter("platform", FilterScope.Static, MatchesPlatform, "unsupported platform on",
+        NodeFilter.Of("platform", FilterScope.Static, MatchesPlatform, "unsupported platform on",
             RequeueEvents.NodeLabels, RejectionDetails.Platform),
-        Filter("plugins", FilterScope.Static, HasPlugins, "missing plugin on",
+        NodeFilter.Of("plugins", FilterScope.Static, HasPlugins, "missing plugin on",
             RequeueEvents.NodeContent, RejectionDetails.Plugins),
-        Filter("networks", FilterScope.Static, SupportsNetworks, "networking unavailable on",
+        NodeFilter.Of("networks", FilterScope.Static, SupportsNetworks, "networking unavailable on",
             RequeueEvents.NodeNetworks, (_, candidate) => NetworkRejections.Node(candidate.Node)),
-        Filter("pull policy", FilterScope.Static, SupportsPullPolicy, "unsupported pull policy on",
-            RequeueEvents.NodeReady, (_, candidate) => RejectionDetails.PullPolicy(candidate)),
-        Filter("pushed image", FilterScope.Static, RunsPushedImages, "pushed images not supported on",
+        NodeFilter.Of("pull policy", FilterScope.Static,
+            (group, candidate) => Supports(AgentCapabilities.PullPolicies, group, candidate),
+            "unsupported pull policy on", RequeueEvents.NodeReady,
+            (_, candidate) => RejectionDetails.PullPolicy(candidate)),
+        NodeFilter.Of("pushed image", FilterScope.Static, RunsPushedImages, "pushed images not supported on",
             RequeueEvents.NodeLabels, (_, candidate) => RejectionDetails.PushedImages(candidate)),
         SecurityFilters.AgentVersion,
         SecurityFilters.HostAccess,
-        Filter("secrets and configs", FilterScope.Static, SupportsFiles, "secrets and configs not supported on",
-            RequeueEvents.NodeReady, (_, candidate) => RejectionDetails.Files(candidate)),
-        Filter("templates", FilterScope.Static, SupportsTemplates, "unsupported template on",
+        NodeFilter.Of("secrets and configs", FilterScope.Static,
+            (group, candidate) => Supports(AgentCapabilities.TaskFiles, group, candidate),
+            "secrets and configs not supported on", RequeueEvents.NodeReady,
+            (_, candidate) => RejectionDetails.Files(candidate)),
+        NodeFilter.Of("templates", FilterScope.Static, SupportsTemplates, "unsupported template on",
             RequeueEvents.NodeReady, (_, candidate) => RejectionDetails.Conditions(candidate)),
-        Filter("version", FilterScope.Static, (group, candidate) => MissingFeature(group, candidate) is null,
+        NodeFilter.Of("version", FilterScope.Static, (group, candidate) => MissingFeature(group, candidate) is null,
             "swarmnet is too old on", RequeueEvents.NodeReady,
-            (group, candidate) => RejectionDetails.Version(candidate, MissingFeature(group, candidate)!)),
-        Filter("ports", FilterScope.Group, HasFreeHostPorts, "host-mode port already in use on",
+            (group, candidate) => RejectionDetails.Version(candidate.Node, MissingFeature(group, candidate)!)),
+        NodeFilter.Of("ports", FilterScope.Group, HasFreeHostPorts, "host-mode port already in use on",
             RequeueEvents.TaskEnds | RequeueEvents.NodeLabels, RejectionDetails.Ports),
-        Filter("replicas", FilterScope.Group, IsBelowMaxReplicas, "max replicas per node limit exceeded on",
+        NodeFilter.Of("replicas", FilterScope.Group, IsBelowMaxReplicas, "max replicas per node limit exceeded on",
             RequeueEvents.TaskEnds, RejectionDetails.Replicas),
-        Filter("dependencies", FilterScope.Group, (group, candidate) => group.MeetsDependencies(candidate),
+        NodeFilter.Of("dependencies", FilterScope.Group, (group, candidate) => group.Dependencies.AreMet(candidate),
             "no task to share a network or volumes with on",
             RequeueEvents.TaskPlaced | RequeueEvents.TaskEnds, RejectionDetails.Dependencies),
-        Filter("slots", FilterScope.Capacity, IsBelowMaxTasks, "no free slot on", // the node's task limit, like maxPods
+        NodeFilter.Of("slots", FilterScope.Capacity, IsBelowMaxTasks, "no free slot on", // like Kubernetes' maxPods
             RequeueEvents.TaskEnds | RequeueEvents.NodeLabels, (_, candidate) => RejectionDetails.Slots(candidate)),
     ];
 
@@ -125,16 +129,25 @@ internal static class NodeFilters
         return null;
     }
 
-    private static NodeFilter Filter(string name, FilterScope scope, Func<TaskGroupContext, Candidate, bool> passes,
-        string message, RequeueEvents requeueOn, Func<TaskGroupContext, Candidate, RejectionDetail> detail) =>
-        new(name, scope, passes, (_, count) => $"{message} {Nodes(count)}") { RequeueOn = requeueOn, Detail = detail };
+    /// <summary>Repeats the filters that a placement can change: free capacity, and where the tasks are.</summary>
+    public static bool Fits(TaskGroupContext group, Candidate candidate) =>
+        Capacity.PassAll(group, candidate) && Group.PassAll(group, candidate);
+
+    /// <summary>Whether a task would fit if the node had this allocation. The filters read the allocation from the
+    /// node, so it is swapped in for the duration of the test.</summary>
+    public static bool FitsWith(NodeAllocation allocated, TaskGroupContext group, Candidate candidate)
+    {
+        var actual = candidate.Allocated;
+        candidate.Allocated = allocated;
+        var fits = Fits(group, candidate);
+        candidate.Allocated = actual;
+        return fits;
+    }
 
     private static NodeFilter ClusterFilter(string name, Func<TaskGroupContext, Candidate, bool> passes,
         RequeueEvents requeueOn, Func<TaskGroupContext, RejectionDetail> why) =>
-        new(name, FilterScope.Cluster, passes, (group, _) => why(group).ToString())
-        {
-            RequeueOn = requeueOn, Detail = (group, _) => why(group),
-        };
+        new(name, FilterScope.Cluster, passes, (group, _) => why(group).ToString(), requeueOn,
+            (group, _) => why(group));
 
     private static bool RunsPushedImages(TaskGroupContext group, Candidate candidate) =>
         !group.Request.Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image))
@@ -191,7 +204,8 @@ internal static class NodeFilters
         return true;
     }
 
-    /// <summary>Version 0.1 reports no networking, and version 0.2 supports no extra subnets.</summary>
+    /// <summary>Version 0.1 reports no networking, and version 0.2 supports no extra subnets. For an overlay
+    /// network, the node also needs its overlay node number, which is 0 until the leader has assigned it.</summary>
     private static bool SupportsNetworks(TaskGroupContext group, Candidate candidate)
     {
         if (!group.Request.UsesNetworks)
@@ -203,12 +217,6 @@ internal static class NodeFilters
                 || group.Request.Networks.All(static network => network.ExtraSubnets.IsEmpty));
     }
 
-    private static bool SupportsPullPolicy(TaskGroupContext group, Candidate candidate) =>
-        Supports(AgentCapabilities.PullPolicies, group, candidate);
-
-    private static bool SupportsFiles(TaskGroupContext group, Candidate candidate) =>
-        Supports(AgentCapabilities.TaskFiles, group, candidate);
-
     private static bool SupportsTemplates(TaskGroupContext group, Candidate candidate) =>
         Supports(AgentCapabilities.Conditions, group, candidate)
         || !group.Request.Spec.Template.AnyContainer(TemplateExpander.HasConditions);
@@ -217,43 +225,34 @@ internal static class NodeFilters
     private static string? MissingFeature(TaskGroupContext group, Candidate candidate)
     {
         var (request, node) = (group.Request, candidate.Node.Description);
-        if (Lacks(AgentCapabilities.Pods) && PodFeatureOf(request) is { } podFeature)
+        if (Lacks(AgentCapabilities.Pods) && request.FirstPodFeature() is { } podFeature)
             return podFeature;
         if (node.Runtime == NodeDescription.ProcessRuntime && !node.Capabilities.HasFlag(AgentCapabilities.Volumes)
             && request.Spec.Template.HasMounts())
             return "mounts for process tasks";
         var required = request.RequiredCapabilities;
+        var unsupported = required & ~node.Capabilities & ~AgentCapabilities.PullPolicies; // has its own filter
         return required switch
         {
             _ when Lacks(AgentCapabilities.ProbesAndFencing) => "probes and exclusive tasks",
             _ when Lacks(AgentCapabilities.NoNewPrivileges) => "no-new-privileges",
             _ when Lacks(AgentCapabilities.Gateway) => "domains, the mesh and network policies",
             _ when Lacks(AgentCapabilities.ServiceNames) => "service names",
+            // Version 0.4 added this feature without a capability, and is recognized by the unrelated DataSafety.
             _ when required.HasFlag(AgentCapabilities.ServiceNames) && Lacks(AgentCapabilities.DataSafety) =>
                 "service names for single replicas",
             _ when Lacks(AgentCapabilities.SecretDrivers) => "secrets with a driver",
             _ when Lacks(AgentCapabilities.RoleProbes) => "role probes and primary.SERVICE",
             _ when Lacks(AgentCapabilities.OneOffs) => OneOffLabels.Feature,
             _ when Lacks(Uploads.Capability) && request.Spec.Template.HasUploads() => Uploads.Feature,
-            // Pull policies have their own filter.
-            _ => OptionRules.LabelRequiring(
-                required & ~node.Capabilities & ~AgentCapabilities.PullPolicies, request.Spec),
+            _ => OptionRules.LabelRequiring(unsupported, request.Spec),
         };
 
         bool Lacks(AgentCapabilities capability) => !Supports(capability, group, candidate);
     }
 
-    private static string? PodFeatureOf(SchedulingRequest request)
-    {
-        if (PodFeatures.FirstUsedBy(request.Spec.Template) is { } feature)
-            return feature;
-        if (request.HasPodFieldsInFiles)
-            return PodFeatures.TemplateFields;
-        return ContainerUser.HasOnlyGroup(request.Spec.Template.Container.User) ? "a group without a user" : null;
-    }
-
     /// <summary>The node's agent reports this capability, or the tasks do not need it.</summary>
-    private static bool Supports(AgentCapabilities capability, TaskGroupContext group, Candidate candidate) =>
+    public static bool Supports(AgentCapabilities capability, TaskGroupContext group, Candidate candidate) =>
         (group.Request.RequiredCapabilities & capability & ~candidate.Node.Description.Capabilities) == 0;
 
     private static bool HasFreeHostPorts(TaskGroupContext group, Candidate candidate)

@@ -46,7 +46,7 @@ internal readonly record struct NodeRank(int SoftViolations, long LoadScore, int
         requested == 0 || capacity <= 0 ? 0 : (long)(Scale * (used + requested) / capacity);
 }
 
-/// <summary>A node's rank for the next task of one group: a batch of identical pending tasks.</summary>
+/// <summary>A node's rank for the next task of one group of identical pending tasks.</summary>
 /// <param name="Failures">the service's recent failures on the node; 0 below the threshold</param>
 /// <param name="SoftViolations">violated soft constraints and soft affinities</param>
 /// <param name="TasksOfService">0 if the strategy ignores it</param>

@@ -15,7 +15,11 @@ internal sealed class NodeRanking
     private readonly CandidateTable _table;
     private readonly int[] _heapIndexes;
     private readonly TopologyDomain?[] _leaves;
-    private readonly List<int> _parked = []; // nodes that are out of the heaps until the current group is placed
+
+    /// <summary>Nodes that the current group has used or cannot use. They left the heaps to expose the next.</summary>
+    private readonly List<int> _parked = [];
+
+    // How far this ranking has read two logs: the table's ChangeLog, and its loads' ChangedNodes as of an Epoch.
     private int _changeLogPosition;
     private int _loadChangesPosition;
     private int _loadEpoch;
@@ -37,11 +41,11 @@ internal sealed class NodeRanking
             _leaves[candidate.Index] = leaf;
             if (!NodeFilters.Capacity.PassAll(group, candidate))
                 continue;
-            leaf.Nodes.Append(candidate.Index, NodeRank.Of(_request, candidate));
+            leaf.CachedHeap.Append(candidate.Index, NodeRank.Of(_request, candidate));
             leaves.Add(leaf);
         }
         foreach (var leaf in leaves)
-            leaf.Nodes.Heapify();
+            leaf.CachedHeap.Heapify();
     }
 
     public TopologyDomain Root { get; }
@@ -66,17 +70,16 @@ internal sealed class NodeRanking
     /// log has a node's index if its reservations changed, or the complement (~index) if the node itself did.</summary>
     public void Refresh(TaskGroupContext group)
     {
-        var ranksByLoad = _request.Estimate is not null;
-        if (ranksByLoad && _table.ChangeLog.Count - _changeLogPosition > _table.Count)
+        if (_request.RanksByLoad && _table.ChangeLog.Count - _changeLogPosition > _table.Count)
             UpdateAllHeapEntries(group);
-        else if (ranksByLoad)
+        else if (_request.RanksByLoad)
             ApplyLoadChanges();
         for (; _changeLogPosition < _table.ChangeLog.Count; _changeLogPosition++)
         {
             var entry = _table.ChangeLog[_changeLogPosition];
             if (entry < 0)
                 ReapplyStaticFilters(group, _table[~entry]);
-            else if (_leaves[entry] is not null)
+            else
                 UpdateHeapEntry(group, _table[entry]);
         }
     }
@@ -84,15 +87,15 @@ internal sealed class NodeRanking
     /// <summary>Takes the leaf's best node out of the heap until <see cref="UnparkAll"/>.</summary>
     public void ParkTop(TopologyDomain leaf)
     {
-        _parked.Add(leaf.Nodes.Top);
-        leaf.Nodes.Remove(leaf.Nodes.Top);
+        _parked.Add(leaf.CachedHeap.Top);
+        leaf.CachedHeap.Remove(leaf.CachedHeap.Top);
     }
 
     public void UnparkAll(TaskGroupContext group)
     {
         foreach (var node in _parked)
             if (_heapIndexes[node] == RankedNodes.Absent && NodeFilters.Capacity.PassAll(group, _table[node]))
-                _leaves[node]?.Nodes.Push(node, NodeRank.Of(_request, _table[node]));
+                _leaves[node]?.CachedHeap.Push(node, NodeRank.Of(_request, _table[node]));
         _parked.Clear();
     }
 
@@ -112,33 +115,33 @@ internal sealed class NodeRanking
     private void Rerank(int node)
     {
         if (_heapIndexes[node] != RankedNodes.Absent)
-            _leaves[node]!.Nodes.Update(node, NodeRank.Of(_request, _table[node]));
+            _leaves[node]!.CachedHeap.Update(node, NodeRank.Of(_request, _table[node]));
     }
 
-    /// <summary>Updates each node once, which is cheaper than replaying more log entries than nodes.</summary>
+    /// <summary>Updates each node once, which is cheaper than replaying more log entries than nodes. This covers
+    /// the changed loads too.</summary>
     private void UpdateAllHeapEntries(TaskGroupContext group)
     {
         for (; _changeLogPosition < _table.ChangeLog.Count; _changeLogPosition++)
             if (_table.ChangeLog[_changeLogPosition] < 0)
                 ReapplyStaticFilters(group, _table[~_table.ChangeLog[_changeLogPosition]]);
         foreach (var candidate in _table.All)
-            if (_leaves[candidate.Index] is not null)
-                UpdateHeapEntry(group, candidate);
+            UpdateHeapEntry(group, candidate);
         (_loadEpoch, _loadChangesPosition) = (_table.Loads.Epoch, _table.Loads.ChangedNodes.Count);
     }
 
     private void ReapplyStaticFilters(TaskGroupContext group, Candidate candidate)
     {
         if (Contains(candidate))
-            _leaves[candidate.Index]!.Nodes.Remove(candidate.Index);
+            _leaves[candidate.Index]!.CachedHeap.Remove(candidate.Index);
         _leaves[candidate.Index] = NodeFilters.Static.PassAll(group, candidate) ? LeafFor(candidate) : null;
-        if (_leaves[candidate.Index] is not null)
-            UpdateHeapEntry(group, candidate);
+        UpdateHeapEntry(group, candidate);
     }
 
     private void UpdateHeapEntry(TaskGroupContext group, Candidate candidate)
     {
-        var nodes = _leaves[candidate.Index]!.Nodes;
+        if (LeafOf(candidate)?.CachedHeap is not { } nodes)
+            return;
         var hasCapacity = NodeFilters.Capacity.PassAll(group, candidate);
         if (hasCapacity && Contains(candidate))
             nodes.Update(candidate.Index, NodeRank.Of(_request, candidate));
@@ -149,7 +152,7 @@ internal sealed class NodeRanking
     }
 
     private static int CountOf(TopologyDomain domain) =>
-        domain.IsLeaf ? domain.Nodes.Count : domain.Children.Sum(CountOf);
+        domain.IsLeaf ? domain.CachedHeap.Count : domain.Children.Sum(CountOf);
 
     private TopologyDomain LeafFor(Candidate candidate)
     {

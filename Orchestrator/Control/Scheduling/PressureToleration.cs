@@ -5,108 +5,113 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Keeps new tasks off a node that is under memory or disk pressure, unless they fit on no other node. Memory
-/// pressure then admits replacements of the node's own tasks. A full disk admits any replacement, and jobs.</summary>
-/// <remarks>Without these exceptions, a single node or a database's node could not restart or update its tasks. Each
-/// group of identical pending tasks has its own instance of this class, as <c>group.Pressure</c>.</remarks>
+/// <summary>Keeps new tasks off a node that is under memory or disk pressure. Without exceptions, a single node or a
+/// database's node could not restart or update its tasks. <see cref="ToleranceOf"/> lists the exceptions.</summary>
+/// <remarks>A filter tests a group of identical tasks, not one task. The exceptions are therefore summed up as a limit
+/// on the service's tasks per node. Each group has its own instance of this class, as <c>group.Pressure</c>.</remarks>
 internal sealed class PressureToleration(StateSnapshot state, CandidateTable table)
 {
     /// <summary>Limits the search for a predecessor: a pending replacement may itself have been replaced.</summary>
     private const int MaxPredecessors = 8;
 
-    /// <summary>By node ID: the service's placed tasks, plus the replacements that only this node can run.</summary>
-    private Dictionary<string, int>? _maxTasks;
+    private Dictionary<string, int>? _maxTasksByNode;
+    private bool? _hasHealthyAlternative;
 
-    public static NodeFilter Disk { get; } = new(
+    public static NodeFilter Disk { get; } = NodeFilter.Of(
         "disk", FilterScope.Group,
         static (group, candidate) => !candidate.IsDiskFull || group.Pressure?.Admits(group, candidate) == true,
-        static (_, count) => $"disk full on {NodeFilters.Nodes(count)}")
-    {
-        RequeueOn = RequeueEvents.NodeLabels | RequeueEvents.TaskPlaced,
-        Detail = static (_, candidate) => RejectionDetails.DiskFull(candidate),
-    };
+        "disk full on", RequeueEvents.NodeLabels | RequeueEvents.TaskPlaced,
+        static (_, candidate) => RejectionDetails.DiskFull(candidate));
 
-    public static NodeFilter Memory { get; } = new(
+    public static NodeFilter Memory { get; } = NodeFilter.Of(
         "memory pressure", FilterScope.Group,
         static (group, candidate) =>
             !candidate.IsUnderMemoryPressure || group.Pressure?.Admits(group, candidate) == true,
-        static (_, count) => $"memory pressure on {NodeFilters.Nodes(count)}")
-    {
-        RequeueOn = RequeueEvents.NodeLabels | RequeueEvents.TaskPlaced, // a placement may fill the last other node
-        Detail = static (_, candidate) => new RejectionDetail(
+        "memory pressure on",
+        RequeueEvents.NodeLabels | RequeueEvents.TaskPlaced, // a placement may fill the last other node
+        static (_, candidate) => new RejectionDetail(
             $"the node is under memory pressure: {MemoryPressure.Of(candidate.Node)}",
-            "free memory on the node, or lower its --min-free-memory"),
-    };
+            "free memory on the node, or lower its --min-free-memory"));
 
-    private bool Admits(TaskGroupContext group, Candidate candidate) =>
-        group.TasksOn(candidate) < (_maxTasks ??= MaxTasksByNode(group)).GetValueOrDefault(candidate.Node.Key);
+    private bool Admits(TaskGroupContext group, Candidate candidate)
+    {
+        _maxTasksByNode ??= MaxTasksByNode(group);
+        return group.TasksOn(candidate) < _maxTasksByNode.GetValueOrDefault(candidate.Node.Key);
+    }
 
+    /// <summary>By node ID: the pending tasks that tolerate the node, plus the service's tasks there.</summary>
     private Dictionary<string, int> MaxTasksByNode(TaskGroupContext group)
     {
-        var limits = new Dictionary<string, int>(StringComparer.Ordinal);
-        bool? hasChoice = null;
-        var forAnyFullDisk = 0;
-        foreach (var task in state.TasksOf(group.Request.Service).Values.Where(state.IsUnscheduled))
-        {
-            var old = PlacedPredecessorOf(task);
-            var home = old?.NodeId is { } node && MayReturn(task, old, node) ? table.Find(node.Value) : null;
-            if (home is not null && IsPinned(task, home.Node.Id))
-                Admit(limits, home, 1);
-            else if ((old is not null || RunsWithoutPredecessor(group)) && !(hasChoice ??= HasChoice(group)))
-            {
-                forAnyFullDisk++;
-                if (home is { IsUnderMemoryPressure: true })
-                    Admit(limits, home, 1);
-            }
-            else if (OnlyNodeOf(task) is { } only && table.Find(only.Value) is { IsUnderMemoryPressure: false } pinned)
-                Admit(limits, pinned, 1);
-        }
+        var tolerances = state.TasksOf(group.Request.Service).Values.Where(state.IsUnscheduled)
+            .Select(task => ToleranceOf(task, group)).ToArray();
+        var limits = tolerances.Select(tolerance => tolerance.Node).OfType<Candidate>()
+            .CountBy(candidate => candidate.Node.Key).ToDictionary();
+        var tasksForAnyFullDisk = tolerances.Count(tolerance => tolerance.AnyFullDisk);
         foreach (var candidate in table.All)
-            if (forAnyFullDisk > 0 && candidate is { IsDiskFull: true, IsUnderMemoryPressure: false })
-                Admit(limits, candidate, forAnyFullDisk);
-        foreach (var (node, count) in state.TaskCountsByNode(group.Request.Service))
-            if (limits.TryGetValue(node, out var replacements))
-                limits[node] = replacements + count;
+            if (tasksForAnyFullDisk > 0 && candidate is { IsDiskFull: true, IsUnderMemoryPressure: false })
+                limits.Entry(candidate.Node.Key) += tasksForAnyFullDisk;
+        foreach (var (node, placedTasks) in state.TaskCountsByNode(group.Request.Service))
+            if (limits.TryGetValue(node, out var pendingTasks))
+                limits[node] = pendingTasks + placedTasks;
         return limits;
     }
 
-    /// <summary>The tasks of a job, or of a service that scales to zero, replace no running task.</summary>
-    private static bool RunsWithoutPredecessor(TaskGroupContext group) =>
-        group.Request.Spec.Mode.IsJob || ActivationOptions.ScalesToZero(group.Request.Spec);
+    private Tolerance ToleranceOf(ServiceTask task, TaskGroupContext group)
+    {
+        var predecessor = PlacedPredecessorOf(task);
+        var previousNode = predecessor is not null && MayReturn(task, predecessor)
+            ? table.Find(predecessor.NodeId)
+            : null;
 
-    private static void Admit(Dictionary<string, int> limits, Candidate candidate, int tasks) =>
-        limits[candidate.Node.Key] = limits.GetValueOrDefault(candidate.Node.Key) + tasks;
+        // 1. A replacement that is tied to its previous node returns there under any pressure.
+        if (previousNode is not null && IsTiedTo(previousNode.Node.Id, task))
+            return new(previousNode, AnyFullDisk: false);
 
-    /// <summary>For a task without a predecessor, such as a cleanup job, or a database that was scaled to 0.</summary>
-    private NodeId? OnlyNodeOf(ServiceTask task) => task.PinnedNode ?? VolumeMounts.Of(state, task)
-        .SelectMany(mount => CurrentCopies.Of(state, mount.Name)).FirstOrDefault(copy => copy.IsBound)?.NodeId;
+        // 2. As a last resort, a replacement may use any node with a full disk, or its previous node under memory
+        // pressure. Jobs and services that scale to zero count too, because their tasks replace no running task.
+        var spec = group.Request.Spec;
+        var hasLastResort = predecessor is not null || spec.Mode.IsJob || ActivationOptions.ScalesToZero(spec);
+        if (hasLastResort && !HasHealthyAlternative(group))
+            return new(previousNode is { IsUnderMemoryPressure: true } ? previousNode : null, AnyFullDisk: true);
 
-    /// <summary>An evicted task must leave its node, unless it only follows the task whose network or volumes it
-    /// shares, or only a drain has separated it from its data.</summary>
-    private bool MayReturn(ServiceTask task, ServiceTask old, NodeId node) => old.Eviction is null
-        || !Dependencies.Of(state.SpecOf(task)).IsEmpty
-        || (old.Eviction.IsDrain && LocalData.KindOn(state, task, node) == LocalDataKind.Pinned);
+        // 3. A task that only one node can run, such as a database that was scaled to 0, tolerates a full disk there.
+        var requiredNode = table.Find(task.PinnedNode ?? NodeOfBoundVolume(task));
+        return new(requiredNode is { IsUnderMemoryPressure: false } ? requiredNode : null, AnyFullDisk: false);
+    }
 
     private ServiceTask? PlacedPredecessorOf(ServiceTask? task)
     {
         for (var step = 0; step < MaxPredecessors && task is { NodeId: null }; step++)
-            task = task.Restart is { } restart ? state.Task(restart.Replaces) : null;
+            task = state.ReplacedTaskOf(task);
         return task;
     }
 
-    private bool IsPinned(ServiceTask task, NodeId node) =>
+    /// <summary>The replacement of an evicted task must leave the node, with two exceptions. A task that shares another
+    /// task's network or volumes must run wherever that task runs. And a task that a drain has evicted may return to
+    /// its local data.</summary>
+    private bool MayReturn(ServiceTask task, ServiceTask predecessor)
+    {
+        if (predecessor.Eviction is not { } eviction || !Dependencies.Of(state.SpecOf(task)).IsEmpty)
+            return true;
+        return eviction.IsDrain && LocalData.KindOn(state, task, predecessor.NodeId) == LocalDataKind.Pinned;
+    }
+
+    /// <summary>The task belongs to a global service, or has local data on the node.</summary>
+    private bool IsTiedTo(NodeId node, ServiceTask task) =>
         task.PinnedNode is not null || LocalData.KindOn(state, task, node) == LocalDataKind.Pinned;
 
-    /// <summary>A task that shares another's network or volumes must run wherever that one runs.</summary>
-    private bool HasChoice(TaskGroupContext group) => group.Request.Dependencies.IsEmpty && FitsOtherNode(group);
+    private NodeId? NodeOfBoundVolume(ServiceTask task) => VolumeMounts.Of(state, task)
+        .SelectMany(mount => CurrentCopies.Of(state, mount.Name)).FirstOrDefault(copy => copy.IsBound)?.NodeId;
 
-    private bool FitsOtherNode(TaskGroupContext group)
-    {
-        foreach (var candidate in table.All)
-            if (candidate is { IsUnderMemoryPressure: false, IsDiskFull: false }
-                && NodeFilters.Static.PassAll(group, candidate) // static filters read only the node's own properties
-                && NodeFilters.Capacity.PassAll(group, candidate) && NodeFilters.Group.PassAll(group, candidate))
-                return true;
-        return false;
-    }
+    /// <summary>Whether the tasks fit on a node without pressure. Tasks that share another task's network or volumes
+    /// have no such choice, because they must run wherever that task runs.</summary>
+    private bool HasHealthyAlternative(TaskGroupContext group) =>
+        _hasHealthyAlternative ??= group.Request.Dependencies.IsEmpty && table.All.Any(candidate =>
+            candidate is { IsUnderMemoryPressure: false, IsDiskFull: false }
+            && NodeFilters.Static.PassAll(group, candidate) && NodeFilters.Fits(group, candidate));
+
+    /// <summary>The nodes under pressure that one pending task may use.</summary>
+    /// <param name="Node">one such node, or null</param>
+    /// <param name="AnyFullDisk">also every node that has a full disk, but no memory pressure</param>
+    private readonly record struct Tolerance(Candidate? Node, bool AnyFullDisk);
 }

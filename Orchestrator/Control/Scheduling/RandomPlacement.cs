@@ -18,7 +18,6 @@ internal sealed class RandomPlacement(TaskGroupContext group, CandidateTable tab
             var drawn = _bestNodes[at];
             if (NodeFilters.All.PassAll(group, drawn))
             {
-                table.ChangeLog.Add(drawn.Index); // tells the cached node rankings that this node has changed
                 var rerankedNodes = group.Place(drawn);
                 if (rerankedNodes.Count > 0)
                     _bestNodes.Clear();
@@ -29,23 +28,7 @@ internal sealed class RandomPlacement(TaskGroupContext group, CandidateTable tab
         }
     }
 
-    private List<Candidate> FindBestNodes()
-    {
-        var best = new List<Candidate>();
-        var fewest = int.MaxValue;
-        foreach (var candidate in table.All)
-        {
-            if (!NodeFilters.All.PassAll(group, candidate))
-                continue;
-            var unmet = group.RankOf(candidate).SoftViolations;
-            if (unmet < fewest)
-            {
-                best.Clear();
-                fewest = unmet;
-            }
-            if (unmet == fewest)
-                best.Add(candidate);
-        }
-        return best;
-    }
+    private List<Candidate> FindBestNodes() => table.All.Where(candidate => NodeFilters.All.PassAll(group, candidate))
+        .GroupBy(candidate => group.RankOf(candidate).SoftViolations)
+        .MinBy(nodes => nodes.Key)?.ToList() ?? [];
 }

@@ -20,8 +20,7 @@ internal sealed class RankedNodes(int[] positions)
     {
         if (Count == _heap.Length)
             Array.Resize(ref _heap, Count * 2);
-        _heap[Count] = (rank, node);
-        positions[node] = Count++;
+        Put(Count++, (rank, node));
     }
 
     public void Heapify()
@@ -51,10 +50,8 @@ internal sealed class RankedNodes(int[] positions)
         var last = _heap[--Count];
         if (at == Count)
             return;
-        _heap[at] = last;
-        positions[last.Node] = at;
-        SiftUp(at);
-        SiftDown(positions[last.Node]);
+        Put(at, last);
+        Update(last.Node, last.Rank);
     }
 
     private void SiftUp(int at)

@@ -20,14 +20,12 @@ internal sealed class RankingCache(CandidateTable table)
 
     public NodeRanking For(TaskGroupContext group)
     {
-        var key = group.Request.PoolKey;
+        var key = group.Request.RankingKey;
         if (_rankings.TryGetValue(key, out var ranking))
             return ranking;
         if (_rankings.Count >= Math.Max(MinRankings, MaxNodes / Math.Max(1, table.Count)))
             _rankings.Clear();
-        ranking = new NodeRanking(group, table);
-        _rankings.Add(key, ranking);
-        return ranking;
+        return _rankings[key] = new NodeRanking(group, table);
     }
 
     public void Trim()

@@ -40,9 +40,8 @@ public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, Immutable
 public sealed class Scheduler
 {
     private readonly TaskAddresses _addresses = new();
-    private CandidateTable? _nodeCache;
     private RankingCache? _rankings;
-    private Dictionary<(ServiceId Service, ulong Revision), RequeueEvents> _awaitedEvents = [];
+    private Dictionary<GroupKey, RequeueEvents> _awaitedEvents = [];
 
     /// <summary>Clients create a stack's services one by one. A new volume gets a node only this long after the stack's
     /// last service was created, so that the constraints of all services that mount it are known.</summary>
@@ -58,37 +57,23 @@ public sealed class Scheduler
         StateSnapshot state, DateTimeOffset now, ulong seed, RequeueEvents occurred = RequeueEvents.All,
         UsageSnapshot? usage = null)
     {
-        if (_nodeCache is null || _rankings is null || !_nodeCache.TryUpdate(state, usage))
-            _rankings = new RankingCache(_nodeCache = new CandidateTable(state, usage));
+        if (_rankings is null || !_rankings.Table.TryUpdate(state, usage))
+            _rankings = new RankingCache(new CandidateTable(state, usage));
         _rankings.Trim();
-        var tasks = state.UnscheduledTasks.ToArray();
         _addresses.Begin(state);
-        var cycle = new SchedulingCycle(state, new CycleNetworks(state, _addresses), _rankings, now, seed)
+        var networks = new CycleNetworks(state, _addresses);
+        var cycle = new SchedulingCycle(state, networks, _rankings, now, state.UnscheduledTasks.ToArray())
         {
-            StackDelay = StackDelay,
+            Seed = seed, StackDelay = StackDelay,
         };
         var previous = _awaitedEvents;
-        _awaitedEvents = [];
-        var usesFairShare = QueueShares.AreEnabled(state);
-        // Forming a group is expensive, and only fair-share queues need the groups that stay pending.
-        var groups = GroupsOf(tasks, state, skip: range => !usesFairShare && TrySkip(range, occurred));
-        if (usesFairShare)
-        {
-            var queues = new QueueCycle(state, cycle, tasks, groups, _awaitedEvents);
-            // Queue events always count as occurred, because each decision must reserve their groups' capacity again.
-            groups.RemoveAll(group => TrySkip(group.From..group.To, occurred | RequeueEvents.Queues));
-            PackLargestFirst(groups, _nodeCache);
-            queues.Place(groups);
-        }
+        _awaitedEvents = []; // each group that stays pending adds its entry again, whether it is skipped or retried
+        if (QueueShares.AreEnabled(state))
+            PlaceByQueues(cycle, previous, occurred);
         else
-        {
-            PackLargestFirst(groups, _nodeCache);
-            PlaceInOrder(cycle, tasks, groups);
-        }
+            PlaceInOrder(cycle, previous, occurred);
         AwaitedEvents = _awaitedEvents.Values.Aggregate(RequeueEvents.None, (all, awaited) => all | awaited);
-        return cycle.ToDecision(tasks);
-
-        bool TrySkip(Range range, RequeueEvents events) => TryKeepWaiting(tasks.AsSpan(range), state, previous, events);
+        return cycle.ToDecision();
     }
 
     /// <summary>Forces a retry of a changed service at the next decision.</summary>
@@ -101,24 +86,43 @@ public sealed class Scheduler
         return revisions.Length > 0;
     }
 
-    private void PlaceInOrder(SchedulingCycle cycle, ServiceTask[] tasks, List<TaskGroup> groups)
+    private void PlaceInOrder(
+        SchedulingCycle cycle, Dictionary<GroupKey, RequeueEvents> previous, RequeueEvents occurred)
     {
+        // Forming a group is expensive, so the groups that keep waiting are skipped before that.
+        var groups = GroupsOf(
+            cycle.Tasks, cycle.State, skip: range => TryKeepWaiting(cycle, range, previous, occurred));
+        PackLargestFirst(groups, cycle.Table);
         foreach (var group in groups)
         {
-            var awaited = cycle.Place(tasks, group);
+            var awaited = cycle.Place(group);
             if (awaited != RequeueEvents.None)
                 _awaitedEvents[group.Key] = awaited;
         }
     }
 
+    private void PlaceByQueues(
+        SchedulingCycle cycle, Dictionary<GroupKey, RequeueEvents> previous, RequeueEvents occurred)
+    {
+        // The queues' shares depend on all pending groups, including those that keep waiting.
+        var groups = GroupsOf(cycle.Tasks, cycle.State, skip: static _ => false);
+        var queues = new QueueCycle(cycle, groups, _awaitedEvents);
+        // A group that awaits queue events is never skipped, because each decision must reserve its capacity again.
+        occurred |= RequeueEvents.Queues;
+        groups.RemoveAll(group => TryKeepWaiting(cycle, group.From..group.To, previous, occurred));
+        PackLargestFirst(groups, cycle.Table);
+        queues.Place(groups);
+    }
+
     /// <summary>Carries the group's awaited events over to the next decision, unless the group must be retried. It must
     /// be retried if one of the events occurred, if it may preempt, or if a task has no stored reason yet.</summary>
-    private bool TryKeepWaiting(ReadOnlySpan<ServiceTask> group, StateSnapshot state,
-        Dictionary<(ServiceId Service, ulong Revision), RequeueEvents> previous, RequeueEvents occurred)
+    private bool TryKeepWaiting(
+        SchedulingCycle cycle, Range range, Dictionary<GroupKey, RequeueEvents> previous, RequeueEvents occurred)
     {
-        var key = (group[0].ServiceId, group[0].Revision);
+        var group = cycle.Tasks.AsSpan(range);
+        var key = new GroupKey(group[0].ServiceId, group[0].Revision);
         if (!previous.TryGetValue(key, out var awaited) || (awaited & occurred) != 0
-            || Priority.Of(state, group[0]).MayPreempt) // each decision must reserve the preempted capacity again
+            || Priority.Of(cycle.State, group[0]).MayPreempt) // each decision must reserve the preempted capacity again
             return false;
         foreach (var task in group)
             if (task.Status.Error.Length == 0)
@@ -153,7 +157,7 @@ public sealed class Scheduler
     {
         var request = new SchedulingRequest(first.ServiceId, first.Revision, state.SpecOf(first), state);
         // An update's new task sorts first within its priority, so that it gets the capacity that the old task frees.
-        var old = first.Restart is { } restart ? state.Task(restart.Replaces) : null;
+        var old = state.ReplacedTaskOf(first);
         var isUpdate = old is { NodeId: not null } && old.Revision != first.Revision;
         return new TaskGroup(request, isUpdate ? 0 : first.Meta.CreatedAt.UtcTicks, from, to)
         {
@@ -164,18 +168,14 @@ public sealed class Scheduler
     }
 
     /// <summary>Reorders binpack groups by priority and then largest first, so that small ones fill the gaps.</summary>
-    private static void PackLargestFirst(List<TaskGroup> groups, CandidateTable nodeCache)
+    private static void PackLargestFirst(List<TaskGroup> groups, CandidateTable table)
     {
         int[] positions = [.. Enumerable.Range(0, groups.Count)
             .Where(at => groups[at].Request.Strategy == SchedulingStrategy.Binpack)];
         if (positions.Length < 2)
             return;
-        var (cpus, memory) = (0.0, 0.0);
-        foreach (var candidate in nodeCache.All)
-        {
-            cpus += candidate.Node.Description.Resources.NanoCpus;
-            memory += candidate.Node.Description.Resources.MemoryBytes;
-        }
+        var cpus = table.All.Sum(candidate => (double)candidate.Node.Description.Resources.NanoCpus);
+        var memory = table.All.Sum(candidate => (double)candidate.Node.Description.Resources.MemoryBytes);
         double SizeOf(SchedulingRequest request) =>
             (request.NanoCpus / (cpus + 1)) + (request.MemoryBytes / (memory + 1));
         TaskGroup[] sorted = [.. positions.Select(at => groups[at]).OrderByDescending(group => group.Priority.Level)
@@ -200,6 +200,9 @@ public sealed class Scheduler
     });
 }
 
+/// <summary>Identifies a group across decisions.</summary>
+internal readonly record struct GroupKey(ServiceId Service, ulong Revision);
+
 /// <summary>The identical tasks at indexes [<paramref name="From"/>, <paramref name="To"/>).</summary>
 /// <param name="PendingSince">the first task's creation time, in ticks; 0 during an update, to sort first</param>
 internal readonly record struct TaskGroup(SchedulingRequest Request, long PendingSince, int From, int To)
@@ -214,13 +217,16 @@ internal readonly record struct TaskGroup(SchedulingRequest Request, long Pendin
     public bool IsWholeService { get; init; }
 
     /// <summary>For a result of <see cref="Slice"/>: the number of the group's tasks that precede the slice.</summary>
-    public int SliceOffset { get; init; }
+    public int EarlierTasks { get; init; }
 
-    public (ServiceId Service, ulong Revision) Key => (Request.Service, Request.Revision);
+    public int Count => To - From;
+
+    public GroupKey Key => new(Request.Service, Request.Revision);
 
     public TaskGroup Slice(int from, int to) => this with
     {
-        From = from, To = to, SliceOffset = SliceOffset + from - From, IsWholeService = IsWholeService && from == From,
+        From = from, To = to, EarlierTasks = EarlierTasks + from - From,
+        IsWholeService = IsWholeService && from == From,
     };
 
     public int CompareTo(TaskGroup other)

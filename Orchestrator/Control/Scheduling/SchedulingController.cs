@@ -42,6 +42,7 @@ public sealed class SchedulingController : IController
         Table.Clusters, Table.Nodes, Table.Services, Table.Tasks, Table.Networks, Table.Containers, Table.Volumes,
         Table.Standalones /* docker run */, Table.Namespaces, Table.Placements, Table.GatewaySettings);
 
+    /// <summary>Also collects the change's events for the next decision.</summary>
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         if (!change.Snapshot.HasUnscheduledTasks)
@@ -77,17 +78,18 @@ public sealed class SchedulingController : IController
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
         // Uncommitted placements held capacity, which may have made other tasks unschedulable.
-        if (!_lastPlaced.All(placed => context.State.Task(placed.Task.Id)?.NodeId == placed.Node.Id))
+        if (_lastPlaced.Any(placed => context.State.Task(placed.Task.Id)?.NodeId != placed.Node.Id))
             _events = RequeueEvents.All;
         var decision = _scheduler.Decide(
             context.State, context.Now, seed: context.State.Index, _events, usage: context.Usage);
         (_events, _lastDecisionState, _lastPlaced) = (RequeueEvents.None, context.State, decision.Placed);
-        var placed = InBatches(decision.Placed).Select(batch => Assign(batch, context.Now));
-        var preempted = decision.Preempted.Select(item => Evict(item, PreemptorOf(item, decision), context.Now));
+        var assignments = InBatches(decision.Placed).Select(batch => Assign(batch, context.Now));
+        var preempted = decision.Preempted.Select(item => Evict(item, decision, context.Now));
         var preemptors = decision.Preempted.Select(item => item.For.Id).ToHashSet(); // Evict stores their reasons
         var unschedulable = decision.Refused.Where(item => HasChanged(item) && !preemptors.Contains(item.Task.Id))
-            .Chunk(MaxReasonsPerBatch).Select(batch => StoreReasons(batch, context.Now));
-        return new ControllerDecision([.. placed, .. preempted, .. unschedulable], decision.RequeueAt);
+            .Select(item => WithReason(item, context.Now))
+            .Chunk(MaxReasonsPerBatch).Select(batch => Transaction.Of(batch));
+        return new ControllerDecision([.. assignments, .. preempted, .. unschedulable], decision.RequeueAt);
     }
 
     private static bool HasChanged(Unschedulable pending) =>
@@ -137,16 +139,11 @@ public sealed class SchedulingController : IController
     }
 
     /// <summary>Commits only if the pending task and the node are unchanged.</summary>
-    private static Transaction Evict(Preempted item, Unschedulable preemptor, DateTimeOffset now) => new()
+    private static Transaction Evict(Preempted item, SchedulingDecision decision, DateTimeOffset now)
     {
-        Changes = [Change.Precondition(item.Node), WithReason(preemptor, now), .. item.Victims.Select(Change.Update)],
-    };
-
-    private static Unschedulable PreemptorOf(Preempted item, SchedulingDecision decision) =>
-        decision.Refused.First(pending => pending.Task.Id == item.For.Id);
-
-    private static Transaction StoreReasons(Unschedulable[] batch, DateTimeOffset now) =>
-        new() { Changes = [.. batch.Select(pending => WithReason(pending, now))] };
+        var preemptor = WithReason(decision.Refused.First(pending => pending.Task.Id == item.For.Id), now);
+        return Transaction.Of([Change.Precondition(item.Node), preemptor, .. item.Victims.Select(Change.Update)]);
+    }
 
     /// <summary>Keeps the status timestamp, which records since when the task is pending.</summary>
     private static Change WithReason(Unschedulable pending, DateTimeOffset now) => Change.Update(pending.Task with

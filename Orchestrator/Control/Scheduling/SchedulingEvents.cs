@@ -9,9 +9,6 @@ namespace Orchestrator.Control.Scheduling;
 /// Retries are expensive, and most changes cannot help. Pure.</summary>
 internal static class SchedulingEvents
 {
-    private const RequeueEvents ResourceFreed = RequeueEvents.TaskEnds;
-    private const RequeueEvents AffinityOrDependency = RequeueEvents.TaskPlaced;
-
     public static RequeueEvents Of(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
     {
         Table.Nodes => OfNode(now.Nodes.GetValueOrDefault(key.Key), before.Nodes.GetValueOrDefault(key.Key)),
@@ -20,15 +17,15 @@ internal static class SchedulingEvents
             OfService(now.Services.GetValueOrDefault(key.Key), before.Services.GetValueOrDefault(key.Key)),
         Table.Clusters => OfCluster(now.Cluster, before.Cluster),
         // A container that was attached to a cluster network releases its address when it is removed.
-        Table.Containers => now.Containers.ContainsKey(key.Key) ? RequeueEvents.None : ResourceFreed,
-        Table.Standalones => ResourceFreed | AffinityOrDependency, // containers of "docker run"
-        Table.GatewaySettings => ResourceFreed, // the gateway may have released a port
+        Table.Containers => now.Containers.ContainsKey(key.Key) ? RequeueEvents.None : RequeueEvents.TaskEnds,
+        Table.Standalones => RequeueEvents.TaskEnds | RequeueEvents.TaskPlaced, // containers of "docker run"
+        Table.GatewaySettings => RequeueEvents.TaskEnds, // the gateway may have released a port
         Table.Volumes or Table.Placements => RequeueEvents.Volumes, // a placement records a replica's last node
         Table.Namespaces => QueueSettings.AreEqual(QueueOf(key, now), QueueOf(key, before))
             ? RequeueEvents.None
             : RequeueEvents.All,
         Table.Networks => now.Networks.GetValueOrDefault(key.Key) is { ExtraSubnets.IsEmpty: false }
-            ? ResourceFreed // an added subnet has free addresses
+            ? RequeueEvents.TaskEnds // an added subnet has free addresses
             : RequeueEvents.None,
         _ => RequeueEvents.None,
     };
@@ -38,13 +35,13 @@ internal static class SchedulingEvents
     /// <summary>A new name or label may satisfy a task's affinity. A changed priority may allow preemption.</summary>
     private static RequeueEvents OfService(Service? service, Service? old)
     {
-        var events = ReleasesAddressOrPort(old, service) ? ResourceFreed : RequeueEvents.None;
+        var events = ReleasesAddressOrPort(service, old) ? RequeueEvents.TaskEnds : RequeueEvents.None;
         if (!LabelsDiffer(service, old))
             return events;
-        return PriorityOf(service) == PriorityOf(old) ? events | AffinityOrDependency : RequeueEvents.All;
+        return PriorityOf(service) == PriorityOf(old) ? events | RequeueEvents.TaskPlaced : RequeueEvents.All;
     }
 
-    private static bool ReleasesAddressOrPort(Service? old, Service? service) => old is not null
+    private static bool ReleasesAddressOrPort(Service? service, Service? old) => old is not null
         && (old.VirtualAddresses.Except(service?.VirtualAddresses ?? []).Any()
             || old.PrimaryAddresses.Except(service?.PrimaryAddresses ?? []).Any() // VIPs of a database's primary
             || (GatewayOptions.Domains.IsSet(old.Spec)
@@ -67,15 +64,15 @@ internal static class SchedulingEvents
     {
         var events = RequeueEvents.None;
         // The task may have been both assigned and finished since the previous snapshot.
-        var mayHaveHeldResources = HoldsResources(old) || (IsPending(old) && task is not { NodeId: null });
+        var mayHaveHeldResources = HoldsResources(old) || (IsPending(old) && (task is null || task.NodeId is not null));
         if (mayHaveHeldResources && !HoldsResources(task))
-            events |= ResourceFreed;
+            events |= RequeueEvents.TaskEnds;
         // Dependent tasks wait while this one is pending. Those that use its network or volumes also wait while it is
         // suspended, as for a backup.
         var wasAssigned = task?.NodeId is not null && task.NodeId != old?.NodeId;
         var wasResumed = old?.Suspension is not null && task?.Suspension is null;
         if (wasAssigned || wasResumed || (IsPending(old) && !IsPending(task)))
-            events |= AffinityOrDependency;
+            events |= RequeueEvents.TaskPlaced;
         return ChangesQueueShare(task, old) ? events | RequeueEvents.Queues : events;
     }
 
@@ -136,7 +133,8 @@ internal static class SchedulingEvents
         || !node.Spec.Labels.SequenceEqual(old.Spec.Labels)
         || !node.Description.EngineLabels.SequenceEqual(old.Description.EngineLabels);
 
-    /// <summary>The cluster object also changes for unrelated reasons, such as token rotation.</summary>
+    /// <summary>The cluster object also changes for unrelated reasons, such as token rotation. Any change counts for
+    /// volumes, because it has their default failover policy and the cluster's restores.</summary>
     private static RequeueEvents OfCluster(Cluster? now, Cluster? old) => RequeueEvents.Volumes
         | (now?.Spec.Overcommit == old?.Spec.Overcommit ? RequeueEvents.None : RequeueEvents.Capacity);
 }

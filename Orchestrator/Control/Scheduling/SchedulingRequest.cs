@@ -16,6 +16,9 @@ public sealed class SchedulingRequest
 
     private readonly NodeResources _reserved;
 
+    /// <summary>A templated secret or config reads pod fields, as with the Kubernetes downward API.</summary>
+    private readonly bool _hasPodFieldsInFiles;
+
     public SchedulingRequest(ServiceId service, ulong revision, ServiceSpec spec, StateSnapshot state)
     {
         (Service, Revision, Spec) = (service, revision, spec);
@@ -35,7 +38,7 @@ public sealed class SchedulingRequest
         var hasOverlay = !Networks.IsEmpty;
         PortRanges = spec.Endpoint is null ? [] : [.. NodeAllocator.RangesOf(spec.Endpoint, assignsPorts: hasOverlay)];
         Plugins = NeededPlugins.Of(spec.Template);
-        HasPodFieldsInFiles = TemplatedFiles.UsesPodFields(state, spec.Template);
+        _hasPodFieldsInFiles = TemplatedFiles.UsesPodFields(state, spec.Template);
         Restrictions = spec.Restrictions | current.Restrictions;
         RequiredCapabilities = CapabilitiesOfSettings(current, state) | CapabilitiesOfTemplate(spec, state);
         Dependencies = Core.Model.Dependencies.Of(spec);
@@ -57,6 +60,8 @@ public sealed class SchedulingRequest
     public ServiceSpec Spec { get; }
 
     public SchedulingStrategy Strategy { get; }
+
+    public bool RanksByLoad => Strategy == SchedulingStrategy.Usage;
 
     /// <summary>A task's expected load; only for the usage strategy. <see cref="TaskGroupContext"/> sets it.</summary>
     internal UsageEstimate? Estimate { get; set; }
@@ -100,9 +105,6 @@ public sealed class SchedulingRequest
 
     public AgentCapabilities RequiredCapabilities { get; } // agent features, not Linux capabilities
 
-    /// <summary>A templated secret or config reads pod fields, as with the Kubernetes downward API.</summary>
-    public bool HasPodFieldsInFiles { get; }
-
     /// <summary>Like a pod security policy: limits on a service whose author lacks host permissions.</summary>
     public HostRestrictions Restrictions { get; }
 
@@ -123,8 +125,18 @@ public sealed class SchedulingRequest
         return unmet;
     }
 
+    /// <summary>Names a feature of the tasks that needs the capability <c>Pods</c>; null if none does.</summary>
+    public string? FirstPodFeature()
+    {
+        if (PodFeatures.FirstUsedBy(Spec.Template) is { } feature)
+            return feature;
+        if (_hasPodFieldsInFiles)
+            return PodFeatures.TemplateFields;
+        return ContainerUser.HasOnlyGroup(Spec.Template.Container.User) ? "a group without a user" : null;
+    }
+
     /// <summary>Requests with equal keys filter and rank nodes alike, so they share one ranked list of nodes.</summary>
-    internal RankingKey PoolKey
+    internal RankingKey RankingKey
     {
         get
         {
@@ -137,23 +149,16 @@ public sealed class SchedulingRequest
             var needsHostSetup = !Platforms.IsEmpty || !Plugins.IsEmpty || !Generic.IsEmpty || UsesNetworks;
             var needsCapabilities = RequiredCapabilities != 0 || Restrictions != 0;
             var isUnconstrained = !hasRules && !needsHostSetup && !needsCapabilities && !hasMounts && !isPushed;
-            var otherRequirements = isUnconstrained ? "" : Encode(
+            var otherRequirements = isUnconstrained ? "" : Encode( // most services are spared the encoding
                 Constraints.Select(constraint => constraint?.Text ?? ""),
                 SoftConstraints.Select(soft => soft.Text),
                 placement?.Spread ?? [], Platforms.Select(platform => $"{platform.Os}/{platform.Architecture}"),
                 Plugins,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
-                NetworkKind(),
-                [$"{(int)RequiredCapabilities}/{(int)Restrictions}/{hasMounts}/{isPushed}/{hasExtraSubnets}"]);
+                [$"{UsesNetworks}/{Networks.IsEmpty}/{hasExtraSubnets}"],
+                [$"{(int)RequiredCapabilities}/{(int)Restrictions}/{hasMounts}/{isPushed}"]);
             return new RankingKey(Strategy, NanoCpus, MemoryBytes, Estimate?.SizeKey ?? 0, otherRequirements);
         }
-    }
-
-    private IEnumerable<string> NetworkKind()
-    {
-        if (!Networks.IsEmpty)
-            return ["overlay"];
-        return UsesNetworks ? ["own"] : []; // only node-local networks, such as host or bridge
     }
 
     private static string? FindMissingNetwork(ServiceSpec spec, StateSnapshot state) =>
@@ -168,8 +173,7 @@ public sealed class SchedulingRequest
     private AgentCapabilities CapabilitiesOfTemplate(ServiceSpec spec, StateSnapshot state) =>
         (spec.Namespace.Length > 0 ? AgentCapabilities.MultiTenancy : 0)
         | (Networks.Any(static network => !network.SharedWith.IsEmpty) ? AgentCapabilities.MultiTenancy : 0)
-        | (PodFeatures.FirstUsedBy(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentCapabilities.Pods)
-        | (ContainerUser.HasOnlyGroup(spec.Template.Container.User) ? AgentCapabilities.Pods : 0)
+        | (FirstPodFeature() is not null ? AgentCapabilities.Pods : 0)
         | (spec.Template.UsesFiles() ? AgentCapabilities.TaskFiles : 0)
         | (spec.Template.HasUploads() ? Uploads.Capability : 0)
         | (spec.Labels.ContainsKey(OneOffLabels.Source) ? AgentCapabilities.OneOffs : 0)

@@ -7,39 +7,30 @@ namespace Orchestrator.Control.Scheduling;
 /// enforces security contexts and namespaces reports the capability <c>MultiTenancy</c>.</summary>
 public static class SecurityFilters
 {
-    internal static NodeFilter ProcessRuntime { get; } = new(
+    internal static NodeFilter ProcessRuntime { get; } = NodeFilter.Of(
         "process runtime", FilterScope.Static,
         (group, candidate) => !Excludes(group.Request.Restrictions, candidate.Node),
-        (_, n) => $"no permission for the process runtime on {NodeFilters.Nodes(n)}")
-    {
-        RequeueOn = RequeueEvents.NodeReady,
-        Detail = (_, _) => new(
+        "no permission for the process runtime on", RequeueEvents.NodeReady,
+        (_, _) => new(
             "the node runs tasks as processes, and the service's author lacks the permission \"use process-runtime\"",
-            "use a node with a Docker engine, or create the service again with that permission"),
-    };
+            "use a node with a Docker engine, or create the service again with that permission"));
 
-    internal static NodeFilter AgentVersion { get; } = new(
+    internal static NodeFilter AgentVersion { get; } = NodeFilter.Of(
         "security context", FilterScope.Static,
-        (group, candidate) => !group.Request.RequiredCapabilities.HasFlag(AgentCapabilities.MultiTenancy)
-            || candidate.Node.Description.Capabilities.HasFlag(AgentCapabilities.MultiTenancy),
-        (_, n) => $"swarmnet is too old on {NodeFilters.Nodes(n)}")
-    {
-        RequeueOn = RequeueEvents.NodeReady,
-        Detail = (group, candidate) => RejectionDetails.Version(
-            candidate, SecurityFeatures.FirstOf(group.Request.Spec, group.Request.Restrictions)
-                ?? PodFeatures.FirstUsedBy(group.Request.Spec.Template) ?? "namespaces"),
-    };
+        (group, candidate) => NodeFilters.Supports(AgentCapabilities.MultiTenancy, group, candidate),
+        "swarmnet is too old on", RequeueEvents.NodeReady,
+        (group, candidate) => RejectionDetails.Version(
+            candidate.Node, SecurityFeatures.FirstOf(group.Request.Spec, group.Request.Restrictions)
+                ?? PodFeatures.FirstUsedBy(group.Request.Spec.Template) ?? "namespaces"));
 
     internal static NodeFilter HostAccess { get; } = new(
         "host access", FilterScope.Static,
         (group, candidate) => DeniedHostAccess(group, candidate) == AgentCapabilities.None,
         (group, n) =>
-            $"{HostAccessSetting.Format(group.Request.RequiredCapabilities)} not allowed on {NodeFilters.Nodes(n)}")
-    {
-        RequeueOn = RequeueEvents.NodeReady,
-        Detail = (group, candidate) =>
-            HostAccessDetail(HostAccessSetting.Format(DeniedHostAccess(group, candidate)), candidate),
-    };
+            $"{HostAccessSetting.Format(group.Request.RequiredCapabilities)} not allowed on {NodeFilters.Nodes(n)}",
+        RequeueEvents.NodeReady,
+        (group, candidate) =>
+            HostAccessDetail(HostAccessSetting.Format(DeniedHostAccess(group, candidate)), candidate));
 
     public static bool Excludes(HostRestrictions restrictions, Node node) =>
         restrictions.HasFlag(HostRestrictions.NoProcessRuntime)

@@ -3,14 +3,15 @@ using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Control.Scheduling.Locality;
 using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>The per-node scheduling state of a group of identical pending tasks: the service's task and failure counts,
-/// its affinities, and its dependencies (tasks whose network or volumes it shares).</summary>
-/// <remarks>A node with such state is "group-ranked": <see cref="RankOf"/> ranks it for this group. All other nodes are
-/// "cache-ranked": the scheduler reuses their rank from its <see cref="NodeRanking"/> cache.</remarks>
+/// <summary>What the filters and the ranking know about one group of identical pending tasks: its requirements, its
+/// service's tasks and failures on each node, its affinities, and its dependencies. A dependency is a service whose
+/// tasks (the sources) share their network or volumes with the group's tasks.</summary>
+/// <remarks>Most nodes have nothing that is specific to the group, so their cached <see cref="NodeRank"/> applies. The
+/// others are "group-ranked", and need <see cref="RankOf"/>. Their counters are stored on the node, in
+/// <see cref="Candidate.Counters"/>, so a later group overwrites them: use one context at a time.</remarks>
 internal sealed class TaskGroupContext
 {
     /// <summary>With this many failures within <see cref="FailureWindow"/>, a node ranks last.</summary>
@@ -23,9 +24,6 @@ internal sealed class TaskGroupContext
     public static readonly TimeSpan FailureWindow = TimeSpan.FromMinutes(5);
 
     private readonly CandidateTable _table;
-    private readonly GroupAffinities _affinities;
-    private readonly GroupDependencies _dependencies;
-    private readonly long _groupId;
     private readonly List<Candidate> _groupRanked = [];
 
     /// <summary>Per node, the number of other members of the service's database cluster. Null without any.</summary>
@@ -34,28 +32,36 @@ internal sealed class TaskGroupContext
     public TaskGroupContext(
         SchedulingRequest request, CandidateTable table, Colocation colocation, CycleNetworks networks)
     {
-        (Request, _table, _groupId, Networks) = (request, table, table.NextGroupId(), networks);
-        if (request.Strategy == SchedulingStrategy.Usage)
+        (Request, _table, Id, Networks) = (request, table, table.NextGroupId(), networks);
+        if (request.RanksByLoad) // only this strategy needs the nodes' loads, so they are computed on demand
         {
-            table.Loads.Activate(colocation.Placed); // includes the tasks that this scheduling cycle has placed
+            table.Loads.Activate(colocation.Placed);
             request.Estimate = table.Loads.EstimateOf(request);
         }
-        (_affinities, _dependencies) = (colocation.AffinitiesOf(request), colocation.DependenciesOf(request));
-        if (_affinities != GroupAffinities.None)
-            foreach (var node in _affinities.NodesWithOwnRank())
+        (Affinities, Dependencies) = (colocation.AffinitiesOf(request), colocation.DependenciesOf(request));
+        if (Affinities != GroupAffinities.None)
+            foreach (var node in Affinities.NodesWithOwnRank())
                 MarkGroupRanked(table[node]);
-        foreach (var node in _dependencies.NodesOfFirst()) // only nodes that run the first dependency are eligible
+        foreach (var node in Dependencies.PossibleNodes())
             MarkGroupRanked(table[node]);
         foreach (var node in colocation.NodesOfDatabasePeers(request))
         {
+            MarkGroupRanked(node);
             _databaseMembers ??= [];
-            _databaseMembers[MarkGroupRanked(node)] = _databaseMembers.GetValueOrDefault(node) + 1;
+            _databaseMembers.Entry(node)++;
         }
     }
+
+    /// <summary>Unique within the candidate table, from 1.</summary>
+    public long Id { get; }
 
     public SchedulingRequest Request { get; }
 
     public CycleNetworks Networks { get; }
+
+    public GroupAffinities Affinities { get; }
+
+    public GroupDependencies Dependencies { get; }
 
     /// <summary>The nodes with the local data of the task being placed. Replicas may have different volumes.</summary>
     public DataLocation Locality { get; set; } = DataLocation.Anywhere;
@@ -63,142 +69,132 @@ internal sealed class TaskGroupContext
     /// <summary>Lets replacements tolerate memory or disk pressure. Null tolerates none.</summary>
     public PressureToleration? Pressure { get; set; }
 
-    /// <summary>The group's unique ID within the candidate table, from 1.</summary>
-    public long Group => _groupId;
-
     public IReadOnlyList<Candidate> GroupRanked => _groupRanked;
+
+    /// <summary>Only <see cref="GroupRanked"/> nodes can satisfy the affinities or dependencies.</summary>
+    public bool RequiresMatch => Affinities.RequiresMatch || !Dependencies.IsEmpty;
 
     /// <summary>The node resources, such as host ports, that the last <see cref="Place"/> has allocated.</summary>
     public TaskAllocation? LastAllocation { get; private set; }
 
+    /// <summary>Counts the service's stored tasks and recent failures on each node.</summary>
     public TaskGroupContext LoadFromState(StateSnapshot state, DateTimeOffset now)
     {
         Pressure = new PressureToleration(state, _table);
         foreach (var (node, count) in state.TaskCountsByNode(Request.Service))
-            AddTasks(node, count);
+            if (_table.Find(node) is { } candidate)
+                AddTasks(candidate, count);
         var failures = state.FailuresOf(Request.Service);
         if (failures.IsEmpty)
             return this;
         foreach (var task in failures.Values)
             if (task.Revision == Request.Revision && now - task.Status.Timestamp < FailureWindow
-                && task.NodeId is { } nodeId && _table.Find(nodeId.Value) is { } candidate)
-                MarkGroupRanked(candidate).AddFailure();
+                && _table.Find(task.NodeId) is { } candidate)
+                MarkGroupRanked(candidate).Failures++;
         return this;
     }
 
     /// <summary>Counts tasks of the service that hold resources on the node.</summary>
-    public void AddTasks(string node, int count)
-    {
-        if (_table.Find(node) is { } candidate)
-            MarkGroupRanked(candidate).AddTasks(count);
-    }
+    public void AddTasks(Candidate candidate, int count) => MarkGroupRanked(candidate).Tasks += count;
 
     /// <summary>Records a task that is being replaced. It counts for per-node limits, but not for spreading.</summary>
-    public void AddTerminating(string node)
-    {
-        if (_table.Find(node) is { } candidate)
-            MarkGroupRanked(candidate).AddTerminating();
-    }
+    public void AddTerminating(Candidate candidate) => MarkGroupRanked(candidate).Terminating++;
 
-    /// <summary>Counts one more task of the group on the node, like kube-scheduler's "assume" step.</summary>
+    public int TasksOn(Candidate candidate) => CountersOn(candidate).Tasks;
+
+    public int ActiveTasksOn(Candidate candidate) => TasksOn(candidate) - CountersOn(candidate).Terminating;
+
+    public bool IsGroupRanked(Candidate candidate) => candidate.Counters.GroupId == Id;
+
+    /// <summary>Allocates one task's resources on the node, like kube-scheduler's "assume" step.</summary>
     /// <returns>the other nodes whose rank this placement has changed</returns>
     public IReadOnlyList<Candidate> Place(Candidate candidate)
     {
         // Skip one host port per earlier failure, because a port that another process has bound would fail every time.
-        LastAllocation = NodeAllocator.Choose(this, candidate.Node, candidate.Allocated, candidate.FailuresIn(_groupId),
-            _dependencies.Choose(candidate));
-        Allocate(candidate, LastAllocation);
-        var violationsBefore = _affinities.UnmetSoftCountWithoutMatch;
-        var changed = _affinities.Place(candidate);
-        foreach (var node in changed)
-            MarkGroupRanked(_table[node]);
+        LastAllocation = Allocate(candidate, candidate.Allocated, skippedPorts: CountersOn(candidate).Failures);
+        var violationsBefore = Affinities.DefaultSoftViolations;
+        var changed = AddToAffinities(candidate);
         // If a soft affinity just got its first match, all nodes without a match now violate it and rank lower.
-        if (violationsBefore != _affinities.UnmetSoftCountWithoutMatch)
+        if (violationsBefore != Affinities.DefaultSoftViolations)
             return _groupRanked;
         return changed.Count == 0 ? [] : changed.Select(node => _table[node]).ToArray();
     }
 
-    /// <summary>Reserves capacity for a task that must wait for others to stop, like a nominated node.</summary>
-    /// <param name="left">the resources that remain allocated on the node after those tasks have stopped</param>
-    public void Reserve(Candidate candidate, NodeAllocation left)
+    /// <summary>Like <see cref="Place"/>, but for a task that stays pending until others have stopped.</summary>
+    /// <param name="allocatedAfterStops">the resources that will remain allocated on the node then</param>
+    public void Reserve(Candidate candidate, NodeAllocation allocatedAfterStops)
     {
-        var allocation = NodeAllocator.Choose(this, candidate.Node, left, skipped: 0, _dependencies.Choose(candidate));
-        Allocate(candidate, allocation);
+        Allocate(candidate, allocatedAfterStops, skippedPorts: 0);
         AddToAffinities(candidate);
     }
 
-    /// <summary>Counts an earlier <see cref="Reserve"/>, whose resources are already allocated on the node.</summary>
-    public void AddReservation(Candidate candidate)
+    /// <summary>Counts a task whose resources are already reserved on the node. Allocates nothing.</summary>
+    public void CountReservedTask(Candidate candidate)
     {
-        MarkGroupRanked(candidate).AddTasks(1);
+        AddTasks(candidate, 1);
         AddToAffinities(candidate);
     }
 
-    public int TasksOn(Candidate candidate) => candidate.TasksIn(_groupId);
-
-    public int ActiveTasksOn(Candidate candidate) => candidate.ActiveTasksIn(_groupId);
-
-    public bool IsGroupRanked(Candidate candidate) => candidate.HasCountersFor(_groupId);
-
-    /// <summary>Only <see cref="GroupRanked"/> nodes can satisfy the affinities or dependencies.</summary>
-    public bool RequiresMatch => _affinities.RequiresMatch || !_dependencies.IsEmpty;
-
-    public bool MeetsAffinities(Candidate candidate) => _affinities.AreMet(candidate);
-
-    /// <summary>Null if all affinities are met, or if the node is rejected only for an unparsable affinity.</summary>
-    public Affinity? UnmetAffinity(Candidate candidate) => _affinities.FirstUnmet(candidate);
-
-    public bool MeetsDependencies(Candidate candidate) => _dependencies.AreMet(candidate);
-
-    /// <summary>The first unmet dependency, and its service's tasks. Call only for a node that has one.</summary>
-    public Sources UnmetDependency(Candidate candidate) => _dependencies.FirstUnmet(candidate)!;
-
-    /// <summary>Compares failures, then soft violations, then the service's tasks, then load. Lower wins.</summary>
     public GroupRank RankOf(Candidate candidate)
     {
-        var (rank, failures) = (NodeRank.Of(Request, candidate), candidate.FailuresIn(_groupId));
-        // Dependents should be spread evenly over a dependency's tasks. Exceeding that share is a soft violation.
-        var exceedsEvenShare = _dependencies.IsFull(candidate);
-        var violations = rank.SoftViolations + _affinities.UnmetSoftCount(candidate) + (exceedsEvenShare ? 1 : 0);
-        // The usage strategy spreads by task count only if there are dependencies. Otherwise it adds a load penalty.
-        var isUsageStrategy = Request.Estimate is not null; // only that strategy estimates a task's usage
-        var spreadsByCount = isUsageStrategy ? !_dependencies.IsEmpty : Request.Strategy == SchedulingStrategy.Spread;
-        // With dependencies, Load divides the node's task count by the number of tasks there that they can attach to.
-        var tasks = spreadsByCount ? _dependencies.Load(candidate, ActiveTasksOn(candidate)) : 0;
-        var penalty = isUsageStrategy && !spreadsByCount ? ReplicasPenalty(candidate) : 0;
+        var (rank, failures) = (NodeRank.Of(Request, candidate), CountersOn(candidate).Failures);
+        // The tasks should be spread evenly over their sources. Exceeding that share counts as a soft violation.
+        var unevenSharing = Dependencies.HasOnlyFullSources(candidate) ? 1 : 0;
         return new GroupRank(
             Failures: failures >= FailureThreshold ? failures : 0,
-            SoftViolations: violations,
-            TasksOfService: tasks + (_databaseMembers?.GetValueOrDefault(candidate) ?? 0),
-            CachedRank: rank with { SoftViolations = 0, LoadScore = rank.LoadScore + penalty });
+            SoftViolations: rank.SoftViolations + Affinities.UnmetSoftCount(candidate) + unevenSharing,
+            TasksOfService: TasksToSpread(candidate) + (_databaseMembers?.GetValueOrDefault(candidate) ?? 0),
+            CachedRank: rank with { SoftViolations = 0, LoadScore = rank.LoadScore + ReplicasPenalty(candidate) });
     }
 
-    /// <summary>Makes the rank of a cache-ranked node comparable with <see cref="RankOf"/>.</summary>
-    public GroupRank RankOfCacheRanked(NodeRank rank) =>
-        new(0, rank.SoftViolations + _affinities.UnmetSoftCountWithoutMatch, 0, rank with { SoftViolations = 0 });
+    /// <summary>Makes the cached rank of any other node comparable with <see cref="RankOf"/>.</summary>
+    public GroupRank ToGroupRank(NodeRank cached) =>
+        new(0, cached.SoftViolations + Affinities.DefaultSoftViolations, 0, cached with { SoftViolations = 0 });
 
-    private long ReplicasPenalty(Candidate candidate) =>
-        AllReplicasPenalty * ActiveTasksOn(candidate) / Math.Max(1, Request.Replicas - 1);
-
-    private void AddToAffinities(Candidate candidate)
+    /// <summary>The spread strategy spreads by task count. So does the usage strategy if there are dependencies;
+    /// otherwise it uses <see cref="ReplicasPenalty"/>.</summary>
+    private int TasksToSpread(Candidate candidate)
     {
-        foreach (var node in _affinities.Place(candidate))
+        var spreadsByCount =
+            Request.Strategy == SchedulingStrategy.Spread || (Request.RanksByLoad && !Dependencies.IsEmpty);
+        return spreadsByCount ? Dependencies.TasksPerSource(candidate, ActiveTasksOn(candidate)) : 0;
+    }
+
+    private long ReplicasPenalty(Candidate candidate) => Request.RanksByLoad && Dependencies.IsEmpty
+        ? AllReplicasPenalty * ActiveTasksOn(candidate) / Math.Max(1, Request.Replicas - 1)
+        : 0;
+
+    /// <returns>the indexes of the nodes whose rank has changed</returns>
+    private List<int> AddToAffinities(Candidate candidate)
+    {
+        var changed = Affinities.Place(candidate);
+        foreach (var node in changed)
             MarkGroupRanked(_table[node]);
+        return changed;
     }
 
-    private void Allocate(Candidate candidate, TaskAllocation? allocation)
+    /// <param name="taken">the allocation whose devices and host ports the task must not use</param>
+    private TaskAllocation? Allocate(Candidate candidate, NodeAllocation taken, int skippedPorts)
     {
-        candidate.Allocated = candidate.Allocated.With(Request.Spec, allocation, +1);
+        var allocation =
+            NodeAllocator.Choose(this, candidate.Node, taken, skippedPorts, Dependencies.Choose(candidate));
+        _table.SetAllocated(candidate, candidate.Allocated.With(Request.Spec, allocation, +1));
         if (_table.Loads.IsActive)
             _table.Loads.Add(candidate, Request);
-        MarkGroupRanked(candidate).AddTasks(1);
+        AddTasks(candidate, 1);
+        return allocation;
     }
 
-    /// <summary>On the first call for a node, resets its task and failure counters for this group.</summary>
-    private Candidate MarkGroupRanked(Candidate candidate)
+    private GroupCounters CountersOn(Candidate candidate) => IsGroupRanked(candidate) ? candidate.Counters : default;
+
+    /// <returns>the node's counters for this group, which start at zero</returns>
+    private ref GroupCounters MarkGroupRanked(Candidate candidate)
     {
-        if (candidate.UseCountersFor(_groupId))
+        if (!IsGroupRanked(candidate))
+        {
+            candidate.Counters = new(Id);
             _groupRanked.Add(candidate);
-        return candidate;
+        }
+        return ref candidate.Counters;
     }
 }

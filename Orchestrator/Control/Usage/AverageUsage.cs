@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Usage;
@@ -24,24 +23,17 @@ internal sealed class AverageUsage
     /// <param name="now">monotonic time</param>
     public void Update(IEnumerable<NodeSample> samples, StateSnapshot state, TimeSpan period, TimeSpan now)
     {
-        var sums = new Dictionary<ServiceId, Sum>();
+        var sums = new Dictionary<ServiceId, UsageSum>();
         foreach (var sample in samples)
             foreach (var task in sample.Report.Tasks)
-            {
-                ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(sums, task.ServiceId, out var isListed);
-                if (!isListed)
-                    sum.IsNewService = !_averages.ContainsKey(task.ServiceId);
-                if (!sum.IsNewService || !IsStarting(state.Task(task.TaskId), sample.At))
-                    sum.Add(task.Rates);
-            }
+                if (_averages.ContainsKey(task.ServiceId) || !IsStarting(state.Task(task.TaskId), sample.At))
+                    sums.Entry(task.ServiceId).Add(task.Rates);
         foreach (var (service, sum) in sums)
         {
-            if (sum.IsEmpty)
-                continue;
             // An arithmetic mean at first, so that the start of a service does not dominate for minutes.
             var old = _averages.GetValueOrDefault(service) ?? new Average(UsageRates.Zero, TimeSpan.Zero, now);
             var covered = old.Covered + period < Smoothing ? old.Covered + period : Smoothing;
-            _averages[service] = new(UsageTrend.Blend(old.Rates, sum.Mean(), period / covered), covered, now);
+            _averages[service] = new(UsageTrend.Blend(old.Rates, sum.Mean, period / covered), covered, now);
         }
         foreach (var (service, average) in _averages)
             if (now - average.At > Retention || state.Service(service) is null)
@@ -54,29 +46,4 @@ internal sealed class AverageUsage
             || (at - (task.RunningSince ?? task.Status.Timestamp)).Duration() < WarmUp);
 
     private sealed record Average(UsageRates Rates, TimeSpan Covered, TimeSpan At);
-
-    private struct Sum
-    {
-        private double _cpu;
-        private double _memory;
-        private double _in;
-        private double _out;
-        private int _count;
-
-        /// <summary>The service has no average yet. Only then is it worth looking up each task.</summary>
-        public bool IsNewService { get; set; }
-
-        public readonly bool IsEmpty => _count == 0;
-
-        public void Add(UsageRates rates)
-        {
-            _cpu += rates.Cpu;
-            _memory += rates.Memory;
-            _in += rates.NetworkIn;
-            _out += rates.NetworkOut;
-            _count++;
-        }
-
-        public readonly UsageRates Mean() => new(_cpu / _count, _memory / _count, _in / _count, _out / _count);
-    }
 }

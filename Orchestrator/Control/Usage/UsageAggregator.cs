@@ -59,20 +59,16 @@ public sealed class UsageAggregator
     private void ChoosePeriod(StateSnapshot state)
     {
         if (!ReferenceEquals(_checkedServices, state.Services))
-            (_checkedServices, _hasAutoscaling) = (state.Services, UsagePeriods.HasAutoscaling(state));
+            (_checkedServices, _hasAutoscaling) = (state.Services, FeatureIndex.Autoscaled(state).Any());
         Period = UsagePeriods.Next(
             Period, state.Nodes.Count, state.AllocatedByNode.Values.Sum(usage => usage.Tasks), _hasAutoscaling);
     }
 
     private Dictionary<ServiceId, RequestSample> SumRequests()
     {
-        var sums = new Dictionary<ServiceId, (double PerSecond, long InFlight)>();
-        foreach (var entry in _nodes.Values)
-            foreach (var requests in entry.Sample.Report.Requests)
-            {
-                var sum = sums.GetValueOrDefault(requests.ServiceId);
-                sums[requests.ServiceId] = (sum.PerSecond + requests.PerSecond, sum.InFlight + requests.InFlight);
-            }
+        var sums = _nodes.Values.SelectMany(entry => entry.Sample.Report.Requests).AggregateBy(
+            requests => requests.ServiceId, (PerSecond: 0.0, InFlight: 0L),
+            (sum, requests) => (sum.PerSecond + requests.PerSecond, sum.InFlight + requests.InFlight));
         return sums.ToDictionary(pair => pair.Key, pair => new RequestSample
         {
             ServiceId = pair.Key, PerSecond = pair.Value.PerSecond,

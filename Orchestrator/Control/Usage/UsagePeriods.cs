@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Usage;
 
 /// <summary>Chooses the interval of the nodes' resource usage reports, to bound the leader's work.</summary>
@@ -17,8 +15,6 @@ public static class UsagePeriods
     private const double Slack = 1.02;
 
     private static readonly double[] Steps = [2, 3, 5, 10, 15, 30, 60, 120];
-
-    public static bool HasAutoscaling(StateSnapshot state) => FeatureIndex.Autoscaled(state).Any();
 
     /// <param name="current">zero if there is none yet</param>
     public static TimeSpan Next(TimeSpan current, int nodes, int tasks, bool hasAutoscaling)

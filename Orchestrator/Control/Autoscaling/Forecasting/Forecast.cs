@@ -27,7 +27,7 @@ public sealed record Forecast(ForecastModel Model, double Error, double NaiveErr
     public bool BeatsNaive => Model != ForecastModel.None && Error < RequiredErrorRatio * NaiveError;
 
     /// <summary>The highest predicted value over the <see cref="Lead"/> time, starting <see cref="Margin"/> from now.
-    /// The current load is excluded because it is measured, so that the forecast does not delay scaling down.</summary>
+    /// The metrics already cover the current load. Including it here would only delay scaling down.</summary>
     /// <returns>null if the forecast does not cover that time</returns>
     public double? PeakAt(DateTimeOffset now)
     {

@@ -3,7 +3,8 @@ using Orchestrator.Control.Usage;
 namespace Orchestrator.Control.Autoscaling.Forecasting;
 
 /// <summary>Backtests a linear trend, a daily and a weekly pattern on the last week, and forecasts with the best model.
-/// The origin of a prediction is the last time step that it may read. Medians filter out single spikes.</summary>
+/// The origin of a prediction is the last time step that it may read. Medians filter out single spikes.
+/// A missing value is NaN, and makes any prediction that is computed from it NaN.</summary>
 public static class Forecaster
 {
     public static readonly TimeSpan Step = TimeSpan.FromMinutes(5);
@@ -32,7 +33,7 @@ public static class Forecaster
         ArgumentOutOfRangeException.ThrowIfNotEqual(history.Step, Step);
         lead = TimeSpan.FromTicks(Math.Clamp(lead.Ticks, 0, MaxLead.Ticks));
         float[] values = [.. history.Values.Select(value => value is >= 0 and <= float.MaxValue ? value : float.NaN)];
-        // Models are scored this many steps ahead: the lead time, plus the current incomplete step and the remainder.
+        // Models are scored this many steps ahead: the lead's whole steps, one for its rest, and the current step.
         var horizon = (int)(lead.Ticks / Step.Ticks) + 2;
         var last = values.Length - 1;
         var output = new UsageSeries(history.Start + (Step * last), Step, []); // begins with the last known value

@@ -6,13 +6,14 @@ namespace Orchestrator.Control.Scheduling.Affinities;
 
 /// <summary>Finds the nodes that match an affinity to a service, task or image, as for Kubernetes' pod (anti-)affinity.
 /// Tasks placed earlier in this scheduling cycle count too. A node is an index into the candidate table.</summary>
+/// <remarks>The value <c>self</c> stands for the service or stack of the tasks that are being placed.</remarks>
 /// <param name="state">the view of one namespace</param>
 internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, CyclePlacements placed)
 {
-    private readonly Dictionary<string, ILookup<string, int>> _nodesByDomain = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, ImmutableArray<ServiceId>> _servicesByAffinity = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ILookup<string?, int>> _nodesByDomain = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ServiceId[]> _servicesByAffinity = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int[]> _nodesByImage = new(StringComparer.Ordinal);
-    private readonly Dictionary<(ServiceId, ulong), ImmutableArray<string>> _imageNames = [];
+    private readonly Dictionary<(ServiceId, ulong), string[]> _imageNames = [];
     private readonly Dictionary<string, (HashSet<int> Nodes, int PlacementsChecked)> _nodesByTask =
         new(StringComparer.Ordinal);
     private readonly Dictionary<string, ILookup<string, Service>> _servicesByLabel = new(StringComparer.Ordinal);
@@ -38,16 +39,15 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, C
             _ => ServicesOf(affinity, request),
         });
 
+    /// <summary>The nodes of a topology domain: those with one value of an attribute, such as one zone.</summary>
     public IEnumerable<int> NodesIn(NodeAttribute topology, string domain)
     {
-        if (!_nodesByDomain.TryGetValue(topology.Key, out var nodes))
-            _nodesByDomain.Add(topology.Key, nodes = table.All.ToArray()
-                .Where(candidate => topology.ValueOf(candidate.Node) is not null)
-                .ToLookup(candidate => topology.ValueOf(candidate.Node)!, candidate => candidate.Index));
+        var nodes = _nodesByDomain.Entry(topology.Key) ??=
+            table.All.ToLookup(candidate => topology.ValueOf(candidate.Node), candidate => candidate.Index);
         return nodes[domain];
     }
 
-    public IEnumerable<int> NodesWithout(NodeAttribute topology) => table.All.ToArray()
+    public IEnumerable<int> NodesWithout(NodeAttribute topology) => table.All
         .Where(candidate => topology.ValueOf(candidate.Node) is null).Select(candidate => candidate.Index);
 
     private AffinityTerm TermOf(Affinity affinity, SchedulingRequest request)
@@ -63,7 +63,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, C
         // Standalone containers (docker run) count only for the default namespace, which is stored as "".
         if (!state.Standalones.IsEmpty && request.Spec.Namespace.Length == 0)
             term.AddAll(state.Standalones.Values.Where(container => Matches(affinity, container))
-                .Select(container => table.Find(container.NodeId.Value)?.Index).OfType<int>());
+                .Select(container => table.Find(container.NodeId)?.Index).OfType<int>());
         return term;
     }
 
@@ -95,37 +95,28 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, C
     private bool HasReplacement(ServiceTask task) => state.TasksOf(task.ServiceId).Values
         .Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey && IsDesiredToRun(other));
 
-    private int[] NodesByImage(Affinity affinity)
-    {
-        if (!_nodesByImage.TryGetValue(affinity.Text, out var nodes))
-            _nodesByImage.Add(affinity.Text, nodes = [.. table.All.ToArray()
-                .Where(candidate => affinity.MatchesAny(candidate.Node.Description.Images.AsSpan())
-                    || state.TasksOn(candidate.Node.Id).Values.Any(task => UsesImage(affinity, task)))
-                .Select(candidate => candidate.Index)]);
-        return nodes;
-    }
+    private int[] NodesByImage(Affinity affinity) => _nodesByImage.Entry(affinity.Text) ??= table.All
+        .Where(candidate => affinity.MatchesAny(candidate.Node.Description.Images.AsSpan())
+            || state.TasksOn(candidate.Node.Id).Values.Any(task => UsesImage(affinity, task)))
+        .Select(candidate => candidate.Index).ToArray();
 
     /// <summary>Tasks are checked too, because an engine lists no tag for an image that was pulled by digest.</summary>
     private bool UsesImage(Affinity affinity, ServiceTask task)
     {
         if (!task.Status.State.HoldsResources())
             return false;
-        var key = (task.ServiceId, task.Revision);
-        if (!_imageNames.TryGetValue(key, out var names))
-            _imageNames.Add(key, names = [.. state.SpecOf(task).Template.AllImages().SelectMany(
-                image => ImageName.NamesOf(image))]);
+        var names = _imageNames.Entry((task.ServiceId, task.Revision)) ??=
+            [.. state.SpecOf(task).Template.AllImages().SelectMany(image => ImageName.NamesOf(image))];
         return affinity.MatchesAny(names.AsSpan());
     }
 
-    private ImmutableArray<ServiceId> ServicesOf(Affinity affinity, SchedulingRequest request)
+    private ServiceId[] ServicesOf(Affinity affinity, SchedulingRequest request)
     {
         var key = affinity.IncludesSelf ? $"{affinity.Text}\n{request.Service.Value}" : affinity.Text;
-        if (!_servicesByAffinity.TryGetValue(key, out var services))
-            _servicesByAffinity.Add(key, services = FindServices(affinity, request));
-        return services;
+        return _servicesByAffinity.Entry(key) ??= FindServices(affinity, request);
     }
 
-    private ImmutableArray<ServiceId> FindServices(Affinity affinity, SchedulingRequest request)
+    private ServiceId[] FindServices(Affinity affinity, SchedulingRequest request)
     {
         if (affinity is { Key: AffinityKey.Service, LiteralValue: { } name })
         {
@@ -141,16 +132,11 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, C
     private static IEnumerable<string> ValuesOf(Affinity affinity, string value, SchedulingRequest request) =>
         affinity.IncludesSelf ? [value, .. LabelValuesOf(request.Spec, affinity.Label)] : [value];
 
-    private ILookup<string, Service> ServicesByLabel(string label)
-    {
-        if (!_servicesByLabel.TryGetValue(label, out var services))
-            _servicesByLabel.Add(label, services = state.Services.Values
-                .SelectMany(service => LabelValuesOf(service.Spec, label).Select(value => (value, service)))
-                .ToLookup(pair => pair.value, pair => pair.service, StringComparer.Ordinal));
-        return services;
-    }
+    private ILookup<string, Service> ServicesByLabel(string label) => _servicesByLabel.Entry(label) ??=
+        state.Services.Values
+            .SelectMany(service => LabelValuesOf(service.Spec, label).Select(value => (value, service)))
+            .ToLookup(pair => pair.value, pair => pair.service, StringComparer.Ordinal);
 
-    /// <summary>The value <c>self</c> stands for the service or stack of the tasks that are being placed.</summary>
     private static bool Matches(Affinity affinity, ServiceId id, ServiceSpec spec, SchedulingRequest request) =>
         affinity.Key switch
         {
@@ -187,7 +173,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, C
 
     private IEnumerable<int> NodesOfStoredTasks(Affinity affinity) => state.Tasks.Values
         .Where(task => task.NodeId is not null && task.Status.State.HoldsResources() && MatchesTask(affinity, task))
-        .Select(task => table.Find(task.NodeId!.Value.Value)?.Index).OfType<int>();
+        .Select(task => table.Find(task.NodeId)?.Index).OfType<int>();
 
     private bool MatchesTask(Affinity affinity, ServiceTask task)
     {

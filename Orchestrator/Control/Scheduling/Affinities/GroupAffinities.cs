@@ -14,24 +14,22 @@ internal sealed class GroupAffinities
     private readonly bool _isImpossible;
 
     /// <param name="isImpossible">an affinity does not parse, so no node satisfies it</param>
-    public GroupAffinities(ImmutableArray<AffinityTerm> terms, AffinityIndex index, bool isImpossible)
+    public GroupAffinities(ImmutableArray<AffinityTerm> terms, AffinityIndex? index, bool isImpossible)
     {
         (_terms, _index, _isImpossible) = (terms, index, isImpossible);
-        UnmetSoftCountWithoutMatch = CountUnmetWithoutMatch();
+        DefaultSoftViolations = CountUnmetWithoutMatch();
     }
 
-    private GroupAffinities() => _terms = [];
-
-    public static GroupAffinities None { get; } = new();
+    public static GroupAffinities None { get; } = new([], index: null, isImpossible: false);
 
     /// <summary>The number of soft affinities that each node without a match violates. Fewer ranks better.</summary>
-    public int UnmetSoftCountWithoutMatch { get; private set; }
+    public int DefaultSoftViolations { get; private set; }
 
     /// <summary>Whether a hard affinity excludes every node that has no match.</summary>
     public bool RequiresMatch => _terms.Any(term => term.RequiresMatch);
 
     /// <summary>The nodes that differ from the rest for some term, usually because they have a match. The scheduler
-    /// ranks these individually. All other nodes share <see cref="UnmetSoftCountWithoutMatch"/>.</summary>
+    /// ranks these individually. All other nodes share <see cref="DefaultSoftViolations"/>.</summary>
     public IEnumerable<int> NodesWithOwnRank() =>
         _terms.Where(AffectsRank).SelectMany(term => term.NodesToScoreIndividually(_index!));
 
@@ -63,7 +61,7 @@ internal sealed class GroupAffinities
         foreach (var term in _terms)
             if (term.MatchesSelf && term.Add(candidate) && AffectsRank(term))
                 changed.AddRange(term.NodesInDomainOf(candidate, _index!));
-        UnmetSoftCountWithoutMatch = CountUnmetWithoutMatch();
+        DefaultSoftViolations = CountUnmetWithoutMatch();
         return changed;
     }
 

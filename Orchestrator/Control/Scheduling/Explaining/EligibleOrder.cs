@@ -12,10 +12,9 @@ internal sealed record EligibleCandidate(Candidate Candidate, GroupRank Rank, Im
         UnmetSoftConstraints = Rank.SoftViolations,
         TasksInDomains = TasksInDomains,
         TasksOfService = Rank.TasksOfService,
-        // The binpack strategy negates LoadScore and Tasks. Only the strategy that places by usage has an Estimate.
-        ReservedPercent =
-            group.Request.Estimate is null ? Math.Abs(Rank.CachedRank.LoadScore) / NodeRank.OnePercent : 0,
-        Load = group.Request.Estimate is null ? null : LoadOf(Candidate.Load!, group.ActiveTasksOn(Candidate)),
+        // The binpack strategy negates LoadScore and Tasks.
+        ReservedPercent = group.Request.RanksByLoad ? 0 : Math.Abs(Rank.CachedRank.LoadScore) / NodeRank.OnePercent,
+        Load = group.Request.RanksByLoad ? LoadOf(Candidate.Load!, group.ActiveTasksOn(Candidate)) : null,
         Tasks = Math.Abs(Rank.CachedRank.Tasks),
     };
 

@@ -18,7 +18,7 @@ public sealed class Explainer
         state = state.AllNamespaces; // all namespaces compete for the nodes
         (_state, _table) = (state, new CandidateTable(state, usage));
         var networks = new CycleNetworks(state, new TaskAddresses(state));
-        _cycle = new SchedulingCycle(state, networks, new RankingCache(_table), now, seed: 0);
+        _cycle = new SchedulingCycle(state, networks, new RankingCache(_table), now, tasks: []);
     }
 
     /// <summary>Explains the placement of this revision's next task.</summary>
@@ -26,17 +26,10 @@ public sealed class Explainer
     public Explanation Explain(ServiceRevision revision, ServiceTask? task = null)
     {
         var group = ContextFor(revision, task);
-        var eligible = new List<Candidate>();
-        var rejectedBy = new Dictionary<NodeFilter, List<Candidate>>();
-        foreach (var candidate in _table.All)
-            if (NodeFilters.All.FirstFailing(group, candidate) is not { } filter)
-                eligible.Add(candidate);
-            else if (rejectedBy.TryGetValue(filter, out var others))
-                others.Add(candidate);
-            else
-                rejectedBy.Add(filter, [candidate]);
-        var counts = rejectedBy.ToDictionary(pair => pair.Key, pair => pair.Value.Count);
-        var ordered = EligibleOrder.Of(group, eligible);
+        var byFailingFilter = _table.All.ToLookup(candidate => NodeFilters.All.FirstFailing(group, candidate));
+        var counts = byFailingFilter.Where(nodes => nodes.Key is not null)
+            .ToDictionary(nodes => nodes.Key!, nodes => nodes.Count());
+        var ordered = EligibleOrder.Of(group, eligibleNodes: byFailingFilter[null]);
         return new Explanation
         {
             Strategy = group.Request.Strategy,
@@ -50,7 +43,7 @@ public sealed class Explainer
             Best = [.. ordered.Take(Explanation.MaxEligibleShown)
                 .Select(node => new EligibleNode(node.Candidate.Node, node.ScoreIn(group)))],
             Rejections = [.. UnschedulableReason.ByCount(counts)
-                .Select(count => Summarize(group, count.Key, rejectedBy[count.Key]))],
+                .Select(count => Summarize(group, count.Key, [.. byFailingFilter[count.Key]]))],
             Reason = ordered.Count > 0 ? ""
                 : group.Locality.Required.IsEmpty ? UnschedulableReason.Of(group, counts).Text
                 : group.Locality.ExplainRejection(group, _table).Text,
@@ -81,8 +74,9 @@ public sealed class Explainer
     private TaskGroupContext ContextFor(ServiceRevision revision, ServiceTask? task)
     {
         // A stopped task's resources stay reserved for its replacement, so the next task may use them.
-        _cycle.Retained.ReleaseFor(revision.ServiceId, static _ => true);
-        var group = _cycle.GroupFor(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
+        _cycle.Retained.RestoreUnused();
+        _cycle.Retained.Release(revision.ServiceId, static _ => true);
+        var group = _cycle.ContextFor(new(revision.ServiceId, revision.Number, revision.Spec, _state));
         if (!revision.Spec.Template.HasMounts())
             return group;
         task ??= _state.TasksOf(revision.ServiceId).Values

@@ -34,9 +34,7 @@ public static class NetworkRejections
 
     public static RejectionDetail Node(Node node) => node switch
     {
-        { Description: { Networking: null, DaemonVersion: var version } } => new(
-            $"the node's swarmnet version{(version.Length > 0 ? $" ({version})" : "")} does not support networks",
-            "upgrade swarmnet on the node"),
+        { Description.Networking: null } => RejectionDetails.Version(node, "networks"),
         { Description.Networking.Error: { Length: > 0 } error } => new(
             $"networking is unavailable on the node: {error}", "run swarmnet doctor on the node"),
         { Number: > 0 } => new(

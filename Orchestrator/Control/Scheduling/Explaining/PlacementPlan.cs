@@ -20,20 +20,17 @@ public sealed record PlacementPlan(
         StateSnapshot state, Service service, DateTimeOffset now, UsageSnapshot? usage = null)
     {
         ServiceTask[] tasks = [.. TasksOf(state, service, now).Take(MaxPlanTasks)];
-        var (count, pending) = (tasks.Length, Apply(state, tasks.Select(Change.Create)));
-        var decision = new Scheduler().Decide(pending, now, state.Index, usage: usage);
-        var own = decision.Placed.Where(placed => placed.Task.ServiceId == service.Id).ToArray();
-        var explained = own.Length == count ? state : Apply(pending, decision.Placed.Select(Assign));
-        return new(
-            count, own.Length,
-            [.. own.GroupBy(placed => placed.Node).Select(node => (node.Key, node.Count()))
-                .OrderByDescending(node => node.Item2).ThenBy(node => node.Key.Key, StringComparer.Ordinal)],
-            new Explainer(explained, now, usage).Explain(explained.Revision(service.Id, service.TemplateRevision)!))
-        {
-            Preemptions = [.. decision.Preempted.Where(preemption => preemption.For.ServiceId == service.Id)
-                .Select(preemption =>
-                    new PreemptedTasks(preemption.Node, [.. preemption.Victims.Select(state.NameOf)]))],
-        };
+        var withTasks = Apply(state, tasks.Select(Change.Create));
+        var decision = new Scheduler().Decide(withTasks, now, state.Index, usage: usage);
+        var placements = decision.Placed.Where(placed => placed.Task.ServiceId == service.Id).ToArray();
+        var tasksByNode = placements.CountBy(placed => placed.Node).Select(pair => (Node: pair.Key, Tasks: pair.Value))
+            .OrderByDescending(item => item.Tasks).ThenBy(item => item.Node.Key, StringComparer.Ordinal);
+        var toExplain = placements.Length == tasks.Length ? state : Apply(withTasks, decision.Placed.Select(Assign));
+        var revision = toExplain.Revision(service.Id, service.TemplateRevision)!;
+        var explanation = new Explainer(toExplain, now, usage).Explain(revision);
+        var preemptions = decision.Preempted.Where(preemption => preemption.For.ServiceId == service.Id)
+            .Select(preemption => new PreemptedTasks(preemption.Node, [.. preemption.Victims.Select(state.NameOf)]));
+        return new(tasks.Length, placements.Length, [.. tasksByNode], explanation) { Preemptions = [.. preemptions] };
     }
 
     private static IEnumerable<ServiceTask> TasksOf(StateSnapshot state, Service service, DateTimeOffset now)

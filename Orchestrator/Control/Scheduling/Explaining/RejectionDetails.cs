@@ -40,7 +40,7 @@ public static class RejectionDetails
         $"free disk space on the node, for example with swarmnet image prune --node {NameOf(candidate.Node)}");
 
     internal static RejectionDetail PushedImages(Candidate candidate) => candidate.Node.Description.RunsContainers
-        ? Version(candidate, "pushed images")
+        ? Version(candidate.Node, "pushed images")
         : new("the node runs tasks as processes, not from images", "use a node with a Docker engine");
 
     internal static RejectionDetail Resources(TaskGroupContext group, Candidate candidate) =>
@@ -56,27 +56,29 @@ public static class RejectionDetails
     }
 
     internal static RejectionDetail PullPolicy(Candidate candidate) => new(
-        $"the node's swarmnet version{VersionOf(candidate)} does not support the label {ServiceOptions.Pull.Label}",
+        LacksSupport(candidate.Node, $"the label {ServiceOptions.Pull.Label}"),
         $"upgrade swarmnet on the node, or remove the label: --label-rm {ServiceOptions.Pull.Label}");
 
     internal static RejectionDetail Files(Candidate candidate) => new(
-        $"the service uses secrets or configs, but swarmnet{VersionOf(candidate)} on the node cannot provide them",
+        $"the service uses secrets or configs, but swarmnet{VersionOf(candidate.Node)} on the node cannot provide them",
         "upgrade swarmnet on the node; the host also needs an in-memory file system (tmpfs) at /run or /dev/shm");
 
     internal static RejectionDetail Conditions(Candidate candidate) => new(
-        $"the node's swarmnet version{VersionOf(candidate)} does not support conditions in the service's templates",
+        LacksSupport(candidate.Node, "conditions in the service's templates"),
         "upgrade swarmnet on the node, or write the template without {{if}}");
 
-    internal static RejectionDetail Version(Candidate candidate, string feature) => new(
-        $"the node's swarmnet version{VersionOf(candidate)} does not support {feature}",
-        "upgrade swarmnet on the node");
+    internal static RejectionDetail Version(Node node, string feature) =>
+        new(LacksSupport(node, feature), "upgrade swarmnet on the node");
 
-    private static string VersionOf(Candidate candidate) =>
-        candidate.Node.Description.DaemonVersion is { Length: > 0 } version ? $" ({version})" : "";
+    private static string LacksSupport(Node node, string feature) =>
+        $"the node's swarmnet version{VersionOf(node)} does not support {feature}";
+
+    private static string VersionOf(Node node) =>
+        node.Description.DaemonVersion is { Length: > 0 } version ? $" ({version})" : "";
 
     internal static RejectionDetail Dependencies(TaskGroupContext group, Candidate candidate)
     {
-        var missing = group.UnmetDependency(candidate);
+        var missing = group.Dependencies.FirstUnmet(candidate)!;
         var name = missing.Dependency.Service;
         var needs = $"requires the {missing.Dependency.Description} of {name}";
         if (missing.Service is null)
@@ -91,7 +93,7 @@ public static class RejectionDetails
 
     internal static RejectionDetail Affinities(TaskGroupContext group, Candidate candidate)
     {
-        if (group.UnmetAffinity(candidate) is not { } unmet)
+        if (group.Affinities.FirstUnmet(candidate) is not { } unmet)
             return new("an affinity is not a valid expression", "correct the affinity");
         var scope = unmet.Topology is { } topology
             ? $"in the node's {topology.Key} ({topology.ValueOf(candidate.Node) ?? "not set"})"

@@ -13,6 +13,7 @@ internal sealed class NodeLoad
     /// <summary>Nodes do not report the speed of their links. This is 1 Gbit/s.</summary>
     private const long LinkSpeed = 125_000_000;
 
+    /// <summary>The score is the busiest resource's utilization, plus this fraction of the other two.</summary>
     private const double OthersWeight = 0.1;
 
     private readonly double _perCpu;
@@ -29,6 +30,7 @@ internal sealed class NodeLoad
             resources.NanoCpus > 0 ? resources.NanoCpus : LoadVector.Core,
             resources.MemoryBytes > 0 ? resources.MemoryBytes : 1L << 30, LinkSpeed, LinkSpeed);
         Weight = UsageOptions.WeightOf(node);
+        // The weights are relative: the largest counts as 1, before the division by the node's weight.
         var scale = Weight * Math.Max(weights.Cpu, Math.Max(weights.Memory, weights.Network));
         (_cpuWeight, _memoryWeight) = (weights.Cpu / scale, weights.Memory / scale);
         _networkWeight = weights.Network / scale / LinkSpeed;
@@ -45,6 +47,9 @@ internal sealed class NodeLoad
     /// <summary>The predicted usage before the placements of the current scheduling cycle.</summary>
     public LoadVector Baseline { get; set; }
 
+    /// <summary>The part of the baseline that is guessed, because those services were never sampled.</summary>
+    public LoadVector Guessed { get; set; }
+
     /// <summary>The usage including those placements.</summary>
     public LoadVector Used { get; set; }
 
@@ -59,7 +64,7 @@ internal sealed class NodeLoad
     /// <summary>The high estimate: the higher of the smoothed and the latest usage.</summary>
     public long HighScoreWith(LoadVector added) => ScoreOf(Used + added + Predictor.HighMargin);
 
-    private long LowScoreOf(LoadVector used) => ScoreOf(used - Predictor.LowMargin - Predictor.Estimated);
+    private long LowScoreOf(LoadVector used) => ScoreOf(used - Predictor.LowMargin - Guessed);
 
     private long ScoreOf(LoadVector used)
     {

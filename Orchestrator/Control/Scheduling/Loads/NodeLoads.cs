@@ -79,7 +79,7 @@ internal sealed class NodeLoads(CandidateTable table)
         var (hasNewSampleOrTasks, hasCreatedLoads) = UpdatePredictors(weights, isNewSnapshot, hasNewWeights);
         var mustPredictAll = UpdateEstimator(hasCreatedLoads);
         mustPredictAll |= UpdateStandalones();
-        (_lastUsage, _weights) = (_usage, weights);
+        (_lastUsage, _weights) = (_usage, weights); // only now, because UpdateEstimator compares with the old usage
         var isMedianStale = isNewSnapshot || hasCreatedLoads;
         if (isMedianStale)
             _medianSystemUsage = null;
@@ -88,7 +88,7 @@ internal sealed class NodeLoads(CandidateTable table)
             var load = node.Load!;
             var usesStaleMedian = isMedianStale && load.Predictor.Sample is null;
             if (mustPredictAll || hasNewSampleOrTasks[node.Index] || usesStaleMedian)
-                load.Baseline = Predict(node);
+                (load.Baseline, load.Guessed) = Predict(node);
             if (load.Used != load.Baseline)
                 ChangedNodes.Add(node.Index);
             load.Used = load.Baseline; // the previous cycle's placements now count only if they were committed
@@ -99,7 +99,7 @@ internal sealed class NodeLoads(CandidateTable table)
     private bool UpdateEstimator(bool mayHaveNewCapacities)
     {
         var smallest = mayHaveNewCapacities
-            ? table.All.ToArray().Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b))
+            ? table.All.Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b))
             : _minCapacity;
         var isOutdated = smallest != _minCapacity || !ReferenceEquals(_usage.Averages, _lastUsage?.Averages);
         if (isOutdated)
@@ -112,9 +112,7 @@ internal sealed class NodeLoads(CandidateTable table)
         if (ReferenceEquals(_state.Standalones, _standalones))
             return false;
         _standalones = _state.Standalones;
-        _containersByNode = _standalones.IsEmpty
-            ? null
-            : _standalones.Values.Where(entry => entry.IsActive).ToLookup(entry => entry.NodeId);
+        _containersByNode = _standalones.Values.Where(entry => entry.IsActive).ToLookup(entry => entry.NodeId);
         return true;
     }
 
@@ -145,17 +143,17 @@ internal sealed class NodeLoads(CandidateTable table)
         return (hasNewSampleOrTasks, hasCreatedLoads);
     }
 
-    private LoadVector Predict(Candidate node)
+    private (LoadVector Usage, LoadVector Guessed) Predict(Candidate node)
     {
         var predictor = node.Load!.Predictor;
-        var used = predictor.Predict(_estimator, _state);
+        var (used, guessed) = predictor.Predict(_estimator, _state);
         if (predictor.Sample is null)
             used += EstimateSystemUsage(node.Load.Capacity);
         // Add an estimate for each standalone container (docker run) that started too recently for the sample.
         foreach (var container in _containersByNode?[node.Node.Id] ?? [])
             if (predictor.Sample is null || container.Meta.CreatedAt > predictor.Sample.At - LoadPredictor.WarmUp)
                 used += _estimator.Assumed(container.Reservations);
-        return used;
+        return (used, guessed);
     }
 
     /// <summary>Estimates the usage outside tasks on a node without samples: the median of the other nodes.</summary>
@@ -168,7 +166,7 @@ internal sealed class NodeLoads(CandidateTable table)
     private (double Cpu, double Memory, long Network) MedianSystemUsage()
     {
         NodeLoad[] sampled =
-            [.. table.All.ToArray().Select(node => node.Load!).Where(load => load.Predictor.Sample is not null)];
+            [.. table.All.Select(node => node.Load!).Where(load => load.Predictor.Sample is not null)];
         return (
             Median(load => (double)load.Predictor.SystemUsage.Cpu / load.Capacity.Cpu),
             Median(load => (double)load.Predictor.SystemUsage.Memory / load.Capacity.Memory),

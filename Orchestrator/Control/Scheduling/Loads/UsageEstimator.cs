@@ -74,27 +74,19 @@ internal sealed class UsageEstimator(IReadOnlyDictionary<ServiceId, UsageRates> 
     {
         if (averages.Count == 0)
             return Default;
-        var (cpu, memory, received, sent) = (default(Moments), default(Moments), default(Moments), default(Moments));
-        foreach (var rates in averages.Values)
-        {
-            var load = LoadVector.Of(rates);
-            (cpu, memory) = (cpu.With(load.Cpu), memory.With(load.Memory));
-            (received, sent) = (received.With(load.In), sent.With(load.Out));
-        }
+        LoadVector[] loads = [.. averages.Values.Select(LoadVector.Of)];
         return Default.AtLeast(new(
-            MeanWithMargin(cpu, smallest.Cpu), MeanWithMargin(memory, smallest.Memory),
-            MeanWithMargin(received, smallest.In), MeanWithMargin(sent, smallest.Out)));
+            MeanWithMargin(loads, load => load.Cpu), MeanWithMargin(loads, load => load.Memory),
+            MeanWithMargin(loads, load => load.In), MeanWithMargin(loads, load => load.Out)));
     }
 
-    private long MeanWithMargin(Moments moments, long capacity)
+    private long MeanWithMargin(LoadVector[] loads, Func<LoadVector, long> resource)
     {
-        var mean = (double)moments.Sum / averages.Count;
-        var deviation = Math.Sqrt(Math.Max(0, ((double)moments.Squares / averages.Count) - (mean * mean)));
-        return (long)Math.Max(mean, Math.Min(mean + deviation, capacity / NegligibleDivisor));
-    }
-
-    private readonly record struct Moments(Int128 Sum, Int128 Squares)
-    {
-        public Moments With(long value) => new(Sum + value, Squares + Math.BigMul(value, value));
+        var (sum, squares) = (Int128.Zero, Int128.Zero);
+        foreach (var value in loads.Select(resource))
+            (sum, squares) = (sum + value, squares + Math.BigMul(value, value));
+        var mean = (double)sum / loads.Length;
+        var deviation = Math.Sqrt(Math.Max(0, ((double)squares / loads.Length) - (mean * mean)));
+        return (long)Math.Max(mean, Math.Min(mean + deviation, resource(smallest) / NegligibleDivisor));
     }
 }

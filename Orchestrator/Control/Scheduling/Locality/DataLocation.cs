@@ -8,13 +8,14 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
 {
     public static DataLocation Anywhere { get; } = new([], []);
 
+    /// <summary>The nodes to try. A node needs all required volumes, so those of the first are enough.</summary>
     public IEnumerable<NodeId> Nodes => Required.IsEmpty ? Preferred : Required[0].Nodes.Select(node => node.Id);
 
     /// <returns>null if the node has all required volumes</returns>
     public VolumeLocation? MissingOn(NodeId id)
     {
         foreach (var volume in Required)
-            if (!volume.IsOn(id) || volume.AllowsNoNode)
+            if (!volume.IsOn(id) || volume.RejectsAllNodes)
                 return volume;
         return null;
     }
@@ -24,14 +25,14 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
     /// <param name="group">the scheduling state of the task and of the pending tasks identical to it</param>
     public UnschedulableReason ExplainRejection(TaskGroupContext group, CandidateTable table)
     {
-        var volume = Required.FirstOrDefault(item => item.AllowsNoNode) ?? Required[0];
-        if (volume.AllowsNoNode)
+        var volume = Required.FirstOrDefault(item => item.RejectsAllNodes) ?? Required[0];
+        if (volume.RejectsAllNodes)
             return new($"{volume.Detail}", RequeueEvents.All);
         // Explain the best node: one that has all volumes, if there is any.
         var id = Nodes.OrderBy(node => MissingOn(node) is not null).First();
         if (MissingOn(id) is { } other)
             return new($"{volume}, but {other}: {ColocationAdvice(volume, other, id)}", RequeueEvents.All);
-        var candidate = table.Find(id.Value);
+        var candidate = table.Find(id);
         if (candidate is not { Node.IsDown: false } && volume.RejoinedNode(table) is { } rejoined)
             return new($"{volume}, which has rejoined: to use the node's current volume, run swarmnet volume "
                 + $"reset --node {rejoined} {volume.CliArguments}", RequeueEvents.All);
@@ -98,7 +99,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
         ? VolumeAdvice.NodeLost(lost.Hostname, CliArguments)
         : VolumeAdvice.Movable(CliArguments));
 
-    public bool AllowsNoNode => IsAmbiguous || UnknownCopy is not null || LockReason is not null;
+    public bool RejectsAllNodes => IsAmbiguous || UnknownCopy is not null || LockReason is not null;
 
     public string CliArguments => EngineNames.Arguments(Name);
 
@@ -114,10 +115,13 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
         _ => $"keep the data by making that node available; or {RelocationAdvice}",
     };
 
+    public static VolumeLocation On(string name, IEnumerable<Node> nodes) =>
+        new(name, [.. nodes.Select(node => (node.Id, node.Description.Hostname))]);
+
     public bool IsOn(NodeId id) => Nodes.Any(node => node.Id == id);
 
     /// <summary>Finds a host that rejoined under a new node ID: it has the same host name and this volume.</summary>
-    public NodeId? RejoinedNode(CandidateTable table) => table.All.ToArray().Select(candidate => candidate.Node)
+    public NodeId? RejoinedNode(CandidateTable table) => table.All.Select(candidate => candidate.Node)
         .FirstOrDefault(node => node.IsReady && !IsOn(node.Id) && node.Description.Volumes?.Find(Name) is not null
             && Nodes.Any(old => old.Hostname == node.Description.Hostname))?.Id;
 

@@ -5,46 +5,51 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Scheduling.Locality;
 
 /// <summary>Volume binding: after the scheduler has chosen a task's node, records which copy of a volume the task's
-/// replica (slot) uses there. <see cref="VolumeCopyFinder"/> describes the kinds of copies.</summary>
+/// replica (slot) uses there.</summary>
+/// <remarks>A <see cref="Volume"/> is one node's copy. It is active until it is removed or replaced (stale). An active
+/// copy is either one of several independent copies (per node), or bound: all tasks then run on its node.</remarks>
 internal sealed class VolumeBinder(StateSnapshot state, VolumeChangeSet changeSet, VolumeCopyFinder finder)
 {
     /// <returns>the record to store; null if the volume is not on the node's disk</returns>
     public Volume? Bind(ServiceTask task, VolumeMount mount, Node node)
     {
-        var volume = changeSet.ActiveOn(mount.Name, node.Id);
-        if (volume is null && !mount.IsLocalOn(node))
+        var active = changeSet.ActiveOn(mount.Name, node.Id);
+        if (active is null && !mount.IsLocalOn(node))
             return null;
         if (VolumeMounts.SlotOf(state, task) is not { } slot) // a global task has no slot to record
-            return changeSet.Put(volume ?? NewCopy(task, mount.Name, node));
+            return changeSet.Put(active ?? NewCopy(task, mount.Name, node));
         var policy = VolumeFailover.Of(state, task.ServiceId);
-        var dataLocation = finder.Locate(task, mount, policy);
-        if (!dataLocation.Nodes.IsEmpty && !dataLocation.IsOn(node.Id))
-            volume = (volume ?? FailoverCopy(task, mount.Name, node)) with
+        var data = finder.Locate(task, mount, policy);
+        var failsOver = !data.Nodes.IsEmpty && !data.IsOn(node.Id);
+        var copy = active ?? (failsOver ? FailoverCopy(task, mount.Name, node) : NewCopy(task, mount.Name, node));
+        if (failsOver)
+            copy = copy with
             {
                 Warning = $"task {slot}.{task.Id} fails over to node {node.Description.Hostname} without its data: "
-                    + dataLocation,
+                    + data,
             };
-        return changeSet.Put(WithSlot(volume ?? NewCopy(task, mount.Name, node), slot, task, mount, policy));
-    }
-
-    /// <summary>Assigns the copy to the slot. The first copy in use becomes bound, unless each node gets one.</summary>
-    private Volume WithSlot(Volume volume, string slot, ServiceTask task, VolumeMount mount, FailoverPolicy policy)
-    {
+        // After a failover, the slot stays with its old copy until the new task runs.
         if (changeSet.OfSlot(mount.Name, slot) is not null)
-            return volume;
-        var becomesBound = !finder.UsesCopyPerNode(task, mount, policy)
-            && !changeSet.CopiesOf(mount.Name).Any(copy => copy.IsBound || VolumeCopyFinder.IsUsedBySlots(copy));
-        return volume with { Slots = volume.Slots.Add(slot), IsPerNode = volume.IsPerNode && !becomesBound };
+            return changeSet.Put(copy);
+        if (BecomesBound(task, mount, policy))
+            copy = copy with { IsPerNode = false };
+        return changeSet.Put(copy with { Slots = copy.Slots.Add(slot) });
     }
 
-    /// <summary>Never reuses an old copy's Docker volume name, because a task must start empty after a reset.</summary>
+    /// <summary>The first copy that a slot uses becomes bound, unless each node gets its own.</summary>
+    private bool BecomesBound(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
+        !finder.UsesCopyPerNode(task, mount, policy)
+        && !changeSet.CopiesOf(mount.Name).Any(copy => copy.IsBound || VolumeCopyFinder.IsUsedBySlots(copy));
+
+    /// <summary>A task must start empty after a reset. So the copy gets a Docker name of its own if the plain name
+    /// belongs to an old copy on the node, or if any copy was replaced or removed and the node has that name.</summary>
     private Volume NewCopy(ServiceTask task, string name, Node node)
     {
         var copies = changeSet.CopiesOf(name);
-        var volume = WithUnusedId(task, name, node) with { IsPerNode = true }; // WithSlot may make it bound
-        var isTaken = copies.Any(copy => copy.NodeId == node.Id && copy.EngineName == name)
-            || (copies.Any(copy => !copy.IsActive) && node.Description.Volumes?.Find(name) is not null);
-        return isTaken ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
+        var volume = WithUnusedId(task, name, node) with { IsPerNode = true };
+        var isNameOfOldCopy = copies.Any(copy => copy.NodeId == node.Id && copy.EngineName == name);
+        var mayHaveOldData = copies.Any(copy => !copy.IsActive) && node.Description.Volumes?.Find(name) is not null;
+        return isNameOfOldCopy || mayHaveOldData ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
     }
 
     /// <summary>IDs derive from the task, so they can collide if a cluster restore places the task again.</summary>
@@ -68,6 +73,7 @@ internal sealed class VolumeBinder(StateSnapshot state, VolumeChangeSet changeSe
         // The reused data is outdated, so it gets a new data ID, and backups treat it as different data.
         var clusterStoresDataIds = state.Format >= Formats.Pods; // the state format version that added the field
         var dataId = clusterStoresDataIds ? WithUnusedId(task, name, node).Id : "";
+        // Clearing IsCreated lets the agent create the Docker volume again if it is gone.
         return stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [], StoredDataId = dataId };
     }
 }

@@ -8,16 +8,16 @@ namespace Orchestrator.Control.Scheduling.Locality;
 /// <summary>Tracks which services mount the same volumes, so that a first placement suits all of them.</summary>
 internal sealed class VolumeSharing(StateSnapshot state)
 {
-    private readonly ILookup<string, Service> _servicesByVolume = (
+    private ILookup<string, Service> ServicesByVolume => field ??= (
         from service in state.Services.Values
         from name in LocalVolumesOf(service)
         select (Name: name, Service: service)).ToLookup(use => use.Name, use => use.Service, StringComparer.Ordinal);
 
     /// <summary>A service with one replica mounts the volume, so the volume must exist on only one node.</summary>
-    public bool HasSingleReplicaUser(string name) => _servicesByVolume[name]
+    public bool HasSingleReplicaUser(string name) => ServicesByVolume[name]
         .Any(service => !service.Spec.Mode.IsGlobal && AutoscaleOptions.MaxConcurrency(service.Spec) == 1);
 
-    public bool HasGlobalUser(string name) => _servicesByVolume[name].Any(service => service.Spec.Mode.IsGlobal);
+    public bool HasGlobalUser(string name) => ServicesByVolume[name].Any(service => service.Spec.Mode.IsGlobal);
 
     /// <summary>The nodes that suit all services linked to this volume by shared volumes; empty for any node.</summary>
     /// <param name="changeSet">the volumes, including those that the current scheduling decision has placed</param>
@@ -26,7 +26,7 @@ internal sealed class VolumeSharing(StateSnapshot state)
         var names = new List<string> { name };
         var services = new Dictionary<ServiceId, ServiceSpec>();
         for (var at = 0; at < names.Count; at++) // a breadth-first search over volumes and their non-global services
-            foreach (var service in _servicesByVolume[names[at]])
+            foreach (var service in ServicesByVolume[names[at]])
                 if (!service.Spec.Mode.IsGlobal && services.TryAdd(service.Id, service.Spec))
                     names.AddRange([.. LocalVolumesOf(service).Except(names)]);
         if (services.Count < 2)

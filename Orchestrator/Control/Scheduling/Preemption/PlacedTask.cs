@@ -28,16 +28,19 @@ internal sealed record PlacedTask(ServiceTask Record, ServiceSpec Spec, int Prio
     public bool IsStopping => ReservationTable.IsStopping(Record);
 
     /// <summary>The task is stopping and not overdue. An overdue task may be hung.</summary>
-    public bool StopsSoon(StateSnapshot state, DateTimeOffset now) => IsStopping && Overdue(state, now) < TimeSpan.Zero;
+    public bool StopsSoon(StateSnapshot state, DateTimeOffset now) => IsStopping && now < StopDeadline(state);
 
-    /// <summary>How long a stopping task is overdue; negative while the scheduler still waits for it.</summary>
-    public TimeSpan Overdue(StateSnapshot state, DateTimeOffset now)
+    /// <summary>When a stopping task becomes overdue, and the scheduler no longer waits for it.</summary>
+    public DateTimeOffset StopDeadline(StateSnapshot state)
     {
         var grace = state.StopGraceOf(Record.ServiceId) ?? Defaults.StopGracePeriod;
-        return now - Record.Meta.UpdatedAt - StopMargin - (grace < MaxGrace ? grace : MaxGrace);
+        return Record.Meta.UpdatedAt + StopMargin + (grace < MaxGrace ? grace : MaxGrace);
     }
 
     public NodeAllocation SubtractFrom(NodeAllocation allocated) => allocated.WithTask(Spec, Record, -1);
+
+    public static NodeAllocation SubtractAll(IEnumerable<PlacedTask> tasks, NodeAllocation allocated) =>
+        tasks.Aggregate(allocated, (remaining, task) => task.SubtractFrom(remaining));
 
     /// <summary>The eviction order: lowest priority first, then youngest.</summary>
     public static int Compare(PlacedTask first, PlacedTask other)

@@ -5,16 +5,11 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 /// <summary>The candidates for preemption: the tasks that hold resources on each node, loaded on demand.</summary>
 internal sealed class PlacedTaskCache(StateSnapshot state)
 {
-    private readonly Dictionary<string, ImmutableArray<PlacedTask>> _byNode = new(StringComparer.Ordinal);
-    private readonly Dictionary<ServiceId, int> _priorities = [];
+    private readonly Dictionary<string, PlacedTask[]> _byNode = new(StringComparer.Ordinal);
+    private readonly Dictionary<ServiceId, int?> _priorities = [];
 
     /// <summary>Lowest priority first, then youngest. Excludes tasks placed in this scheduler cycle.</summary>
-    public ImmutableArray<PlacedTask> Of(Node node)
-    {
-        if (!_byNode.TryGetValue(node.Key, out var placedTasks))
-            _byNode.Add(node.Key, placedTasks = Read(node));
-        return placedTasks;
-    }
+    public PlacedTask[] Of(Node node) => _byNode.Entry(node.Key) ??= Read(node);
 
     /// <summary>Marks the victims as evicted, so their resources count as free soon.</summary>
     public void MarkStopping(Node node, ImmutableArray<PlacedTask> victims, Func<ServiceTask, ServiceTask> evict) =>
@@ -22,20 +17,13 @@ internal sealed class PlacedTaskCache(StateSnapshot state)
             ? placed with { Record = evict(placed.Record) }
             : placed)];
 
-    private ImmutableArray<PlacedTask> Read(Node node)
+    private PlacedTask[] Read(Node node)
     {
-        var placedTasks = new List<PlacedTask>();
-        foreach (var task in state.TasksOn(node.Id).Values)
-            if (task.Status.State.HoldsResources())
-                placedTasks.Add(PlacedTask.Of(state, task, PriorityOf));
-        placedTasks.Sort(PlacedTask.Compare);
-        return [.. placedTasks];
+        var placedTasks = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources())
+            .Select(task => PlacedTask.Of(state, task, PriorityOf)).ToArray();
+        Array.Sort(placedTasks, PlacedTask.Compare);
+        return placedTasks;
     }
 
-    private int PriorityOf(ServiceTask task)
-    {
-        if (!_priorities.TryGetValue(task.ServiceId, out var level))
-            _priorities.Add(task.ServiceId, level = Priority.Of(state, task).Level);
-        return level;
-    }
+    private int PriorityOf(ServiceTask task) => _priorities.Entry(task.ServiceId) ??= Priority.Of(state, task).Level;
 }

@@ -8,4 +8,8 @@ internal sealed record Preemptor(TaskGroupContext Group, Priority Priority, IRea
     public Candidate? OnlyNode { get; init; }
 
     public bool AreQueuesEnabled { get; init; }
+
+    public bool MayUse(Candidate node) => OnlyNode is null || OnlyNode == node;
+
+    public Candidate[] NodesIn(CandidateTable table) => OnlyNode is null ? table.All : [OnlyNode];
 }

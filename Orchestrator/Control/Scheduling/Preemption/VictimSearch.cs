@@ -15,7 +15,7 @@ internal static class VictimSearch
     public static ImmutableArray<PlacedTask>? Find(
         IReadOnlyList<PlacedTask> placedTasks, NodeAllocation allocated, Func<NodeAllocation, bool> fits)
     {
-        if (!fits(placedTasks.Aggregate(allocated, (left, placed) => placed.SubtractFrom(left))))
+        if (!fits(PlacedTask.SubtractAll(placedTasks, allocated)))
             return null;
         var greedyVictims = LargestFirst(placedTasks, allocated, fits);
         var attempts = MaxAttempts;
@@ -61,11 +61,8 @@ internal static class VictimSearch
             left = placed.SubtractFrom(left);
         }
         for (var at = chosen.Count - 1; at >= 0; at--)
-        {
-            var others = chosen.Where((_, index) => index != at);
-            if (fits(others.Aggregate(allocated, (remaining, placed) => placed.SubtractFrom(remaining))))
+            if (fits(PlacedTask.SubtractAll(chosen.Where((_, index) => index != at), allocated)))
                 chosen.RemoveAt(at);
-        }
         return [.. chosen];
     }
 

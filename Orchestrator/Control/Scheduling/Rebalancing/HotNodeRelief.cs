@@ -17,7 +17,7 @@ internal sealed class HotNodeRelief(
     private int _failedNodes;
 
     /// <summary>Scores include planned and running moves, and use the lower load estimate to ignore spikes.</summary>
-    public static IEnumerable<(Candidate Node, long Score)> HotNodes(CandidateTable table) => table.All.ToArray()
+    public static IEnumerable<(Candidate Node, long Score)> HotNodes(CandidateTable table) => table.All
         .Where(node => node.Node.IsReady && node.Load!.Predictor.Sample is not null)
         .Select(node => (Node: node, Score: node.Load!.LowScoreWith(default)))
         .Where(hot => hot.Score >= LoadMove.HighLoad).OrderByDescending(hot => hot.Score);
@@ -25,11 +25,11 @@ internal sealed class HotNodeRelief(
     /// <returns>null if no move clearly lowers the load of a hot node</returns>
     public TaskMove? NextMove()
     {
-        foreach (var (node, score) in HotNodes(cycle.Nodes))
+        foreach (var (node, score) in HotNodes(cycle.Simulation.Nodes))
         {
             if (_failedNodes >= MaxFailedNodes)
                 break;
-            if (_nodesWithoutMove.Contains(node) || scope.LoadSources?.Contains(node.Node.Id) == false)
+            if (_nodesWithoutMove.Contains(node) || !scope.MayRelieve(node.Node.Id))
                 continue;
             var tasks = LargestFirst(node, score);
             foreach (var task in tasks)

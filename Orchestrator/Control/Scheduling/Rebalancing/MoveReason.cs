@@ -5,43 +5,49 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 /// preferences, the service's task count, and resource reservations.</summary>
 /// <remarks>Because the task itself is not counted, it moves only if the real task counts differ by at least two.
 /// Moving it back is then never better. Other services do not affect a service's own criteria, so rebalancing
-/// terminates.</remarks>
+/// terminates. The messages show the real counts, so they add 1 on the source.</remarks>
 internal static class MoveReason
 {
     /// <summary>A move restarts the task, so it must lower the reserved fraction of a node by more than this.</summary>
     private const long MinShareGain = 50_000; // in millionths, which is 5%
 
+    /// <summary>Compares the service's recent failures, its soft constraints and its placement preferences.</summary>
     /// <param name="domains">task counts per topology domain, such as a zone; one level per preference</param>
-    /// <param name="source">its allocation already excludes the task</param>
-    /// <param name="isShared">other tasks move with this one, so the effect on node load is unknown</param>
-    /// <param name="byLoad">replaces the last two criteria under the usage strategy; otherwise null</param>
-    /// <returns>the reason for the move; null if the task should stay</returns>
-    public static string? Of(
-        TaskGroupContext group, TopologyCounts domains, Candidate source, Candidate target, bool isShared,
-        Func<string?>? byLoad)
+    /// <param name="reason">the reason for the move; null if the task should stay</param>
+    /// <returns>false if the nodes tie, so that the strategy's own criteria decide</returns>
+    public static bool TryDecideByPreferences(
+        TaskGroupContext group, TopologyCounts domains, Candidate source, Candidate target, out string? reason)
     {
+        reason = null;
         var (from, to) = (group.RankOf(source), group.RankOf(target));
-        if (to.Failures > 0 || to.SoftViolations > from.SoftViolations) // Failures: the service's recent task failures
-            return null;
+        if (to.Failures > 0 || to.SoftViolations > from.SoftViolations)
+            return true;
         var softGain = group.Request.UnmetSoftCount(source.Node) - group.Request.UnmetSoftCount(target.Node);
+        if (softGain > 0)
+            reason = "the target node meets more of the service's soft constraints";
         if (softGain != 0)
-            return softGain > 0 ? "the target node meets more of the service's soft constraints" : null;
+            return true;
         var (atSource, atTarget) = (domains.Of(source), domains.Of(target));
         for (var level = domains.FirstDifferentLevel(source, target); level < atSource.Length; level++)
         {
-            if (atSource[level] < atTarget[level])
-                return null;
             if (atSource[level] > atTarget[level])
-                return $"{atSource[level] + 1} of its tasks in {group.Request.SpreadKeys[level].Key} "
+                reason = $"{atSource[level] + 1} of its tasks in {group.Request.SpreadKeys[level].Key} "
                     + $"{LabelValue(group, source, level)}, {atTarget[level]} in {LabelValue(group, target, level)}";
+            if (atSource[level] != atTarget[level])
+                return true;
         }
-        if (byLoad is not null)
-            return byLoad();
-        if (from.TasksOfService != to.TasksOfService)
-            return from.TasksOfService < to.TasksOfService ? null
-                : $"{from.TasksOfService + 1} of its tasks on {Hostname(source)}, "
-                    + $"{to.TasksOfService} on {Hostname(target)}";
-        return isShared ? null : ByReservations(group.Request, source, target);
+        return false;
+    }
+
+    /// <summary>The criteria of the spread strategy: the service's task count, then the reservations.</summary>
+    /// <param name="hasDependents">other tasks move with this one, so the effect on the reservations is unknown</param>
+    /// <returns>the reason for the move; null if the task should stay</returns>
+    public static string? BySpread(TaskGroupContext group, Candidate source, Candidate target, bool hasDependents)
+    {
+        var (onSource, onTarget) = (group.RankOf(source).TasksOfService, group.RankOf(target).TasksOfService);
+        if (onSource > onTarget)
+            return $"{onSource + 1} of its tasks on {Hostname(source)}, {onTarget} on {Hostname(target)}";
+        return onSource < onTarget || hasDependents ? null : ByReservations(group.Request, source, target);
     }
 
     private static string? ByReservations(SchedulingRequest request, Candidate source, Candidate target)

@@ -10,14 +10,16 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 /// <param name="WithLocalData">also moves tasks whose data stays behind on their node</param>
 public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves, bool WithLocalData)
 {
-    /// <summary>Also moves tasks whose previous move was recently abandoned.</summary>
-    public bool IncludesAbandoned { get; init; } = true;
+    /// <summary>Also moves tasks whose previous move was recently abandoned, before their cooldown ends.</summary>
+    public bool IgnoresCooldown { get; init; } = true;
 
     /// <summary>The nodes that tasks may leave because of measured load; null for all.</summary>
     public IReadOnlySet<NodeId>? LoadSources { get; init; }
 
     /// <summary>How long a task must have run before it is moved off a hot (overloaded) node.</summary>
     public TimeSpan MinAge { get; init; } = TimeSpan.FromMinutes(1);
+
+    public bool MayRelieve(NodeId node) => LoadSources is null || LoadSources.Contains(node);
 }
 
 public sealed record TaskMove(Service Service, ServiceTask Task, Node From, Node To, string Why)
@@ -73,12 +75,12 @@ public static class Rebalancer
         var hasUsageStrategy = movable.Concat(skipped.Select(left => left.Service)).Any(s => RanksByUsage(s, state));
         if (!hasUsageStrategy)
             return new(Moves(movable, cycle, null, limit), skipped.ToImmutable(), inProgress);
-        cycle.PredictLoads();
+        cycle.Simulation.PredictLoads();
         var byUsage = movable.Where(service => RanksByUsage(service, state)).ToDictionary(service => service.Id);
         var moves = Moves(movable, cycle, new HotNodeRelief(state, cycle, scope, byUsage, now), limit);
         return new(moves, skipped.ToImmutable(), inProgress)
         {
-            HotNodes = [.. HotNodeRelief.HotNodes(cycle.Nodes)
+            HotNodes = [.. HotNodeRelief.HotNodes(cycle.Simulation.Nodes)
                 .Select(hot => new HotNode(hot.Node.Node, (double)hot.Score / NodeLoad.OnePercent))],
         };
     }

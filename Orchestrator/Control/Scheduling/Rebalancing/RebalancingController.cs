@@ -52,7 +52,7 @@ public sealed class RebalancingController : IController
 
         var scope = new RebalanceScope(services, MaxConcurrentMovesInCluster, WithLocalData: false)
         {
-            IncludesAbandoned = false, // a task whose last move was aborted stays until its cooldown ends
+            IgnoresCooldown = false,
             MinAge = MinTaskAge,
         };
         Service[] byUsage = [.. services.Where(service => Rebalancer.RanksByUsage(service, state))];
@@ -64,7 +64,7 @@ public sealed class RebalancingController : IController
         foreach (var move in plan.Moves)
             _overloadedSince.Remove(move.From.Id); // the move changes the node's load
         var transactions = plan.Moves.GroupBy(move => move.Service.Id)
-            .Select(moves => new Transaction { Changes = [.. Rebalancer.Evict(moves, now)] }).ToImmutableArray();
+            .Select(moves => Transaction.Of([.. Rebalancer.Evict(moves, now)])).ToImmutableArray();
         if (byUsage.Length > 0)
             return new(transactions, now + LoadCheckPeriod);
         var hasTemporaryBlocker = plan.SkippedServices.Any(skipped => skipped.IsTemporary);
@@ -81,7 +81,7 @@ public sealed class RebalancingController : IController
                     previous.TryGetValue(move.From.Id, out var since) && since < context.Now ? since : context.Now;
     }
 
-    /// <summary>The earliest time at which a task whose move was aborted may be moved again.</summary>
+    /// <summary>The earliest time at which a task whose move was abandoned may be moved again.</summary>
     private static DateTimeOffset? CooldownEnd(StateSnapshot state, Service[] services, DateTimeOffset now) => services
         .SelectMany(service => state.TasksOf(service.Id).Values)
         .Where(task => task.Desired == TaskState.Running).Select(task => task.StaysUntil)
@@ -91,18 +91,18 @@ public sealed class RebalancingController : IController
     private static DateTimeOffset? LastNodeChange(StateSnapshot state, DateTimeOffset now) => state.Nodes.Values
         .Select(node => (DateTimeOffset?)node.Status.Since).Where(since => since <= now).Max();
 
-    private bool IsRelevant(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
+    private bool IsRelevant(ChangedKey key, StateSnapshot after, StateSnapshot before) => key.Table switch
     {
-        Table.Clusters => now.Cluster?.Spec.Strategy == SchedulingStrategy.Usage
+        Table.Clusters => after.Cluster?.Spec.Strategy == SchedulingStrategy.Usage
             && before.Cluster?.Spec.Strategy != SchedulingStrategy.Usage,
-        Table.Nodes => HasChanged(now.Nodes.GetValueOrDefault(key.Key), before.Nodes.GetValueOrDefault(key.Key)),
-        Table.Services => now.Services.TryGetValue(key.Key, out var service) && Rebalancer.IsAutomatic(service),
-        Table.Tasks => _hasOptedInService && IsMoving(before, key.Key) && !IsMoving(now, key.Key),
+        Table.Nodes => HasChanged(after.Node(new(key.Key)), before.Node(new(key.Key))),
+        Table.Services => after.Services.TryGetValue(key.Key, out var service) && Rebalancer.IsAutomatic(service),
+        Table.Tasks => _hasOptedInService && IsMoving(before, key.Key) && !IsMoving(after, key.Key),
         _ => false,
     };
 
-    private static bool HasChanged(Node? now, Node? before) => now is not null
-        && (now.Status.State != before?.Status.State || now.Spec.Availability != before.Spec.Availability);
+    private static bool HasChanged(Node? after, Node? before) => after is not null
+        && (after.Status.State != before?.Status.State || after.Spec.Availability != before.Spec.Availability);
 
     private static bool IsMoving(StateSnapshot state, string task) => state.Tasks.TryGetValue(task, out var moving)
         && moving.Eviction is { IsGraceful: true } && moving.Status.State.HoldsResources();

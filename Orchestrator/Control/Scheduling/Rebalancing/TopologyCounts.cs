@@ -13,7 +13,7 @@ internal sealed class TopologyCounts
             return;
         foreach (var node in group.GroupRanked) // includes every node that has one of the service's tasks
             foreach (var domain in DomainsOf(node))
-                _tasksPerDomain[domain] = _tasksPerDomain.GetValueOrDefault(domain) + group.ActiveTasksOn(node);
+                _tasksPerDomain.Entry(domain) += group.ActiveTasksOn(node);
     }
 
     /// <summary>The task count of each topology domain that contains the node, outermost first.</summary>

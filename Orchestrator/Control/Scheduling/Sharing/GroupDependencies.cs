@@ -3,15 +3,15 @@ namespace Orchestrator.Control.Scheduling.Sharing;
 /// <summary>Places a group of identical tasks that each use the network or volumes of a source task in another service,
 /// like Docker's <c>--network container:</c> and <c>--volumes-from</c>.</summary>
 /// <remarks>A task needs a node with a source task for every dependency, and picks the one with the fewest dependents.
-/// A source task is full once it has <see cref="Sources.MaxDependents"/> dependents. A node whose source tasks are all
+/// A source task is full once it has <see cref="SourceTasks.MaxDependents"/>. A node whose source tasks are all
 /// full is rejected while more source tasks await scheduling, because those will make room.</remarks>
 internal sealed class GroupDependencies
 {
-    private readonly ImmutableArray<Sources> _dependencies;
+    private readonly ImmutableArray<SourceTasks> _dependencies;
     private readonly Dictionary<TaskId, int> _dependentCounts = [];
 
     /// <param name="existing">the tasks of the group's service and revision, except those being stopped</param>
-    public GroupDependencies(IEnumerable<Sources> dependencies, IEnumerable<ServiceTask> existing)
+    public GroupDependencies(IEnumerable<SourceTasks> dependencies, IEnumerable<ServiceTask> existing)
     {
         _dependencies = [.. dependencies];
         foreach (var task in existing)
@@ -23,11 +23,11 @@ internal sealed class GroupDependencies
     public bool IsEmpty => _dependencies.IsEmpty;
 
     /// <summary>The nodes that run a task of the first dependency. No other node is eligible.</summary>
-    public IEnumerable<int> NodesOfFirst() => _dependencies.IsEmpty ? [] : _dependencies[0].ByNode.Keys;
+    public IEnumerable<int> PossibleNodes() => _dependencies.IsEmpty ? [] : _dependencies[0].ByNode.Keys;
 
     public bool AreMet(Candidate candidate) => FirstUnmet(candidate) is null;
 
-    public Sources? FirstUnmet(Candidate candidate)
+    public SourceTasks? FirstUnmet(Candidate candidate)
     {
         foreach (var sources in _dependencies)
             if (sources.On(candidate).Count == 0 || (sources.HasUnassigned && AreAllFull(candidate, sources)))
@@ -35,7 +35,7 @@ internal sealed class GroupDependencies
         return null;
     }
 
-    public bool IsFull(Candidate candidate)
+    public bool HasOnlyFullSources(Candidate candidate)
     {
         foreach (var sources in _dependencies)
             if (AreAllFull(candidate, sources))
@@ -45,7 +45,7 @@ internal sealed class GroupDependencies
 
     /// <summary>Divides the group's task count on the node by the number of source tasks there, for spreading. With
     /// several dependencies, the one with the fewest source tasks counts.</summary>
-    public int Load(Candidate candidate, int tasks)
+    public int TasksPerSource(Candidate candidate, int tasks)
     {
         if (tasks == 0 || _dependencies.IsEmpty)
             return tasks;
@@ -74,13 +74,13 @@ internal sealed class GroupDependencies
 
     /// <summary>Lower is better. Avoids tasks that are full, evicted, outdated or failing, in that order.</summary>
     private (bool IsFull, bool IsEvicted, bool IsOutdated, bool IsFailing, int Count, int Slot, string Id) RankOf(
-        ServiceTask task, Sources sources) => (
+        ServiceTask task, SourceTasks sources) => (
         DependentsOf(task) >= sources.MaxDependents, task.Eviction is not null,
         task.Revision != sources.Service!.TemplateRevision,
         task is { Restart.Failures: > 0, Status.State: < TaskState.Running },
         DependentsOf(task), task.Slot, task.Id.Value);
 
-    private bool AreAllFull(Candidate candidate, Sources sources) =>
+    private bool AreAllFull(Candidate candidate, SourceTasks sources) =>
         sources.On(candidate).TrueForAll(task => DependentsOf(task) >= sources.MaxDependents);
 
     private int DependentsOf(ServiceTask task) => _dependentCounts.GetValueOrDefault(task.Id);
@@ -88,12 +88,12 @@ internal sealed class GroupDependencies
     private void CountDependent(ImmutableArray<SharedTask> shared)
     {
         foreach (var task in shared.Select(item => item.TaskId).Distinct()) // may be listed by both name and ID
-            _dependentCounts[task] = _dependentCounts.GetValueOrDefault(task) + 1;
+            _dependentCounts.Entry(task)++;
     }
 }
 
 /// <summary>The source tasks of one dependency. <c>Service</c> is their service; null if it does not exist.</summary>
-internal sealed record Sources(Dependency Dependency, Service? Service)
+internal sealed record SourceTasks(Dependency Dependency, Service? Service)
 {
     private static readonly List<ServiceTask> NoTasks = [];
 
@@ -103,7 +103,7 @@ internal sealed record Sources(Dependency Dependency, Service? Service)
     public bool HasUnassigned { get; init; }
 
     /// <summary>Tasks that can be shared, by the index of their node's candidate.</summary>
-    public IReadOnlyDictionary<int, List<ServiceTask>> ByNode { get; init; } = new Dictionary<int, List<ServiceTask>>();
+    public Dictionary<int, List<ServiceTask>> ByNode { get; init; } = [];
 
     public List<ServiceTask> On(Candidate candidate) => ByNode.GetValueOrDefault(candidate.Index, NoTasks);
 }

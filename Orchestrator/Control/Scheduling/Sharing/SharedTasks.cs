@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Sharing;
@@ -15,13 +14,13 @@ public static class SharedTasks
             return GroupDependencies.None;
         var existingDependents = state.TasksOf(request.Service).Values
             .Where(task => task.Revision == request.Revision && task.Eviction is null && IsActive(task)).ToArray();
-        return new GroupDependencies(request.Dependencies.Select(SourcesOf), existingDependents);
+        return new GroupDependencies(request.Dependencies.Select(SourceTasksOf), existingDependents);
 
-        Sources SourcesOf(Dependency dependency)
+        SourceTasks SourceTasksOf(Dependency dependency)
         {
             if (state.In(request.Spec.Namespace).ResolveService(dependency.Service) is not { } service)
-                return new Sources(dependency, null);
-            return new Sources(dependency, service)
+                return new SourceTasks(dependency, null);
+            return new SourceTasks(dependency, service)
             {
                 MaxDependents = MaxDependents(service),
                 HasUnassigned =
@@ -39,6 +38,12 @@ public static class SharedTasks
             return (int)Math.Ceiling(dependents / Math.Max(1.0, state.ReplicasOf(source)));
         }
     }
+
+    /// <summary>The existing services whose network or volumes the service's tasks share.</summary>
+    public static IEnumerable<ServiceId> SourcesOf(Service service, StateSnapshot state) =>
+        Dependencies.Of(service.Spec)
+            .Select(dependency => state.In(service.Namespace).ResolveService(dependency.Service)?.Id)
+            .OfType<ServiceId>();
 
     public static IReadOnlySet<ServiceId> WithDependencies(
         IEnumerable<Dependency> dependencies, IEnumerable<ServiceId> services, StateSnapshot state)
@@ -82,13 +87,10 @@ public static class SharedTasks
     {
         var byNode = new Dictionary<int, List<ServiceTask>>();
         foreach (var task in state.TasksOf(service).Values.Where(t => IsActive(t) && t.Suspension is null))
-            if (nodes.Find(task.NodeId!.Value.Value) is { } candidate)
-                Add(task, candidate.Index);
+            if (nodes.Find(task.NodeId) is { } candidate)
+                (byNode.Entry(candidate.Index) ??= []).Add(task);
         foreach (var (task, node) in placed.Of(service))
-            Add(task, node);
+            (byNode.Entry(node) ??= []).Add(task);
         return byNode;
-
-        void Add(ServiceTask task, int node) =>
-            (CollectionsMarshal.GetValueRefOrAddDefault(byNode, node, out _) ??= []).Add(task);
     }
 }

@@ -11,14 +11,12 @@ internal static class StrandedDependents
     public static ILookup<ServiceId, NodeId> NodesBySource(StateSnapshot state) => (
         from service in state.Services.Values
         where service.Spec.Template.HasMounts() && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never
-        from dependency in Dependencies.Of(service.Spec)
-        let source = state.In(service.Namespace).ResolveService(dependency.Service)
-        where source is not null
+        from source in SharedTasks.SourcesOf(service, state)
         from task in state.TasksOf(service.Id).Values.Where(state.IsUnscheduled)
         from node in DataNodesOf(state, task)
         where state.Node(node) is { IsSchedulable: true }
-        where !state.TasksOf(source.Id).Values.Any(other => other.NodeId == node && SharedTasks.IsActive(other))
-        select (source.Id, node)).Distinct().ToLookup(pair => pair.Id, pair => pair.node);
+        where !state.TasksOf(source).Values.Any(other => other.NodeId == node && SharedTasks.IsActive(other))
+        select (source, node)).Distinct().ToLookup(pair => pair.source, pair => pair.node);
 
     private static IEnumerable<NodeId> DataNodesOf(StateSnapshot state, ServiceTask task) =>
         from mount in VolumeMounts.Of(state, task)

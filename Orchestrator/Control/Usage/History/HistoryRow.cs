@@ -79,7 +79,7 @@ public struct HistoryRow
         return sums.ToRow(key);
     }
 
-    /// <param name="start">the start of the sample's interval, in Unix seconds</param>
+    /// <param name="start">the start of the sample's interval in Unix seconds; at any other, it is not intact</param>
     public readonly HistoryRow WithChecksum(long start) => this with { _checksum = ChecksumAt(start) };
 
     public readonly bool IsIntact(long start) => _checksum == ChecksumAt(start);
@@ -92,8 +92,13 @@ public struct HistoryRow
         return (ushort)(crc ^ (crc >> 16));
     }
 
-    private static ushort Encode(float value) => !float.IsFinite(value) || value < 0 ? Missing : (ushort)Math.Clamp(
-        ((BitConverter.SingleToInt32Bits(value) + (1 << (DroppedBits - 1))) >> DroppedBits) - Bias, 0, Missing - 1);
+    private static ushort Encode(float value)
+    {
+        if (!float.IsFinite(value) || value < 0)
+            return Missing;
+        var rounded = (BitConverter.SingleToInt32Bits(value) + (1 << (DroppedBits - 1))) >> DroppedBits;
+        return (ushort)Math.Clamp(rounded - Bias, 0, Missing - 1);
+    }
 
     [InlineArray(Metrics)]
     private struct Payload

@@ -16,27 +16,25 @@ internal sealed class ServiceSeries(ServiceId id)
     private readonly ulong _key = HistoryRow.KeyOf(id);
     private MetricAccumulator _step;
     private ChartAnnotation? _annotation;
-    private Sums _sums;
+    private UsageSum _sum;
+    private double _maxCpu;
+    private double _maxMemory;
 
     private Service? _service;
     private ulong _replicas;
-    private double _cpuLimit = double.NaN;
+    private double _cpuLimit = double.NaN; // NaN without a limit, so that no usage reaches it
 
     // The task maps that were last processed. They are immutable, so the same reference means that nothing changed.
-    private object? _countedTasks;
+    private SortedMap<ServiceTask>? _countedTasks;
     private SortedMap<ServiceTask>? _seenFailures;
     private int _running;
     private int _expectedToReport;
 
     public void Add(UsageRates task)
     {
-        _sums.Count++;
-        _sums.Cpu += task.Cpu;
-        _sums.Memory += task.Memory;
-        _sums.NetworkIn += task.NetworkIn;
-        _sums.NetworkOut += task.NetworkOut;
-        _sums.MaxCpu = Math.Max(_sums.MaxCpu, task.Cpu);
-        _sums.MaxMemory = Math.Max(_sums.MaxMemory, task.Memory);
+        _sum.Add(task);
+        _maxCpu = Math.Max(_maxCpu, task.Cpu);
+        _maxMemory = Math.Max(_maxMemory, task.Memory);
     }
 
     /// <summary>Completes the sample, after <see cref="Add(UsageRates)"/> was called for each reporting task.</summary>
@@ -49,21 +47,21 @@ internal sealed class ServiceSeries(ServiceId id)
         // A rate needs two readings, so a task that has just started is not expected to report yet.
         CountTasks(state, now - (2 * usage.Period) - TimeSpan.FromSeconds(5));
         var scale = ExtrapolationFactor();
-        _step.Add(UsageMetric.Cpu, _sums.Cpu * scale);
-        _step.Add(UsageMetric.Memory, _sums.Memory * scale);
-        _step.Add(UsageMetric.NetworkIn, _sums.NetworkIn * scale);
-        _step.Add(UsageMetric.NetworkOut, _sums.NetworkOut * scale);
+        _step.Add(UsageMetric.Cpu, _sum.Total.Cpu * scale);
+        _step.Add(UsageMetric.Memory, _sum.Total.Memory * scale);
+        _step.Add(UsageMetric.NetworkIn, _sum.Total.NetworkIn * scale);
+        _step.Add(UsageMetric.NetworkOut, _sum.Total.NetworkOut * scale);
         _step.Add(UsageMetric.Tasks, _running);
         if (usage.RequestsOf(id) is { IsComplete: true } requests)
             _step.Add(UsageMetric.Requests, requests.PerSecond);
-        if (_sums.Count > 0)
+        if (_sum.Count > 0)
         {
-            _step.Add(UsageMetric.PeakTaskCpu, _sums.MaxCpu); // the step keeps the maximum
-            _step.Add(UsageMetric.PeakTaskMemory, _sums.MaxMemory);
-            _step.Add(UsageMetric.BusiestTaskCpu, _sums.MaxCpu); // the step keeps the average
-            _step.Add(UsageMetric.CpuLimited, _sums.MaxCpu >= AtLimitRatio * _cpuLimit ? 1 : 0);
+            _step.Add(UsageMetric.PeakTaskCpu, _maxCpu); // the step keeps the maximum
+            _step.Add(UsageMetric.PeakTaskMemory, _maxMemory);
+            _step.Add(UsageMetric.BusiestTaskCpu, _maxCpu); // the step keeps the average
+            _step.Add(UsageMetric.CpuLimited, _maxCpu >= AtLimitRatio * _cpuLimit ? 1 : 0);
         }
-        _sums = default;
+        (_sum, _maxCpu, _maxMemory) = (default, 0, 0);
     }
 
     public void EndStep(List<HistoryRow> rows)
@@ -77,11 +75,11 @@ internal sealed class ServiceSeries(ServiceId id)
     /// <summary>The factor that compensates for tasks that did not report. NaN if too many are missing.</summary>
     private double ExtrapolationFactor()
     {
-        if (_sums.Count == 0)
+        if (_sum.Count == 0)
             return _running == 0 ? 1 : double.NaN;
-        if (_sums.Count >= _expectedToReport)
+        if (_sum.Count >= _expectedToReport)
             return 1;
-        return _sums.Count >= MinCoverage * _expectedToReport ? (double)_expectedToReport / _sums.Count : double.NaN;
+        return _sum.Count >= MinCoverage * _expectedToReport ? (double)_expectedToReport / _sum.Count : double.NaN;
     }
 
     private void RecordSpecChanges(StateSnapshot state, Service service, DateTimeOffset since, long now)
@@ -110,20 +108,23 @@ internal sealed class ServiceSeries(ServiceId id)
         if (ReferenceEquals(failures, _seenFailures))
             return;
         foreach (var task in failures.Values)
-            if ((_seenFailures is null ? task.Meta.UpdatedAt >= since : !_seenFailures.ContainsKey(task.Key))
-                && OomKills.LimitOf(state, task) is { } limit)
+        {
+            var isNew = _seenFailures is null ? task.Meta.UpdatedAt >= since : !_seenFailures.ContainsKey(task.Key);
+            if (isNew && OomKills.LimitOf(state, task) is { } limit)
                 _step.Add(UsageMetric.OomKillLimit, limit);
+        }
         _seenFailures = failures;
     }
 
     private void CountTasks(StateSnapshot state, DateTimeOffset startedBefore)
     {
         var tasks = state.TasksOf(id);
+        // While a task is too young to report, time alone changes the counts.
         if (ReferenceEquals(tasks, _countedTasks) && _expectedToReport == _running)
             return;
         (_countedTasks, _running, _expectedToReport) = (tasks, 0, 0);
         foreach (var task in tasks.Values)
-            if (task.Status.State == TaskState.Running && task.Desired <= TaskState.Complete)
+            if (task.Status.State == TaskState.Running && task.Desired <= TaskState.Complete) // not being stopped
             {
                 _running++;
                 _expectedToReport += task.RunningSince > startedBefore ? 0 : 1;
@@ -131,10 +132,4 @@ internal sealed class ServiceSeries(ServiceId id)
     }
 
     private void Annotate(ChartAnnotation annotation) => _annotation = _annotation?.MergeWith(annotation) ?? annotation;
-
-    private struct Sums
-    {
-        public int Count;
-        public double Cpu, Memory, NetworkIn, NetworkOut, MaxCpu, MaxMemory;
-    }
 }

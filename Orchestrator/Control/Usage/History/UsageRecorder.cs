@@ -1,10 +1,11 @@
-using System.Runtime.InteropServices;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>Aggregates the leader's usage snapshots into one frame per 10 s step, with a row per time series.</summary>
+/// <summary>Aggregates the leader's usage snapshots into one frame per 10 s step, with a row per time series.
+/// Each snapshot is one sample, and a step aggregates several.</summary>
 /// <param name="since">where the stored history ends; deployments and OOM kills after it are yet to be recorded</param>
 public sealed class UsageRecorder(DateTimeOffset since)
 {
@@ -22,7 +23,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
     private readonly List<HistoryRow> _rows = [];
     private DateTimeOffset _since = since;
     private long? _stepStart;
-    private object? _servicesAtSelection;
+    private SortedMap<Service>? _servicesAtSelection;
     private int _samplesUntilSelection;
 
     public int ServiceLimit { get; init; } = MaxServices;
@@ -71,7 +72,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
 
     private void SampleNode(NodeId node, StateSnapshot state, UsageReport? report)
     {
-        ref var sums = ref CollectionsMarshal.GetValueRefOrAddDefault(_nodes, node, out _);
+        ref var sums = ref _nodes.Entry(node);
         if (report is null)
             return;
         sums.Add(UsageMetric.Tasks, state.AllocatedOn(node).Tasks);
@@ -89,16 +90,19 @@ public sealed class UsageRecorder(DateTimeOffset since)
     private void SelectServices(StateSnapshot state)
     {
         var services = state.Services;
-        var isOverLimit = services.Count > ServiceLimit;
-        if (ReferenceEquals(services, _servicesAtSelection) || (isOverLimit && --_samplesUntilSelection > 0))
+        if (ReferenceEquals(services, _servicesAtSelection))
             return;
-        (_servicesAtSelection, _samplesUntilSelection) = (services, isOverLimit ? SamplesPerSelection : 0);
-        if (!isOverLimit)
+        if (services.Count <= ServiceLimit)
         {
+            (_servicesAtSelection, _samplesUntilSelection) = (services, 0);
             foreach (var service in services.Values)
                 Track(service.Id);
             return;
         }
+        _samplesUntilSelection--;
+        if (_samplesUntilSelection > 0)
+            return;
+        (_servicesAtSelection, _samplesUntilSelection) = (services, SamplesPerSelection);
         var chosen = Preferred(services.Values);
         foreach (var id in _services.Keys)
             if (!chosen.Contains(id))
@@ -107,8 +111,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
             Track(id);
     }
 
-    private void Track(ServiceId id) =>
-        CollectionsMarshal.GetValueRefOrAddDefault(_services, id, out _) ??= new ServiceSeries(id);
+    private void Track(ServiceId id) => _services.Entry(id) ??= new ServiceSeries(id);
 
     /// <summary>Prefers autoscaled services, then the oldest ones, so that every leader chooses the same.</summary>
     private HashSet<ServiceId> Preferred(IEnumerable<Service> services)
@@ -116,6 +119,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
         var best = new PriorityQueue<ServiceId, long>(ServiceLimit);
         foreach (var service in services)
         {
+            // The heap drops the lowest rank: the newest service that is not autoscaled.
             var rank = (AutoscaleOptions.Policy.IsSet(service.Spec) ? long.MaxValue : 0)
                 - service.Meta.CreatedAt.UtcTicks;
             if (best.Count < ServiceLimit)

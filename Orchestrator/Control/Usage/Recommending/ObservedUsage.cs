@@ -21,7 +21,8 @@ public sealed record ObservedUsage(TimeSpan Duration)
 
     public double PeakMemory { get; init; }
 
-    /// <summary>The largest memory limit of a task that was killed for lack of memory; null if none was.</summary>
+    /// <summary>The largest memory limit of a task that was killed for lack of memory: 0 if it had no limit, and
+    /// null if no task was killed.</summary>
     public double? OomKillLimit { get; init; }
 
     public static ObservedUsage Of(UsageTimeline timeline)

@@ -92,8 +92,8 @@ public static class Recommender
                 + $"again after the limit is raised."));
             reservation = Math.Max(reservation, current.Reservation);
             // Double the limit only if the peak is near it. Otherwise it may have been raised since the throttling.
-            wantedLimit = Math.Max(
-                reservation, used.PeakCpu * 1e9 >= NearLimitRatio * current.Limit ? 2 * current.Limit : 0);
+            var isNearLimit = used.PeakCpu * 1e9 >= NearLimitRatio * current.Limit;
+            wantedLimit = Math.Max(reservation, isNearLimit ? 2 * current.Limit : 0);
         }
         if (current.Limit == 0)
             return new(reservation, 0);
@@ -103,7 +103,7 @@ public static class Recommender
 
     private static ResourceSetting Memory(ObservedUsage used)
     {
-        var killedAt = used.OomKillLimit > 0 ? used.OomKillLimit.Value : used.PeakMemory;
+        var killedAt = used.OomKillLimit > 0 ? used.OomKillLimit.Value : used.PeakMemory; // 0 means no limit
         var oomMinimum = used.OomKillLimit is null ? 0 : Math.Max(killedAt * OomIncrease, killedAt + MinOomIncrease);
         var peak = Math.Max(used.PeakMemory, oomMinimum);
         return new(

@@ -1,0 +1,52 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Scheduling.Locality;
+
+/// <summary>Keeps a task off all nodes while a backup, restore or move has locked its volume, or while a node has yet
+/// to report its volumes after a cluster restore. A <see cref="Volume"/> is one node's copy of a volume.</summary>
+internal sealed class VolumeBlockers(StateSnapshot state, VolumeChangeSet changeSet, DateTimeOffset now)
+{
+    private readonly PendingReports _reports = new(state, now);
+
+    /// <returns>a location that rejects all nodes; null if the task is not blocked</returns>
+    public DataLocation? Of(ServiceTask task)
+    {
+        var mounts = VolumeMounts.Of(state, task);
+        var lockedCopy = LockedCopyOf(task, mounts)
+            ?? DumpLoads.LoadAwaitedBy(state, changeSet, task, mounts); // a copy that is loading a database dump
+        if (lockedCopy is not null)
+            return Blocked(lockedCopy.Name, VolumeLocks.ReasonOf(lockedCopy));
+        foreach (var mount in mounts)
+            if (VolumeMounts.IsLocal(mount.Mount)
+                && _reports.ReasonToWait(mount.Name, failsOver: IsGlobal(task) || MayFailOver(task)) is { } reason)
+                return Blocked(mount.Name, reason);
+        return null;
+
+        static DataLocation Blocked(string volume, string? why) =>
+            new(Required: [new VolumeLocation(volume, Nodes: []) { LockReason = why }], Preferred: []);
+    }
+
+    private Volume? LockedCopyOf(ServiceTask task, ImmutableArray<VolumeMount> mounts)
+    {
+        foreach (var mount in mounts)
+            foreach (var copy in changeSet.CopiesOf(mount.Name))
+                if (copy is { IsActive: true, Lock.StopsTasks: true } && MayUse(task, copy))
+                    return copy;
+        return null;
+    }
+
+    /// <summary>A global task uses its node's copy. A replica uses its slot's copy, but may use any copy if its slot
+    /// has none or if it can fail over.</summary>
+    private bool MayUse(ServiceTask task, Volume copy)
+    {
+        if (IsGlobal(task))
+            return task.PinnedNode == copy.NodeId;
+        var slotCopy = changeSet.OfSlot(copy.Name, state.NameOf(task));
+        return slotCopy is null || slotCopy.Id == copy.Id || MayFailOver(task);
+    }
+
+    private static bool IsGlobal(ServiceTask task) => task.PinnedNode is not null;
+
+    private bool MayFailOver(ServiceTask task) => VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
+}
