@@ -1,10 +1,13 @@
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Queries the backup policies, their volumes and their runs (single backups or restores). Pure.</summary>
+/// <remarks>A <c>volume</c> is a name without its namespace prefix, or empty for the cluster state. The runs of a
+/// replicated database have a slot template instead, such as <c>data-{{.Task.Slot}}</c>.</remarks>
 public sealed class BackupCatalog(StateSnapshot state)
 {
     /// <summary>After its scheduled time, a backup may take this long to start.</summary>
@@ -15,9 +18,6 @@ public sealed class BackupCatalog(StateSnapshot state)
         .OrderBy(run => run.Meta.CreatedAt).ToLookup(run => run.TargetKey, StringComparer.Ordinal);
 
     public IEnumerable<BackupPolicy> Policies => state.All(StoredKinds.BackupPolicies).Values;
-
-    public static JobSchedule? ScheduleOf(BackupPolicy policy) =>
-        JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out _) ? schedule : null;
 
     /// <summary>The changes that remove a policy and cancel its running backups. A running restore continues.</summary>
     public IEnumerable<Change> Remove(BackupPolicy policy) => Runs.SelectMany(runs => runs)
@@ -36,10 +36,7 @@ public sealed class BackupCatalog(StateSnapshot state)
 
     /// <summary>Each node's copy of the volume that tasks may use.</summary>
     public static Volume[] ActiveCopies(StateSnapshot state, string ns, string volume) =>
-    [
-        .. state.Volumes.StartingWith($"{EngineNames.Of(ns, volume)}/").Select(pair => pair.Value)
-            .Where(copy => copy.IsActive),
-    ];
+        [.. state.CopiesOf(EngineNames.Of(ns, volume)).Where(copy => copy.IsActive)];
 
     public BackupPolicy? PolicyOf(string ns, string volume) =>
         state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(ns, volume))
@@ -52,7 +49,7 @@ public sealed class BackupCatalog(StateSnapshot state)
             && SlotTemplates.Matches(pattern, copy.DisplayName));
 
     /// <summary>The name under which a volume's runs and snapshots are stored. It is the volume's name, or the slot
-    /// template (such as <c>data-{{.Task.Slot}}</c>) if the policy dumps only one replica.</summary>
+    /// template if the policy dumps only one replica.</summary>
     public string BackupNameOf(string ns, string volume) =>
         PolicyOf(ns, volume) is { Settings.DumpsOneReplica: true } policy ? policy.Volume : volume;
 
@@ -66,6 +63,9 @@ public sealed class BackupCatalog(StateSnapshot state)
     public IEnumerable<BackupRun> BackupsOf(string ns, string volume) =>
         Runs[BackupPolicy.KeyOf(ns, volume)].Where(run => !run.IsRestore);
 
+    public BackupRun? LastSuccessOf(string ns, string volume) =>
+        BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
+
     public BackupStatus StatusOf(BackupPolicy policy, string volume, DateTimeOffset now)
     {
         BackupRun[] runs = [.. BackupsOf(policy.Namespace, volume)];
@@ -78,19 +78,20 @@ public sealed class BackupCatalog(StateSnapshot state)
             : ActiveCopies(state, policy.Namespace, volume).Select(copy => copy.Meta.CreatedAt);
         var since = starts.Append(policy.ScheduleSetAt).Max();
         _ = JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out var scheduleError);
-        var isInProgress = failures.Length == 0 && runs.Any(run => !run.IsFinished && run.Phase != BackupPhase.Queued);
-        return new BackupStatus
-        {
-            Volume = volume,
-            LastBackup = lastSuccess?.PhaseStartedAt,
-            NextBackup = schedule?.NextAfter(now),
-            Overdue = scheduleError.Length > 0 || (!isInProgress && schedule?.NextAfter(since) + Grace < now),
-            Failures = failures.Length,
-            Error = scheduleError.Length > 0
+        var isLate = schedule?.NextAfter(since) + Grace < now;
+        // A backup in progress is not overdue, unless it is a retry after a failure.
+        var isOnFirstAttempt =
+            failures.Length == 0 && runs.Any(run => !run.IsFinished && run.Phase != BackupPhase.Queued);
+        return new BackupStatus(
+            Volume: volume,
+            LastBackup: lastSuccess?.PhaseStartedAt,
+            NextBackup: schedule?.NextAfter(now),
+            Overdue: scheduleError.Length > 0 || (isLate && !isOnFirstAttempt),
+            Failures: failures.Length,
+            Error: scheduleError.Length > 0
                 ? $"the schedule cannot run: {scheduleError}"
                 : failures.LastOrDefault()?.Error,
-            Warning = lastSuccess is { Warning.Length: > 0 } ? lastSuccess.Warning : null,
-        };
+            Warning: lastSuccess is { Warning.Length: > 0 } ? lastSuccess.Warning : null);
     }
 
     /// <returns>null without a policy</returns>

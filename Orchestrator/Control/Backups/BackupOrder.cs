@@ -31,7 +31,7 @@ internal static class BackupOrder
 
     private static ServiceTask[] TasksStoppedBy(StateSnapshot state, BackupRun run)
     {
-        if (run.IsRestore || SnapshotNames.KindOf(run) != SnapshotNames.Stop) // only a cold backup stops tasks
+        if (!run.IsColdBackup()) // other backups stop no task
             return [];
         var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume); // several nodes may have the volume
         return [.. copies.SelectMany(copy => VolumeLocks.UsersOf(state, copy))];

@@ -17,8 +17,11 @@ public sealed class BackupOwners(Cluster cluster)
     /// <returns>the position of the snapshot's cluster in the ancestry, from 1; 0 for an unrelated cluster</returns>
     public int RankOf(ResticSnapshot snapshot) => Array.IndexOf(_ancestry, SnapshotNames.OwnerOf(snapshot)) + 1;
 
+    /// <summary>Whether this cluster or one of its ancestors took the snapshot.</summary>
+    public bool IsInAncestry(ResticSnapshot snapshot) => RankOf(snapshot) > 0;
+
     /// <summary>The snapshot is from a restore outside this ancestry, which may be a real recovery or a test.</summary>
-    public bool IsOfUnrelatedRestore(ResticSnapshot snapshot) => RankOf(snapshot) == 0
+    public bool IsOfUnrelatedRestore(ResticSnapshot snapshot) => !IsInAncestry(snapshot)
         && SnapshotNames.OwnerOf(snapshot)?.StartsWith(RestorePrefix, StringComparison.Ordinal) == true;
 
     /// <summary>An ancestor took the snapshot after the restore, so the two clusters' data has diverged.</summary>

@@ -18,8 +18,11 @@ public static class BackupScheduler
         PhaseStartedAt = now, Replica = policy.Settings.DumpsOneReplica ? new() : null,
     };
 
+    /// <summary>The first scheduled time for which no backup has been queued yet.</summary>
     public static DateTimeOffset? DueAt(BackupPolicy policy) =>
-        BackupCatalog.ScheduleOf(policy)?.NextAfter(policy.ScheduledUntil);
+        JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out _)
+            ? schedule.NextAfter(policy.ScheduledUntil)
+            : null;
 
     /// <returns>independent transactions</returns>
     public static IEnumerable<ImmutableArray<Change>> Decide(StateSnapshot state, DateTimeOffset now, Func<string> ids)
@@ -68,17 +71,17 @@ public static class BackupScheduler
         ];
     }
 
+    /// <param name="runs">all runs of one volume, oldest first</param>
     private static IEnumerable<BackupRun> ExpiredRuns(
         StateSnapshot state, BackupCatalog catalog, BackupRun[] runs, DateTimeOffset now)
     {
         var (ns, volume) = (runs[0].Namespace, runs[0].Volume);
         var hasPolicy = catalog.PolicyOf(ns, volume) is not null;
-        var isClusterState = volume.Length == 0;
-        var isScheduled = hasPolicy && (isClusterState || BackupPolicy.IsTemplate(volume)
-            || BackupCatalog.ActiveCopies(state, ns, volume).Length > 0); // the volume exists on some node
+        var namesOneVolume = !runs[0].IsCluster && !BackupPolicy.IsTemplate(volume); // a template names all replicas
+        var isRemoved = namesOneVolume && BackupCatalog.ActiveCopies(state, ns, volume).Length == 0;
+        var isScheduled = hasPolicy && !isRemoved;
         // Keep the last backup even after the volume is removed, so that the next backup detects a recreated volume.
-        var lastBackup =
-            runs.LastOrDefault(run => hasPolicy && run is { IsRestore: false, Phase: BackupPhase.Succeeded });
+        var lastBackup = hasPolicy ? catalog.LastSuccessOf(ns, volume) : null;
         var newestFirst = runs.Where(run => run.IsFinished).Reverse();
         return newestFirst.Where((run, index) => run != lastBackup
             && (index >= KeptRuns || (!isScheduled && now - run.PhaseStartedAt > UnscheduledRunLifetime)));

@@ -15,26 +15,25 @@ public static class CommandTargets
         var running = VolumeLocks.UsersOf(view, volume)
             .Where(task => task is { Status.State: TaskState.Running, Desired: <= TaskState.Complete }).ToArray();
         // A job's task (Run > 0) or a read-only user, such as an exporter, is chosen only if there is no other task.
-        var best = running.GroupBy(IsLastResort).MinBy(group => group.Key)?.ToArray()
-            ?? throw StorageException.Conflict(NoTaskMessage(run.Volume));
+        var writers = Array.FindAll(running, task => task.Run == 0 && VolumeMounts.CanWrite(view, task, volume));
+        var best = writers.Length > 0 ? writers : running;
+        if (best.Length == 0)
+            throw StorageException.Conflict(NoTaskMessage(run.Volume));
         if (best.DistinctBy(task => task.ServiceId).Count() > 1)
             throw StorageException.Conflict($"several services write to volume {run.Volume}, so it is unclear "
                 + "where the command should run: mount it read-only in the others, or use --consistency stop");
         var authorAccess = run.Settings.CommandAccess;
-        if (authorAccess.Contains(BackupSettings.AnyAccess) || !AccessOf(view, best[0]).Except(authorAccess).Any())
+        if (authorAccess.Contains(BackupSettings.AnyAccess) || AccessOf(view, best[0]).All(authorAccess.Contains))
             return best[0];
         throw StorageException.Forbidden($"task {view.NameOf(best[0])} has host access or a service account "
             + "that the author of the command lacked: a user who may enter the task must set the command again");
-
-        bool IsLastResort(ServiceTask task) => task.Run > 0
-            || !VolumeMounts.Of(view, task).Any(mount => mount.Name == volume.Name && !mount.Mount.ReadOnly);
     }
 
     public static string NoTaskMessage(string volume) =>
         $"no running task mounts volume {volume}, so the command cannot run";
 
     /// <summary>The host permissions and service accounts of the task and of all services that are linked to it by a
-    /// shared network or volumes.</summary>
+    /// shared network or volumes. Permission kinds and account IDs are in one list, as a policy stores them.</summary>
     public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)
     {
         var service = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };

@@ -1,33 +1,41 @@
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Sets the thresholds with which a backup detects that a database was wiped and reinitialized. They come from
-/// the last successful backup or restore of the same data, the baseline. The node applies them:
-/// 1. <c>HadDataAt</c>: the volume looks wiped if all of its files are newer than this time.
-/// 2. <c>MinFileBytes</c>: such a volume is reported if it has a new directory, or is smaller than this.
-/// 3. <c>MinDumpBytes</c>: a dump, or a volume of a consistency group, is suspect only below this size. Pure.</summary>
+/// <summary>Sets the limits with which a backup detects that a database was wiped and initialized again. They come from
+/// the baseline, which is the last successful backup or restore of the same data. Pure.</summary>
+/// <remarks>A dump counts as wiped if it has less than half the baseline's size. A volume counts as wiped if all its
+/// files were created after the baseline ended, and in addition one of these holds:
+/// 1. It has less than a tenth of the baseline's size. This detects a single-file database, such as SQLite.
+/// 2. It has ten or more files, and a directory that was also created since then. A volume that is backed up together
+///    with others (a consistency group) must also have less than half the baseline's size.</remarks>
 internal static class DataLossCheck
 {
     private const long SmallVolumeBytes = 64 * 1024;
 
-    /// <summary>Adds the thresholds to a request that reads a node's copy of the volume while its tasks run.</summary>
+    /// <summary>Adds the limits to a request that reads a node's copy of the volume while its tasks run.</summary>
     public static ResticStreamRequest AddTo(
         ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
     {
-        var isInGroup = run.Group.Length > 0; // a consistency group: several volumes are backed up together
-        var supportsGroups = node?.Description.Capabilities.HasFlag(AgentCapabilities.SafeRestores) == true;
-        if (run.AcceptsData || (isInGroup && !supportsGroups) || BaselineOf(catalog, run, copy) is not { } baseline)
+        var isInGroup = run.Group.Length > 0;
+        var nodeChecksGroups = node?.Description.Capabilities.HasFlag(AgentCapabilities.SafeRestores) == true;
+        if (run.AcceptsData || (isInGroup && !nodeChecksGroups) || BaselineOf(catalog, run, copy) is not { } baseline)
             return request;
         if (MayCheckFileTimes(run, copy, baseline))
-            request = request with { HadDataAt = baseline.PhaseStartedAt, MinFileBytes = MinFileBytesAfter(baseline) };
-        return WithHalfSizeLimit(request, baseline, isInGroup);
+            request = request with { HadDataAt = EndOf(baseline), MinFileBytes = TenthOfFileSize(baseline) };
+        // For files, MinDumpBytes is the half size of rule 2. Without it, a cache that is rebuilt at every start would
+        // count as wiped, and fail its whole group.
+        if (isInGroup)
+            return request with { MinDumpBytes = Math.Max(1, baseline.BytesDone / 2) };
+        // The limit for dumps also applies after a change of the command, because the new one may fail silently.
+        var areBothDumps = request.Operation == ResticOperation.BackUpStream && baseline.IsDump();
+        return areBothDumps ? request with { MinDumpBytes = baseline.BytesDone / 2 } : request;
     }
 
-    /// <returns>null if no run has seen this data. A reset gives the volume a new lineage ID</returns>
+    /// <returns>null if no run has seen this data. A lineage ID identifies the data, and a reset changes it</returns>
     private static BackupRun? BaselineOf(BackupCatalog catalog, BackupRun run, Volume copy)
     {
-        var last = catalog.Runs[BackupPolicy.KeyOf(run.Namespace, run.Volume)]
+        var last = catalog.Runs[run.TargetKey]
             .Where(past => past.Phase == BackupPhase.Succeeded && (past.BytesDone > 0 || past.AcceptsData))
-            .MaxBy(past => past.PhaseStartedAt);
+            .MaxBy(EndOf);
         var hasSameLineage = run.LineageId == copy.LineageId && last?.LineageId == copy.LineageId;
         return hasSameLineage && last!.BytesDone > 0 ? last : null;
     }
@@ -36,22 +44,13 @@ internal static class DataLossCheck
     private static bool MayCheckFileTimes(BackupRun run, Volume copy, BackupRun baseline)
     {
         // The baseline's copy existed when its backup began, or when its restore ended. A later copy was moved.
-        var existedAt = baseline.IsRestore ? baseline.PhaseStartedAt : baseline.Meta.CreatedAt;
+        var existedAt = baseline.IsRestore ? EndOf(baseline) : baseline.Meta.CreatedAt;
         return run.Replica is null && copy.Meta.CreatedAt <= existedAt;
     }
 
-    private static ResticStreamRequest WithHalfSizeLimit(ResticStreamRequest request, BackupRun last, bool isInGroup)
-    {
-        // Without this limit, a cache that is rebuilt at every start would count as wiped, and fail its whole group.
-        if (isInGroup)
-            return request with { MinDumpBytes = Math.Max(1, last.BytesDone / 2) };
-        // A dump of under half the last size is rejected, even after a change of the command, which may fail silently.
-        var areBothDumps = request.Operation == ResticOperation.BackUpStream && !last.Settings.Command.IsEmpty;
-        return areBothDumps ? request with { MinDumpBytes = last.BytesDone / 2 } : request;
-    }
+    /// <returns>0 (no limit) after a dump, and for a small volume, whose size varies too much</returns>
+    private static long TenthOfFileSize(BackupRun baseline) =>
+        baseline.IsDump() || baseline.BytesDone < SmallVolumeBytes ? 0 : baseline.BytesDone / 10;
 
-    /// <summary>Detects the wipe of a single-file database, such as SQLite: the size drops below a tenth. Returns 0
-    /// (no check) after a dump (a run with a command), and for small volumes, whose size varies too much.</summary>
-    private static long MinFileBytesAfter(BackupRun last) =>
-        last.Settings.Command.IsEmpty && last.BytesDone >= SmallVolumeBytes ? last.BytesDone / 10 : 0;
+    private static DateTimeOffset EndOf(BackupRun succeeded) => succeeded.PhaseStartedAt;
 }

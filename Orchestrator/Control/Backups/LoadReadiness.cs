@@ -11,8 +11,9 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     /// <summary>The time allowed for pulling the image and initializing the database.</summary>
     public static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(15);
 
-    /// <summary>The delay between readiness and loading the dump. <see cref="Assignment.MustListen"/> cannot check that
-    /// the database listens if its image declares no port, or if its node is older than version 0.5.</summary>
+    /// <summary>The delays between readiness and the load, because a ready database may not listen yet. The long one
+    /// is for an empty copy without a health check, where nothing shows that the initialization has ended.</summary>
+    /// <remarks><see cref="Assignment.MustListen"/> needs an image that declares a port, and version 0.5.</remarks>
     private static readonly TimeSpan ShortDelay = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan LongDelay = TimeSpan.FromSeconds(30);
@@ -47,10 +48,10 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
         var taskVolumes = new VolumeSiblings(state, run.Namespace).MountedWith(run.Volume).ToHashSet();
         var restores = state.All(StoredKinds.BackupRuns).Values.Where(other =>
             other.IsRestore && other.Namespace == run.Namespace && taskVolumes.Contains(other.Volume)).ToList();
-        var failed = restores.Find(
+        var failedMeanwhile = restores.Find(
             other => other.Phase == BackupPhase.Failed && other.PhaseStartedAt > run.Meta.CreatedAt);
-        if (failed is not null)
-            return $"the restore of volume {failed.Volume}, which the same task mounts, failed";
+        if (failedMeanwhile is not null)
+            return $"the restore of volume {failedMeanwhile.Volume}, which the same task mounts, failed";
         // The timeout starts only when the last of these restores has reached this phase.
         if (restores.Exists(other => !other.IsFinished && other.Phase != BackupPhase.Starting))
             return null;
@@ -66,8 +67,8 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     public static ServiceTask? WriterOf(StateSnapshot state, Volume copy) =>
         new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.DisplayName)
             .SelectMany(service => state.TasksOf(service.Id).Values)
-            .Where(task => task.Run == 0 // not the task of a job
-                && VolumeMounts.NeedsVolumes(task) && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)))
+            .Where(task => task.Run == 0) // excludes jobs: only their tasks have a run number
+            .Where(task => VolumeMounts.NeedsVolumes(task) && VolumeMounts.CanWrite(state, task, copy))
             .MaxBy(task => task.Meta.CreatedAt);
 
     private string? CrashLoopError()

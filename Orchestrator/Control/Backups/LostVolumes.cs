@@ -8,8 +8,8 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>Decides which volumes <c>node replace</c> restores from backups, in one namespace. Pure.</summary>
 /// <remarks>A <see cref="Volume"/> is one node's copy of a volume. Tasks mount the active copy, and a copy that has
-/// been replaced is stale. The dead node's active copies need a restore. So does a stale copy whose replacement is
-/// still loading a database dump: the tasks switch copies first, because only a running database can load it.</remarks>
+/// been replaced is stale. The dead node's active copies need a restore. So does a copy with an unfinished dump load:
+/// it is stale already, because the database must run on the new copy in order to load the dump.</remarks>
 public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 {
     private readonly BackupCatalog _catalog = new(state);
@@ -28,8 +28,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     /// because their database task may be waiting for a volume that is not restored yet.</summary>
     public IEnumerable<List<Volume>> RestoreGroups(DateTimeOffset now)
     {
-        var pending = Copies.Where(copy => copy.IsActive || copy.Lock is { IsLoading: true }) // loading a dump
-            .OrderBy(AwaitsDumpLoad).ToList();
+        var pending = Copies.Where(copy => copy.IsActive || AwaitsDumpLoad(copy)).OrderBy(AwaitsDumpLoad).ToList();
         while (pending is [var first, ..])
         {
             var mountedBySameTasks = new MoveGroup(state, [first], now).Copies; // such volumes can only move together
@@ -42,20 +41,19 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     /// <returns>why the copy is not restored; null if it is</returns>
     public string? SkipReason(Volume copy)
     {
-        var arguments = EngineNames.Arguments(copy.Name);
         if (UnfinishedRestoreOf(state, copy.DisplayName) is not null)
             return null; // its restore has already begun
         if (copy is { IsPerNode: true, Slots.IsEmpty: true }) // no slot (replica number) owns this copy
             return "each node has its own copy";
-        var policy = _catalog.PolicyOf(copy.Namespace, copy.DisplayName);
-        // If each task has its own volume, the tasks may be a database cluster, whose members recover from each other.
-        if (ReplicaVolumes.MayBeReplica(state, copy))
-        {
-            var text = $"it belongs to a replica. If the members replicate, {ReplicaVolumes.Advice(state, copy)}";
-            var mayBeShard = policy is not null && !copy.IsPerNode && !ReplicaVolumes.IsReplicated(state, copy);
-            return mayBeShard ? $"{text}; if they are independent: swarmnet volume restore {arguments}" : text;
-        }
-        return policy is null ? $"it has no backup. To give up its data, {VolumeAdvice.StartEmpty(arguments)}" : null;
+        var arguments = EngineNames.Arguments(copy.Name);
+        var hasPolicy = _catalog.PolicyOf(copy.Namespace, copy.DisplayName) is not null;
+        if (!ReplicaVolumes.MayBeReplica(state, copy))
+            return hasPolicy ? null : $"it has no backup. To give up its data, {VolumeAdvice.StartEmpty(arguments)}";
+        // Each task has its own volume. The tasks may replicate one database, and then recover from each other. Unless
+        // that is known, they may also be independent shards, each of which needs its own backup.
+        var text = $"it belongs to a replica. If the members replicate, {ReplicaVolumes.Advice(state, copy)}";
+        var mayBeShard = !copy.IsPerNode && !ReplicaVolumes.IsReplicated(state, copy);
+        return hasPolicy && mayBeShard ? $"{text}; if they are independent: swarmnet volume restore {arguments}" : text;
     }
 
     /// <returns>a new run, the one in progress, or null if the volume has left the node</returns>
@@ -72,39 +70,41 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         return (run, [Change.Create(run), Change.Update(lost)]);
     }
 
-    public IEnumerable<string> Warnings() => Copies.Where(WasResetOrFailedOver).Select(copy =>
-        $"volume {copy.DisplayName} was reset or has failed over, and keeps its current data. To return to its "
-        + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}").Concat(UndoneBackupWarnings());
+    public IEnumerable<string> Warnings() => Copies.Where(WasResetOrFailedOver).Select(ResetWarning)
+        .Concat(Copies.Where(copy => copy.IsActive).Select(UndoneBackupWarning).OfType<string>());
 
-    /// <summary>A user has rejected the newest backup by restoring another, and no backup has run since.</summary>
-    private IEnumerable<string> UndoneBackupWarnings() =>
-        from copy in Copies.Where(copy => copy.IsActive)
-        let backup = LastBackupOf(copy.DisplayName)
-        let restore = state.All(StoredKinds.BackupRuns).Values
-            .Where(run => run is { IsRestore: true, Phase: BackupPhase.Succeeded } && run.Namespace == ns
-                && run.Volume == copy.DisplayName).MaxBy(run => run.Meta.CreatedAt)
-        where restore?.Meta.CreatedAt > backup?.Meta.CreatedAt
-        where !backup.Snapshot.StartsWith(restore.Snapshot, StringComparison.Ordinal) // either ID may be abbreviated
-            && !restore.Snapshot.StartsWith(backup.Snapshot, StringComparison.Ordinal)
-        select $"after its newest backup, volume {copy.DisplayName} was restored from another snapshot. To return to "
-            + $"that one: swarmnet volume restore --snapshot {restore.Snapshot} {EngineNames.Arguments(copy.Name)}";
-
-    /// <summary>Whether a service is down until this copy from <see cref="RestoreGroups"/> is restored.</summary>
+    /// <summary>Whether a service is down until this copy is restored.</summary>
     public bool IsNeeded(Volume copy) => AwaitsDumpLoad(copy) || _users.UsersOf(copy).Any(IsOfUnavailableService);
 
-    public BackupRun? LastBackupOf(string volume) => LastBackupNamed(_catalog.BackupNameOf(ns, volume));
+    /// <summary>For a replica, this may be a dump of the whole database.</summary>
+    public BackupRun? LastBackupOf(string volume) => _catalog.LastSuccessOf(ns, _catalog.BackupNameOf(ns, volume));
 
-    /// <summary>A stale copy is restored only if its replacement has not finished loading a dump.</summary>
-    private static bool AwaitsDumpLoad(Volume copyToRestore) => copyToRestore.IsStale;
+    private static bool AwaitsDumpLoad(Volume copy) => copy is { IsStale: true, Lock.IsLoading: true };
 
-    /// <summary>The newest backup has this copy's data, but a reset or a failover gave the tasks other data. A lineage
-    /// ID identifies the data: copies and backups of the same data have the same ID.</summary>
+    private static string ResetWarning(Volume copy) =>
+        $"volume {copy.DisplayName} was reset or has failed over, and keeps its current data. To return to its "
+        + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}";
+
+    /// <summary>The volume's own newest backup has this copy's data, but a reset or a failover gave the tasks other
+    /// data. Copies and backups of the same data have the same lineage ID.</summary>
     private bool WasResetOrFailedOver(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
-        && LastBackupNamed(copy.DisplayName)?.LineageId == copy.LineageId
+        && _catalog.LastSuccessOf(ns, copy.DisplayName)?.LineageId == copy.LineageId
         && CurrentCopies.Of(state, copy.Name).All(active => active.LineageId != copy.LineageId);
 
-    private BackupRun? LastBackupNamed(string volume) =>
-        _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
+    /// <returns>null unless a user has rejected the newest backup by restoring another snapshot</returns>
+    private string? UndoneBackupWarning(Volume copy)
+    {
+        var backup = LastBackupOf(copy.DisplayName);
+        var restore = _catalog.Runs[BackupPolicy.KeyOf(ns, copy.DisplayName)]
+            .Where(run => run is { IsRestore: true, Phase: BackupPhase.Succeeded }).MaxBy(run => run.Meta.CreatedAt);
+        if (backup is null || restore is null || restore.Meta.CreatedAt <= backup.Meta.CreatedAt)
+            return null;
+        if (backup.Snapshot.StartsWith(restore.Snapshot, StringComparison.Ordinal)
+            || restore.Snapshot.StartsWith(backup.Snapshot, StringComparison.Ordinal))
+            return null; // it is the same snapshot; either ID may be abbreviated
+        return $"after its newest backup, volume {copy.DisplayName} was restored from another snapshot. To return to "
+            + $"that one: swarmnet volume restore --snapshot {restore.Snapshot} {EngineNames.Arguments(copy.Name)}";
+    }
 
     /// <summary>The task's service has no ready task, and is not global (pinned to each node).</summary>
     private bool IsOfUnavailableService(ServiceTask task) => task.PinnedNode is null

@@ -27,8 +27,8 @@ internal sealed class ReplicaRestorePlanner(
             NodeId = options.Node is { Length: > 0 } node ? options.FindNode(node).Id : null,
         };
         // Fail early unless a replica can load the dump. This is a dry run: the choice is made when the restore starts.
-        var dryRun = new ReplicaRun(state, run).Assign();
-        var chosenCopy = new ReplicaRun(state, dryRun).RequireCopy();
+        var withReplica = new ReplicaRun(state, run).Assign();
+        var chosenCopy = new ReplicaRun(state, withReplica).RequireCopy();
         if (TargetsOneReplica && chosenCopy.DisplayName != target)
             throw OverwritesAllReplicasError();
         CommandTargets.Find(state, run, chosenCopy); // throws if no task can run the command
@@ -37,14 +37,15 @@ internal sealed class ReplicaRestorePlanner(
 
     private void RequireDumpAndCommand(BackupRun run)
     {
-        var hasCommand = !run.Settings.Command.IsEmpty; // from the request or from the policy
+        var hasAnyCommand = !run.Settings.Command.IsEmpty;
+        var requestHasCommand = options.HasCommand; // otherwise the command is the backup policy's
         // If the request picks the backup, a command implies a dump. Otherwise the backup policy must create dumps.
-        var impliesDump = hasCommand && (options.HasSource || options.HasRepository);
+        var impliesDump = hasAnyCommand && (options.HasSource || options.HasRepository);
         if (!impliesDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneReplica: true })
             throw StorageException.Invalid(VolumeErrors.TemplateProblem(state, ns, template));
-        if (TargetsOneReplica && !options.HasCommand) // the policy's command alone must not overwrite all replicas
+        if (TargetsOneReplica && !requestHasCommand) // the policy's command alone must not overwrite all replicas
             throw OverwritesAllReplicasError();
-        if (!hasCommand)
+        if (!hasAnyCommand)
             throw StorageException.Invalid(
                 $"the backups of {template} are dumps: give the command that reads one (--command)");
     }

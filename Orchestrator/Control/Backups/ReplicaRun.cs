@@ -8,10 +8,8 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>Chooses the database replica that runs a backup's dump or restore command. No volume is locked, because
 /// another replica can take over. Messages call a replica a member. Pure; create one instance per decision.</summary>
-/// <remarks>A lineage ID identifies data, and changes when the data is wiped. Snapshots are tagged with it, so that the
-/// backups of a wiped database do not supersede the good ones. Each replica's volume (copy) has a lineage ID, and so
-/// does the whole database. Snapshots carry the database's, so that it does not matter which replica was dumped.
-/// When the database needs a new lineage ID, it takes the ID of the current run.</remarks>
+/// <remarks>Each replica has its own volume (a copy). A lineage ID identifies data, and changes when the data is wiped.
+/// A dump is tagged with that of the whole database (<see cref="DatabaseLineage"/>).</remarks>
 public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 {
     private const int MaxTriedReplicas = 3;
@@ -19,12 +17,13 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     /// <summary>Bounds the size of the stored <see cref="BackupRun"/>.</summary>
     private const int MaxRecordedCopies = 100;
 
-    private readonly BackupReplica _selection = run.Replica!; // the chosen replica, and the database's lineage ID
+    private readonly BackupReplica _selection = run.Replica!; // the chosen replica, and those that have failed
 
     /// <summary>The chosen replica's volume, but with the database's lineage ID; null if it is gone.</summary>
-    public Volume? Copy => Array.Find(Copies, copy => copy.DisplayName == _selection.Volume) is { } copy
-        ? copy with { StoredDataId = _selection.LineageId } // overrides the copy's LineageId
-        : null;
+    public Volume? Copy =>
+        Array.Find(Copies, copy => copy.DisplayName == _selection.Volume)?.WithLineageId(_selection.LineageId);
+
+    internal IEnumerable<Volume> RunningCopies => RunningReplicas.Select(replica => replica.Copy);
 
     private Volume[] Copies => field ??= [.. BackupCatalog.CopiesMatching(state, run.Namespace, run.Volume)];
 
@@ -35,7 +34,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
            where state.Node(copy.NodeId) is { IsReady: true }
            from task in VolumeLocks.UsersOf(state, copy)
            where task is { Run: 0, Status.State: TaskState.Running, Desired: TaskState.Running } // Run 0: not a job
-               && VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly)
+               && VolumeMounts.CanWrite(state, task, copy)
            let isPrimary = task.Status.IsPrimary && Primaries.Of(state, task.ServiceId)?.Id == task.Id
            orderby !isPrimary, copy.Meta.CreatedAt
            select new RunningReplica(copy, task, isPrimary),
@@ -68,29 +67,28 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     {
         if (run.IsRestore && !IsChosen(RestoreTarget()))
             throw StorageException.Conflict("another member became the primary: repeat the restore");
-        return run.IsRestore || EligibleReplicas.Any(IsChosen) ? Copy! : throw NotReady(_selection.Volume);
+        if (!run.IsRestore && !EligibleReplicas.Any(IsChosen))
+            throw NotReady(_selection.Volume);
+        return Copy!;
     }
 
     /// <summary>Retries a failed dump on another replica. If none should be tried and the database looks wiped,
-    /// retries on the same replica with a new lineage ID.</summary>
+    /// retries on the same replica, with the run's ID as a new lineage ID.</summary>
     /// <returns>the backup in the phase from which it is retried; null if the result is final</returns>
     public BackupRun? Retry(ResticResult result)
     {
         var hasDumpFailed = result is { Error.Length: > 0, IsLocked: false, Snapshot.Length: 0 };
         if (run.IsRestore || run.Phase == BackupPhase.Pruning || !hasDumpFailed)
             return null;
-        var retry = (run with { Warning = "" }).WithWarning($"member {_selection.Volume}: {result.Error}");
+        var looksWiped = result.IsEmptied; // the dump is less than half as large as the last one
+        var retry = run with { Warning = $"member {_selection.Volume}: {result.Error}" };
         var withFailure = _selection with { Failed = _selection.Failed.Add(_selection.Volume) };
-        if (ShouldTryAnotherReplica(result))
+        if (ShouldTryAnotherReplica(looksWiped))
             return retry with { Phase = BackupPhase.Queued, NodeId = null, Replica = withFailure };
-        return result.IsEmptied // the dump is less than half as large as the last one, which indicates a wipe
+        return looksWiped
             ? retry with { Phase = BackupPhase.Preparing, Replica = _selection with { LineageId = run.Id } }
             : null;
     }
-
-    public BackupRun WithLineageId(SnapshotHistory history) => _selection.LineageId.Length > 0
-        ? run
-        : run with { Replica = _selection with { LineageId = InheritedLineageId(history) ?? run.Id } };
 
     private static StorageException NotReady(string volume) =>
         StorageException.Conflict($"no ready task writes to volume {volume}, so the command cannot run");
@@ -109,35 +107,11 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     }
 
     /// <summary>A much smaller dump proves a wipe only on the primary. Another replica may just lag behind.</summary>
-    private bool ShouldTryAnotherReplica(ResticResult result)
+    private bool ShouldTryAnotherReplica(bool looksWiped)
     {
-        var isPrimaryWiped = result.IsEmptied && RunningReplicas.Any(replica => IsChosen(replica) && replica.IsPrimary);
+        var isPrimaryWiped = looksWiped && RunningReplicas.Any(replica => IsChosen(replica) && replica.IsPrimary);
         var hasAttemptsLeft = _selection.Failed.Length + 1 < MaxTriedReplicas;
         return !isPrimaryWiped && hasAttemptsLeft && EligibleReplicas.Any(replica => !IsChosen(replica));
-    }
-
-    /// <returns>the database's lineage ID from the last successful run; null if its data was replaced since</returns>
-    private string? InheritedLineageId(SnapshotHistory history)
-    {
-        var lastRun = new BackupCatalog(state).Runs[run.TargetKey]
-            .Where(past => past is { Phase: BackupPhase.Succeeded, LineageId.Length: > 0 })
-            .MaxBy(past => past.PhaseStartedAt);
-        if (lastRun is not { Replica: { } lastSelection })
-            return LineageIdOfNewestSnapshot(history);
-        if (!RunningReplicas.Any(replica => lastSelection.VolumeLineageIds.Contains(replica.Copy.LineageId)))
-            return null; // no running replica has a volume that existed at the last run
-        // A restore gives the database the lineage ID of the restored data, which is stored in the run itself.
-        return lastRun.IsRestore ? lastRun.LineageId : lastSelection.LineageId;
-    }
-
-    /// <summary>The fallback if no earlier run recorded its replicas. Reuses the lineage ID of the newest snapshot that
-    /// this cluster took, but only if a running replica's volume predates that snapshot.</summary>
-    private string? LineageIdOfNewestSnapshot(SnapshotHistory history)
-    {
-        if (history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is not { } newest)
-            return null;
-        var hasOlderVolume = RunningReplicas.Any(replica => replica.Copy.Meta.CreatedAt <= newest.Time);
-        return hasOlderVolume ? SnapshotNames.LineageIdOf(newest) : null;
     }
 
     /// <summary>The primary, if there is a role probe. Otherwise the user's choice, or any ready replica.</summary>

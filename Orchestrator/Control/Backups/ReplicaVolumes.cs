@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
@@ -35,10 +36,8 @@ internal static class ReplicaVolumes
 
     private static IEnumerable<Volume> PeersOf(StateSnapshot state, Volume volume)
     {
-        var services = volume.Slots.Select(ServiceOf).ToHashSet();
+        var services = volume.Slots.Select(VolumeMounts.ServiceNameOf).ToHashSet();
         return state.Volumes.Values.Where(other => other.IsActive && other.Namespace == volume.Namespace
-            && other.Slots.Any(slot => services.Contains(ServiceOf(slot)) && !volume.Slots.Contains(slot)));
+            && other.Slots.Except(volume.Slots).Select(VolumeMounts.ServiceNameOf).Any(services.Contains));
     }
-
-    private static string ServiceOf(string slot) => slot[..slot.LastIndexOf('.')];
 }

@@ -5,14 +5,16 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Describes the side effects of restoring a volume from files or from a database dump. A "copy" is the
-/// volume's instance on one node. A restore usually writes a new copy, and keeps the old one as stale. Pure.</summary>
+/// <summary>Describes the side effects of a restore. A copy is the Docker volume on one node. Pure.</summary>
+/// <remarks>A restore of files writes a new copy, and keeps the old one as stale. A database dump is loaded either into
+/// the running database, or into a new copy (<c>LoadsIntoNewVolume</c>). That copy starts empty, or with the files of
+/// the old one (<c>CopiesFiles</c>). If no service mounts the volume, a temporary service loads the dump.</remarks>
 public static class RestoreEffects
 {
     /// <summary>The other volumes that the same tasks mount. A file restore also restores those that were saved in the
     /// same cold backup, which means during the same stop of the tasks.</summary>
     public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
-        run.SkipsSiblingVolumes || !run.Settings.Command.IsEmpty || state.Format < Formats.DataSafety
+        run.SkipsSiblingVolumes || run.IsDump() || state.Format < Formats.DataSafety
             ? []
             : [.. new VolumeSiblings(state, run.Namespace).Transitive(run.Volume, _ => true)];
 
@@ -25,62 +27,73 @@ public static class RestoreEffects
 
     public static IEnumerable<string> RisksOf(StateSnapshot state, BackupRun run)
     {
-        var isDump = !run.Settings.Command.IsEmpty; // a backup of files has no command
-        if (isDump && !run.LoadsIntoNewVolume)
-        {
-            var policy = new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume);
-            yield return "the dump overwrites the data in the running task, because the volume is replicated or cannot "
-                + "be copied alone, so stop its clients"
-                + (policy?.Settings.Command.IsEmpty == false ? ". The present data is dumped first" : "");
-        }
+        List<string> risks = [];
+        if (run.IsDump() && !run.LoadsIntoNewVolume)
+            risks.Add(RiskOfLoadInPlace(state, run));
         var hasVolumePerReplica = run.Replica is not null;
         if (hasVolumePerReplica || run.NodeId is not { } id || state.Node(id) is not { } target)
-            yield break; // the remaining risks concern a single volume on a known target node
+            return risks; // the remaining risks concern a single volume on a known target node
         var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
-        if (copies is [var replica] && ReplicaVolumes.MayBeReplica(state, replica))
-            yield return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
-                + "data. This can damage software that replicates its data";
-        else if (!isDump && PeerOf(state, run) is { } peer)
-            yield return $"if the service of volume {run.Volume} replicates its data with {peer.Spec.Name}, a return "
-                + "to older data can damage it: let it start empty instead, with swarmnet volume reset";
-        if (run.LoadsIntoNewVolume && copies is [var replaced])
-            foreach (var risk in RisksOfNewVolume(state, run, replaced, target))
-                yield return risk;
+        if (RiskToReplication(state, run, copies) is { } replicationRisk)
+            risks.Add(replicationRisk);
+        if (run.LoadsIntoNewVolume && copies is [var old])
+            risks.AddRange(RisksOfLoadIntoNewCopy(state, run, old, target));
         if (new RestoreTargets(state, run.Namespace, run.Volume).SchedulingProblemOn(target) is { } rejection)
-            yield return $"the volume's tasks will wait after the restore, because {rejection}";
-        foreach (var copy in copies)
-            if (CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name) is { } versionSkewWarning)
-                yield return versionSkewWarning;
+            risks.Add($"the volume's tasks will wait after the restore, because {rejection}");
+        var olderNodes = copies.Select(copy => CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name));
+        return risks.Concat(olderNodes.OfType<string>());
     }
 
-    /// <summary>Whether the load of a dump may change data of which the restore keeps no copy: it runs in place, or its
-    /// task has other data, such as a tablespace.</summary>
+    /// <summary>Whether the load of a dump may change data that a return to the old copy would not bring back: it runs
+    /// in place, or its task has other data, such as a tablespace.</summary>
     internal static bool OverwritesData(StateSnapshot state, BackupRun run) => !run.LoadsIntoNewVolume
         || (run.CopiesFiles && BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume).Any(copy =>
             LoadReadiness.WriterOf(state, copy) is { } writer && OtherDataOf(state, writer, copy).Any()));
 
-    /// <summary>The task's other mounts that a load may change, and of which a restore makes no copy.</summary>
+    /// <summary>The task's mounts of data outside this volume, which a load may change too.</summary>
     internal static IEnumerable<Mount> OtherDataOf(StateSnapshot state, ServiceTask task, Volume copy) =>
         WritableMounts.Of(state.SpecOf(task).Template).Where(mount => MountSources.IsData(mount.Source))
             .Except(VolumeMounts.Of(state, task).Where(named => named.Name == copy.Name).Select(named => named.Mount));
 
-    private static IEnumerable<string> RisksOfNewVolume(StateSnapshot state, BackupRun run, Volume old, Node target)
+    private static string RiskOfLoadInPlace(StateSnapshot state, BackupRun run)
     {
-        // The new volume may start with the old files. A temporary service loads the dump into an unused volume.
-        var dropsFiles = !run.CopiesFiles && !run.UsesTemporaryService;
-        if (dropsFiles && state.Node(old.NodeId) is { IsDown: false } && !new VolumeUsers(state).IsMissing(old))
+        var policy = new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume);
+        return "the dump overwrites the data in the running task, because the volume is replicated or cannot "
+            + "be copied alone, so stop its clients"
+            + (policy is { Settings.Command.IsEmpty: false } ? ". The present data is dumped first" : "");
+    }
+
+    private static string? RiskToReplication(StateSnapshot state, BackupRun run, Volume[] copies)
+    {
+        if (copies is [var replica] && ReplicaVolumes.MayBeReplica(state, replica))
+            return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
+                + "data. This can damage software that replicates its data";
+        if (run.IsDump())
+            return null;
+        var peer = new VolumeSiblings(state, run.Namespace).ServicesOf(run.Volume)
+            .SelectMany(service => DatabasePeers.OthersOf(state, service)).FirstOrDefault();
+        return peer is null ? null : $"if the service of volume {run.Volume} replicates its data with "
+            + $"{peer.Spec.Name}, a return to older data can damage it: let it start empty instead, with swarmnet "
+            + "volume reset";
+    }
+
+    private static IEnumerable<string> RisksOfLoadIntoNewCopy(
+        StateSnapshot state, BackupRun run, Volume old, Node target)
+    {
+        // With a temporary service, no task uses the old files, so none will miss them.
+        var dropsFilesInUse = !run.CopiesFiles && !run.UsesTemporaryService;
+        if (dropsFilesInUse && !new VolumeUsers(state).IsLost(old))
             yield return "the new copy gets only what the dump has. The present files stay as a stale copy";
-        if (run.CopiesFiles && LoadReadiness.WriterOf(state, old) is { } writer)
+        if (LoadReadiness.WriterOf(state, old) is not { } writer)
+            yield break;
+        if (run.CopiesFiles)
             foreach (var mount in OtherDataOf(state, writer, old))
                 yield return $"the restore has no copy of {mount.Source}, so a failure does not undo what the load "
                     + "writes there. If the volume has a dump command, the present data is dumped first";
-        if (LoadReadiness.WriterOf(state, old) is { } loadingTask && UsesHostNetwork(state.SpecOf(loadingTask), target))
-            yield return $"task {state.NameOf(loadingTask)} may listen on the address of node "
+        if (UsesHostNetwork(state.SpecOf(writer), target))
+            yield return $"task {state.NameOf(writer)} may listen on the address of node "
                 + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";
     }
-
-    private static Service? PeerOf(StateSnapshot state, BackupRun run) => new VolumeSiblings(state, run.Namespace)
-        .ServicesOf(run.Volume).SelectMany(service => DatabasePeers.OthersOf(state, service)).FirstOrDefault();
 
     private static bool UsesHostNetwork(ServiceSpec spec, Node node) =>
         !node.Description.RunsContainers // the node runs tasks as host processes

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
@@ -18,8 +17,10 @@ public sealed record RestoreOptions(
 /// <summary>Decides how and on which node a volume is restored, and records that in a BackupRun. Pure.</summary>
 /// <remarks>The source is the volume whose backup is read, and the target is the volume that gets the data. A copy
 /// (<see cref="Volume"/>) is the Docker volume that holds that data on one node. A restore either writes files, or runs
-/// a restore command that loads a database dump. The caller uses the public methods in the order of this file, and
-/// ends with either <see cref="InTemporaryService"/> or <see cref="Place"/>.</remarks>
+/// a restore command that loads a database dump. The caller authorizes each step, and uses the methods in this order:
+/// 1. <see cref="RequireNoConflict"/>, then <see cref="PolicyVolume"/> and <see cref="TaskToCloneForRestore"/>.
+/// 2. If the request has no command, <see cref="WithForbiddenVolumes"/> and <see cref="WithPolicyCommand"/>.
+/// 3. <see cref="InTemporaryService"/> for a dump if no service mounts the target; else <see cref="Place"/>.</remarks>
 /// <param name="target">a volume name, or a slot template for all replicas, such as <c>db-{{.Task.Slot}}</c></param>
 public sealed class RestorePlanner(StateSnapshot state, string ns, string target, RestoreOptions options)
 {
@@ -28,6 +29,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     private readonly Volume[] _targetCopies = BackupCatalog.ActiveCopies(state, ns, target);
     private readonly BackupCatalog _catalog = new(state);
     private readonly VolumeUsers _users = new(state);
+    private readonly RestoreTargets _nodes = new(state, ns, target);
 
     public void RequireNoConflict()
     {
@@ -91,14 +93,16 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         return run with { Settings = settings };
     }
 
+    /// <returns>null if files are restored</returns>
     private BackupPolicy? PolicyForCommand(string source, ServiceTask? taskToClone)
     {
-        // If the request picks the backup, the target's policy may not match its format. Use the source's command if a
-        // temporary service can run it, or else restore files. A slot template is exempt: it always needs a command.
-        if ((options.HasSource || options.HasRepository) && !BackupPolicy.IsTemplate(target))
-            return taskToClone is null ? null : _catalog.PolicyOf(ns, source);
-        var sourcePolicy = _catalog.PolicyOf(ns, source);
-        return _catalog.PolicyOf(ns, target) ?? sourcePolicy;
+        var requestPicksBackup = options.HasSource || options.HasRepository;
+        var alwaysNeedsCommand = BackupPolicy.IsTemplate(target);
+        if (alwaysNeedsCommand || !requestPicksBackup)
+            return _catalog.PolicyOf(ns, target) ?? _catalog.PolicyOf(ns, source);
+        // The target's command may not match the format of another backup. The source's command does, but it needs a
+        // temporary service to run in.
+        return taskToClone is null ? null : _catalog.PolicyOf(ns, source);
     }
 
     /// <summary>Loads a dump into a target that no service mounts.</summary>
@@ -106,7 +110,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     {
         // Prefer the source task's node: it has the image, and also the repository if that is a local folder.
         var sourceNode = options.Node is null && sourceTask.NodeId is { } id ? state.Node(id) : null;
-        var node = sourceNode is { IsReady: true, IsSchedulable: true } ? sourceNode : ChooseNode();
+        var node = sourceNode is { IsReady: true, IsSchedulable: true } ? sourceNode : _nodes.Choose(options);
         return run with { NodeId = node.Id, LoadsIntoNewVolume = true, UsesTemporaryService = true };
     }
 
@@ -115,12 +119,12 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         var backupName = _catalog.BackupNameOf(ns, target);
         if (NeedsDumpForAllReplicas(backupName))
             return new ReplicaRestorePlanner(state, ns, target, backupName, options).Place(run);
-        var restoresFiles = run.Settings.Command.IsEmpty;
-        if (restoresFiles && _targetCopies is [var copy] && !IsLost(copy)
-            && _users.StandaloneUserOf(copy) is { } container)
+        if (run.IsDump())
+            return new DumpPlacement(state, run, _nodes, options).Place(_targetCopies);
+        if (_targetCopies is [var copy] && !_users.IsLost(copy) && _users.StandaloneUserOf(copy) is { } container)
             throw StorageException.Conflict($"container {container} uses volume {target}, and would keep the "
                 + "earlier data: remove that container first");
-        return restoresFiles ? run with { NodeId = ChooseNode().Id } : PlaceDump(run);
+        return run with { NodeId = _nodes.Choose(options).Id };
     }
 
     /// <summary>A replicated database is backed up as one dump, which is stored under its slot template.</summary>
@@ -131,78 +135,5 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         var targetsAllReplicas = target == backupName;
         var requestsFilesOfSource = options.HasSource && !options.HasCommand; // possible only for a single replica
         return targetsAllReplicas || !requestsFilesOfSource;
-    }
-
-    private BackupRun PlaceDump(BackupRun run)
-    {
-        if (_targetCopies is [var copy] && IsLost(copy))
-            return IntoEmptyVolume(run, copy);
-        if (options.Node is null)
-            return OnCurrentNode(run);
-        // With --node, the user abandons the current data, which is allowed only if no ready task uses it.
-        if (_targetCopies is [var abandoned] && !_users.UsersOf(abandoned).Any(task => task.Status.IsServing))
-            return IntoEmptyVolume(run, abandoned);
-        throw StorageException.Invalid("a dump is restored on the volume's node, so --node does not apply");
-    }
-
-    private bool IsLost(Volume copy) => state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy);
-
-    /// <summary>Loads the dump into a staging volume that starts with the current files, so that a failure can be
-    /// undone. If staging is impossible, the dump is loaded in place.</summary>
-    private BackupRun OnCurrentNode(BackupRun run)
-    {
-        var current = _targetCopies.FirstOrDefault() ?? throw VolumeErrors.NotFound(target);
-        if (!_users.UsersOf(current).Any(task => task.Status.State == TaskState.Running))
-            throw StorageException.Conflict(
-                $"{CommandTargets.NoTaskMessage(target)}. {LoadReadiness.EmptyCopyAdvice(current)}");
-        return CanStage(current, CommandTargets.Find(state, run, current))
-            ? run with { NodeId = current.NodeId, LoadsIntoNewVolume = true, CopiesFiles = true }
-            : run;
-    }
-
-    /// <summary>False for a database replica, which must stay connected to its peers to replicate the dump, and for
-    /// data whose log is on another volume: the load would advance the log, and so ruin the earlier copy.</summary>
-    private bool CanStage(Volume copy, ServiceTask writer)
-    {
-        var node = state.Node(copy.NodeId)!.Description;
-        var isSupported =
-            state.Format >= Formats.Version05 && node.Capabilities.HasFlag(AgentCapabilities.SafeRestores);
-        if (!isSupported || !copy.IsBound) // bound to one node, like a local PersistentVolume
-            return false;
-        if (node.Volumes?.Find(copy.EngineName) is { Fingerprint: not 0 })
-            return false; // the volume has driver options
-        var service = state.Service(writer.ServiceId)!;
-        // An SQL standby catches up after the load, unlike a member of a Galera cluster or of a replica set.
-        var container = service.Spec.Template.Container;
-        var loadsAlone = DatabaseImages.IsPostgres(container) || (DatabaseImages.IsMySql(container)
-            && !container.Args.Any(argument => argument.StartsWith("--wsrep", StringComparison.Ordinal)));
-        var needsPeers = !loadsAlone && !DatabasePeers.OthersOf(state, service).IsEmpty;
-        var hasSeparateLog = RestoreEffects.OtherDataOf(state, writer, copy).Any(DatabaseImages.MayBeLog);
-        return LoadReadiness.WriterOf(state, copy) is not null && !ReplicaVolumes.MayBeReplica(state, copy)
-            && !needsPeers && !hasSeparateLog;
-    }
-
-    private BackupRun IntoEmptyVolume(BackupRun run, Volume lost)
-    {
-        options.RequireFormat(Formats.DataSafety, "restores of a lost volume from a dump");
-        if (ReplicaVolumes.IsReplicated(state, lost))
-            throw StorageException.Conflict($"volume {target} belongs to a member of replicated software, so a dump "
-                + $"could overwrite newer data. Instead, {ReplicaVolumes.Advice(state, lost)}");
-        if (LoadReadiness.WriterOf(state, lost) is null)
-            throw StorageException.Conflict($"a dump is loaded by a task that writes to volume {target}, and there is "
-                + "none: deploy its service, or scale it up");
-        return run with { NodeId = ChooseNode().Id, LoadsIntoNewVolume = true };
-    }
-
-    private Node ChooseNode()
-    {
-        if (options.Node is "")
-            throw StorageException.Invalid("the node is empty");
-        var candidates = new RestoreTargets(state, ns, target);
-        var chosen = options.Node is { } given ? options.FindNode(given) : candidates.Default();
-        if (chosen is null)
-            throw StorageException.Invalid($"no node can take volume {target}: " + string.Join(
-                "; ", state.Nodes.Values.OrderBy(node => !node.IsReady).Take(3).Select(candidates.ProblemOf)));
-        return candidates.ProblemOf(chosen) is { } problem ? throw StorageException.Conflict(problem) : chosen;
     }
 }

@@ -20,6 +20,18 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
     /// <returns>the volume's own node if it is ready, else the best usable one; null if there is none</returns>
     public Node? Default() => Candidates().FirstOrDefault();
 
+    /// <returns>the node that the request names, or else the default</returns>
+    internal Node Choose(RestoreOptions options)
+    {
+        if (options.Node is "")
+            throw StorageException.Invalid("the node is empty");
+        var chosen = options.Node is { } given ? options.FindNode(given) : Default();
+        if (chosen is null)
+            throw StorageException.Invalid($"no node can take volume {volume}: " + string.Join(
+                "; ", state.Nodes.Values.OrderBy(node => !node.IsReady).Take(3).Select(ProblemOf)));
+        return ProblemOf(chosen) is { } problem ? throw StorageException.Conflict(problem) : chosen;
+    }
+
     /// <summary>
     /// In order of preference: the node of an unfinished restore of this volume or a sibling; the volume's own node;
     /// a sibling's node, because a task needs all its volumes on one node; the other usable nodes, best first.

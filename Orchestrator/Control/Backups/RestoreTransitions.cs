@@ -17,13 +17,11 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
 {
     private const string ReplacedError = "the volume was replaced during the restore";
 
-    public static bool IsDump(BackupRun member) => !member.Settings.Command.IsEmpty;
-
     /// <param name="updated">the run, with the warnings of the restic command that has ended</param>
     public ImmutableArray<Change> AfterSuccess(
         BackupRun updated, ResticResult result, IReadOnlyList<VolumeSnapshots> listings) => run.Phase switch
     {
-        BackupPhase.Preparing => ChooseSnapshots(new(state, run.Namespace, listings)),
+        BackupPhase.Preparing => changes.FailOnException(() => ChooseSnapshots(new(state, run.Namespace, listings))),
         BackupPhase.Restoring when run.CopiesFiles => // the new copy has the old files, so the dump is imported next
             changes.CopyProblemOf(run) is { } problem ? changes.Fail(problem) : StartTaskForDump(),
         BackupPhase.Restoring => changes.Enter(BackupPhase.Stopping, [RunChangeSet.WithSize(updated, result.Bytes)]),
@@ -33,16 +31,8 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
 
     private ImmutableArray<Change> ChooseSnapshots(SnapshotHistory history)
     {
-        BackupRun[] members;
-        try
-        {
-            members = new RestoreChoice(state, run, history).Decide();
-        }
-        catch (StorageException e)
-        {
-            return changes.Fail(e.Message);
-        }
-        if (IsDump(members[0]) && !members[0].LoadsIntoNewVolume) // restores the dump in place
+        var members = new RestoreChoice(state, run, history).Decide();
+        if (members[0].IsDump() && !members[0].LoadsIntoNewVolume) // restores the dump in place
             return changes.Enter(BackupPhase.Importing, members);
         // A group is requeued to take all its locks at once, which avoids deadlocks. CreateNewCopies follows that.
         return members.Length > 1 ? changes.ReleaseAndEnter(BackupPhase.Queued, members) : CreateNewCopies(members);
@@ -58,7 +48,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         return changes.Enter(members[0].LoadsIntoNewVolume ? BackupPhase.Stopping : BackupPhase.Restoring, members);
     }
 
-    /// <summary>Evicts the suspended tasks, so that they restart on the new copy, and then cuts over to it.</summary>
+    /// <summary>Ends the phase Stopping. Evicts the suspended tasks, so that they restart on the new copy.</summary>
     public ImmutableArray<Change> CutOverWhenStopped(Volume[] active)
     {
         // Tasks on a down node are not awaited: they can only write to the copy that is being replaced.
@@ -68,8 +58,14 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         var evictions = Suspensions.EvictMountingTasks(state, active, now);
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeLocks.UsersOf(state, copy).Any()))
             return evictions; // waits until the evicted tasks have ended
-        if (run.LoadsIntoNewVolume)
-            return run.CopiesFiles ? changes.Enter(BackupPhase.Restoring, changes.Runs) : StartTaskForDump();
+        if (!run.LoadsIntoNewVolume)
+            return CutOverToRestoredFiles();
+        // The new copy for a dump starts either with the old one's files, which are copied next, or empty.
+        return run.CopiesFiles ? changes.Enter(BackupPhase.Restoring, changes.Runs) : StartTaskForDump();
+    }
+
+    private ImmutableArray<Change> CutOverToRestoredFiles()
+    {
         foreach (var member in changes.Runs)
             VolumeCutover.Complete(changes.Volumes, changes.NewCopyOf(member)!, changes.ActiveCopies(member));
         return EndRestore(changes.Runs);
@@ -85,14 +81,14 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         var temporary = run.UsesTemporaryService ? TemporaryServices.Create(state, run, now) : [];
         if (run.UsesTemporaryService && temporary.IsEmpty)
             return changes.Fail($"no service writes to volume {run.Source} any more");
-        DumpLoads.Begin(changes.Volumes, changes.NewCopyOf(run)!, oldCopies.SingleOrDefault(), run.CopiesFiles);
+        DumpCutover.Begin(changes.Volumes, changes.NewCopyOf(run)!, oldCopies.SingleOrDefault(), run.CopiesFiles);
         return changes.Enter(BackupPhase.Starting, [run]).AddRange(temporary);
     }
 
     /// <summary>In the phase Starting: waits until the task on the new copy can load the dump.</summary>
     public ImmutableArray<Change> AwaitTask()
     {
-        if (changes.CopyLoadingDump is not { } copy)
+        if (changes.DumpTarget is not { } copy)
             return changes.Fail(ReplacedError);
         var readiness = new LoadReadiness(state, run, copy, now);
         if (readiness.ReasonToWait() is not { } reason)
@@ -102,27 +98,27 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
 
     private ImmutableArray<Change> EndRestore(BackupRun[] members)
     {
-        foreach (var member in members)
-            if (member.LineageId.Length > 0 && changes.ActiveCopies(member) is [var copy]
-                && copy.NodeId == member.NodeId)
-                changes.Volumes.Put(copy with { StoredDataId = member.LineageId }); // marks it as the snapshot's data
-        // The volumes of a group must return together, so each note has the commands for all of them.
-        var commands = string.Join(" && ", members.Select(UndoCommandOf).OfType<string>());
-        var note = $"to return to the earlier data, scale the service to 0, and run {commands}";
+        foreach (var member in members.Where(member => member.LineageId.Length > 0))
+            if (changes.ActiveCopies(member) is [var copy] && copy.NodeId == member.NodeId)
+                changes.Volumes.Put(copy.WithLineageId(member.LineageId)); // identifies its data as the snapshot's
+        var note = RollbackNote(members);
+        // A run has a note already if the overwritten data was dumped first. Only that dump can roll back all of it.
         return changes.ReleaseAndEnter(BackupPhase.Succeeded,
-            members.Select(member => // a safety dump's note names the only complete way back
-                commands.Length == 0 || member.Note.Length > 0 ? member : member with { Note = note }));
+            members.Select(member => member.Note.Length > 0 ? member : member with { Note = note }));
     }
 
-    private string? UndoCommandOf(BackupRun member)
+    /// <summary>The volumes of a group must be rolled back together, so the note has a command for each.</summary>
+    /// <returns>empty if no old copy is left, or if the cluster's state format cannot store a note</returns>
+    private string RollbackNote(BackupRun[] members)
     {
-        var copiesBefore = state.Volumes.StartingWith($"{EngineNames.Of(member.Namespace, member.Volume)}/");
-        var earlier = copiesBefore.Select(pair => pair.Value).FirstOrDefault(copy =>
-            RunTransitions.IsLockedBy(copy, member) && changes.IsReachable(copy)
-            && changes.CopiesOf(member).Any(after => after.Key == copy.Key && after.IsStale));
-        if (earlier is null || state.Format < Formats.Version05)
-            return null;
-        return $"swarmnet volume reset --node {earlier.Hostname} --copy {earlier.EngineName} "
-            + EngineNames.Arguments(earlier.Name);
+        var commands = members.Select(OldCopyOf).OfType<Volume>().Select(copy => copy.ResetCommand()).ToArray();
+        if (commands.Length == 0 || state.Format < Formats.Version05)
+            return "";
+        return $"to return to the earlier data, scale the service to 0, and run {string.Join(" && ", commands)}";
     }
+
+    /// <returns>the copy that the restore has replaced, if its node is up; otherwise null</returns>
+    private Volume? OldCopyOf(BackupRun member) => state.CopiesOf(EngineNames.Of(member.Namespace, member.Volume))
+        .Where(copy => RunChangeSet.IsLockedBy(copy, member) && changes.IsReachable(copy))
+        .FirstOrDefault(copy => changes.CopiesOf(member).Any(after => after.Key == copy.Key && after.IsStale));
 }

@@ -7,6 +7,7 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Builds one transaction for a backup or restore run: its phase change, and the changes to its volume locks.
 /// The runs of volumes that the same tasks use are the members of a consistency group, and share one lock. A copy is
 /// the Docker volume on one node; tasks mount the active copy.</summary>
+/// <param name="run">the run that the decision is about; a <c>member</c> is any run of its group</param>
 internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeOffset now)
 {
     public VolumeChangeSet Volumes { get; } = new(state, now);
@@ -14,8 +15,9 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
     /// <summary>The members of the group whose ID is <c>run.Group</c>; only this run if that ID is empty.</summary>
     public BackupRun[] Runs => field ??= RunGroups.RunsOf(state, run);
 
-    public Volume? CopyLoadingDump =>
-        Array.Find(ActiveCopies(run), copy => DumpLoads.IsLoading(copy) && RunTransitions.IsLockedBy(copy, run));
+    /// <summary>The new copy into which the run is loading a database dump; null if there is none.</summary>
+    public Volume? DumpTarget =>
+        Array.Find(ActiveCopies(run), copy => DumpLoads.IsLoading(copy) && IsLockedBy(copy, run));
 
     public ImmutableArray<Change> Wait(string reason) =>
         [.. Runs.Where(member => member.Waiting != reason)
@@ -28,6 +30,19 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
             Runs.Select(member => member.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
         : ReleaseAndEnter(BackupPhase.Failed, Runs.Select(member => member with { Error = error }));
 
+    /// <summary>Ends the group if the transition throws a <see cref="StorageException"/>.</summary>
+    public ImmutableArray<Change> FailOnException(Func<ImmutableArray<Change>> transition)
+    {
+        try
+        {
+            return transition();
+        }
+        catch (StorageException e)
+        {
+            return Fail(e.Message);
+        }
+    }
+
     /// <returns>why the copy that the run reads or writes is unusable; null if it is usable</returns>
     public string? CopyProblemOf(BackupRun member)
     {
@@ -35,8 +50,7 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
             return NewCopyOf(member) is { } target && IsReachable(target)
                 ? null
                 : "the node with the restored copy is unavailable";
-        return ActiveCopies(member) is [var copy] && RunTransitions.IsLockedBy(copy, member)
-            && copy.NodeId == member.NodeId
+        return ActiveCopies(member) is [var copy] && IsLockedBy(copy, member) && copy.NodeId == member.NodeId
             ? RunTransitions.NodeProblemOf(state.Node(copy.NodeId), copy.Hostname)
             : "the volume was replaced during the backup";
     }
@@ -50,6 +64,9 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
         Reason = member.IsRestore ? "being restored" : "being backed up",
     };
 
+    public static bool IsLockedBy(Volume copy, BackupRun member) =>
+        copy.Lock is { Table: Table.BackupRuns } volumeLock && volumeLock.Operation == LockOf(member).Operation;
+
     public IReadOnlyList<Volume> CopiesOf(BackupRun member) =>
         member.IsCluster ? [] : Volumes.CopiesOf(EngineNames.Of(member.Namespace, member.Volume));
 
@@ -58,22 +75,22 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
     public Volume? NewCopyOf(BackupRun member) => LockedCopies(member).FirstOrDefault(copy => copy.IsIncomplete);
 
     private IEnumerable<Volume> LockedCopies(BackupRun member) =>
-        CopiesOf(member).Where(copy => RunTransitions.IsLockedBy(copy, member));
+        CopiesOf(member).Where(copy => IsLockedBy(copy, member));
 
     public bool IsReachable(Volume copy) => state.Node(copy.NodeId) is { IsDown: false };
 
     public string? LockConflictOf(BackupRun[] members) => members
-        .SelectMany(member => CopiesOf(member).Where(copy => !RunTransitions.IsLockedBy(copy, member)))
+        .SelectMany(member => CopiesOf(member).Where(copy => !IsLockedBy(copy, member)))
         .Select(VolumeLocks.ReasonOf).FirstOrDefault(text => text is not null);
 
     /// <summary>Enters the phase, releases the group's locks, and completes or undoes the load of a dump.</summary>
     public ImmutableArray<Change> ReleaseAndEnter(BackupPhase phase, IEnumerable<BackupRun> members)
     {
         IEnumerable<Change> taskChanges = [];
-        if (CopyLoadingDump is { } loading)
+        if (DumpTarget is { } loading)
             taskChanges = phase == BackupPhase.Succeeded
-                ? DumpLoads.Complete(state, Volumes, loading, now)
-                : DumpLoads.Undo(state, Volumes, loading, now);
+                ? DumpCutover.Complete(state, Volumes, loading, now)
+                : DumpCutover.Undo(state, Volumes, loading, now);
         foreach (var copy in Runs.SelectMany(LockedCopies).ToArray())
             VolumeLocks.Release(Volumes, copy);
         return Enter(phase, members.Select(member => WithOutcome(member, hasFailed: phase == BackupPhase.Failed)))
@@ -93,6 +110,7 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
             : member;
     }
 
+    /// <summary>Includes the changes in <see cref="Volumes"/>, so those must be complete.</summary>
     public ImmutableArray<Change> Enter(BackupPhase phase, IEnumerable<BackupRun> members) =>
         [.. members.Select(member => PhaseChangeOf(member, phase)), .. Volumes.Changes];
 

@@ -27,13 +27,13 @@ public static class RunGroups
     /// A restore uses the newest snapshot, so an incomplete backup would shadow the older, complete ones.</summary>
     public static string? FindMissingVolume(StateSnapshot state, BackupRun[] runs, SnapshotHistory history)
     {
-        if (!IsColdBackup(runs[0]))
+        if (!runs[0].IsColdBackup())
             return null;
         var (catalog, ns) = (new BackupCatalog(state), runs[0].Namespace);
         var included = Array.ConvertAll(runs, run => run.Volume);
         var siblings = new VolumeSiblings(state, ns);
         // Read the earlier groups from the restic repository: a restored cluster state lacks the most recent runs.
-        var newestSnapshots = included.Select(history.DefaultOf).OfType<ResticSnapshot>();
+        var newestSnapshots = included.Select(history.DefaultSnapshotOf).OfType<ResticSnapshot>();
         var includedLastTime = newestSnapshots.SelectMany(SnapshotNames.SiblingsOf).ToArray();
         var related = included.SelectMany(siblings.Of);
         if (!included.Any(IsMounted)) // the service was removed, so no spec defines the siblings
@@ -54,7 +54,7 @@ public static class RunGroups
     /// <summary>Builds a queued run's group without storing it. Only a cold backup adds the siblings.</summary>
     public static BackupRun[] Create(StateSnapshot state, BackupRun run, DateTimeOffset now)
     {
-        if (!IsColdBackup(run) || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var copy])
+        if (!run.IsColdBackup() || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var copy])
             return RunsOf(state, run);
         var catalog = new BackupCatalog(state);
         var siblings = new VolumeSiblings(state, run.Namespace).BackedUpWith(copy);
@@ -64,11 +64,10 @@ public static class RunGroups
             return [run.WithWarning($"volume {siblings[0]} is saved at another time until all managers are upgraded")];
         return [.. siblings.Select(RunOf).Prepend(run).Select(member => member with { Group = run.Id })];
 
-        BackupRun RunOf(string volume) => catalog.BackupsOf(run.Namespace, volume).FirstOrDefault(
-                next => next is { Phase: BackupPhase.Queued, Error: "", Settings.Consistency: BackupConsistency.Stop })
+        BackupRun RunOf(string volume) => QueuedRunOf(volume)
             ?? BackupScheduler.NewRun(catalog.PolicyOf(run.Namespace, volume)!, volume, RunIdOf(run, volume), now);
-    }
 
-    private static bool IsColdBackup(BackupRun run) =>
-        !run.IsRestore && SnapshotNames.KindOf(run) == SnapshotNames.Stop; // the tasks are stopped during the backup
+        BackupRun? QueuedRunOf(string volume) => catalog.BackupsOf(run.Namespace, volume).FirstOrDefault(
+            next => next is { Phase: BackupPhase.Queued, Error: "", Settings.Consistency: BackupConsistency.Stop });
+    }
 }

@@ -30,12 +30,12 @@ public sealed class SnapshotAcceptance
                 .OrderBy(run => run.PhaseStartedAt),
         ];
         var taggedSuspect = snapshots.Where(s => SnapshotNames.ReplacedLineageIdOf(s) is not null);
-        var legacy = new SuspectLegacySnapshots(snapshots, _succeededRuns, activeCopy, IsFromOwnCluster);
+        var legacy = new SuspectLegacySnapshots(snapshots, _succeededRuns, activeCopy, _owners);
         _suspectIds = [.. taggedSuspect.Concat(legacy.Find()).Select(s => s.Id)];
         MarkEmptied();
     }
 
-    private IEnumerable<ResticSnapshot> GoodSnapshots => _snapshots.Where(s => !_suspectIds.Contains(s.Id));
+    private IEnumerable<ResticSnapshot> GoodSnapshots => _snapshots.Where(s => !IsReplaced(s));
 
     /// <summary>Prefers this cluster's snapshots over those of the clusters that it was restored from.</summary>
     private ResticSnapshot? LastGood => GoodSnapshots.OrderBy(_owners.RankOf).LastOrDefault();
@@ -71,31 +71,29 @@ public sealed class SnapshotAcceptance
     /// <summary>Marks each empty snapshot that follows one with files, until a user accepts the empty volume.</summary>
     private void MarkEmptied()
     {
-        var (hadFiles, hasOwnSnapshots) = (false, _snapshots.Any(IsFromOwnCluster));
-        // An acceptance by an unrelated cluster, such as a restore rehearsal, does not apply to this cluster's data.
+        var (hadFiles, hasOwnSnapshots) = (false, _snapshots.Any(_owners.IsInAncestry));
         foreach (var snapshot in GoodSnapshots)
         {
+            // An acceptance by an unrelated cluster, such as a rehearsal, does not apply to this cluster's data.
+            var mayAccept = _owners.IsInAncestry(snapshot) || !hasOwnSnapshots;
             if (!SnapshotNames.IsEmpty(snapshot))
                 hadFiles = true;
-            else if (SnapshotNames.IsAccepted(snapshot) && (IsFromOwnCluster(snapshot) || !hasOwnSnapshots))
+            else if (SnapshotNames.IsAccepted(snapshot) && mayAccept)
                 hadFiles = false;
             else if (hadFiles)
                 _emptiedIds.Add(snapshot.Id);
         }
     }
 
-    /// <summary>Whether the snapshot was taken by this cluster, or by one that it was restored from.</summary>
-    private bool IsFromOwnCluster(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0; // 0 is an unrelated cluster
-
     /// <summary>Whether the copy still contains the data of a legacy snapshot. The last successful run's lineage ID
     /// decides. Without such a run, the copy must not be newer than the snapshot.</summary>
     private bool StillContainsDataOf(Volume copy, ResticSnapshot legacy)
     {
-        if (!IsFromOwnCluster(legacy) || HasSuspectSnapshots(copy))
+        if (!_owners.IsInAncestry(legacy) || HasSuspectSnapshots(copy))
             return false;
         return _succeededRuns is [.., var run] ? run.LineageId == copy.LineageId : copy.Meta.CreatedAt <= legacy.Time;
     }
 
     private bool HasSuspectSnapshots(Volume copy) =>
-        _snapshots.Any(s => _suspectIds.Contains(s.Id) && SnapshotNames.LineageIdOf(s) == copy.LineageId);
+        _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageIdOf(s) == copy.LineageId);
 }

@@ -7,7 +7,7 @@ public sealed record VolumeSnapshots(string Volume, BackupRepository Repository,
 /// <summary>Decides which restic snapshots are valid, for restore and retention. Volumes that are backed up together,
 /// during one stop of their tasks, form a consistency group and are each other's siblings. Pure.</summary>
 /// <remarks>A snapshot is invalid if a volume of its group had lost all its files or was replaced, for example by an
-/// empty one. <see cref="SnapshotAcceptance"/> detects this, unless a user has confirmed the change.</remarks>
+/// empty one. <see cref="SnapshotAcceptance"/> detects this, unless a user confirms it with --accept.</remarks>
 public sealed class SnapshotHistory
 {
     private readonly Dictionary<string, VolumeSnapshots> _listings = new(StringComparer.Ordinal);
@@ -45,7 +45,8 @@ public sealed class SnapshotHistory
     /// <summary>Oldest first.</summary>
     public ImmutableArray<ResticSnapshot> SnapshotsOf(string volume) => ListingOf(volume)?.Result.Snapshots ?? [];
 
-    public bool IsOwn(ResticSnapshot snapshot) => Owners.IsOwn(snapshot);
+    public IEnumerable<ResticSnapshot> ValidSnapshotsOf(string volume) =>
+        SnapshotsOf(volume).Where(snapshot => DefectOf(volume, snapshot) is null);
 
     public ResticSnapshot? SiblingSnapshotOf(ResticSnapshot snapshot, string sibling) =>
         SnapshotNames.GroupOf(snapshot) is { } groupId ? _byGroup.GetValueOrDefault((sibling, groupId)) : null;
@@ -59,16 +60,17 @@ public sealed class SnapshotHistory
             return "was taken just before a restore";
         if (_acceptances[volume].IsReplaced(snapshot))
             return $"was taken after volume {volume} was replaced";
-        // Skip siblings without any snapshot: their repository is unknown or unreadable, so the group may be complete.
-        foreach (var sibling in SnapshotNames.SiblingsOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty))
+        foreach (var sibling in ListedSiblingsOf(snapshot))
         {
             if (SiblingSnapshotOf(snapshot, sibling) is not { } match)
                 return $"has no snapshot of volume {sibling} from the same stop";
             if (_acceptances[sibling].IsReplaced(match))
                 return $"was taken after volume {sibling} was replaced";
         }
-        var emptied = EmptiedIn(volume, snapshot);
-        return emptied.Length > 0 ? $"was taken after volume {emptied[0]} was emptied" : null;
+        var emptied = SnapshotNames.SiblingsOf(snapshot).Prepend(volume).FirstOrDefault(name =>
+            (name == volume ? snapshot : SiblingSnapshotOf(snapshot, name)) is { } match
+            && _acceptances[name].IsEmptied(match));
+        return emptied is null ? null : $"was taken after volume {emptied} was emptied";
     }
 
     /// <summary>Whether the consistency group is complete, but one of its volumes was replaced or emptied. Only the
@@ -77,38 +79,34 @@ public sealed class SnapshotHistory
     {
         if (_failedIds.Contains(snapshot.Id) || SnapshotNames.IsSafetySnapshot(snapshot))
             return false;
-        var siblings = SnapshotNames.SiblingsOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty);
-        return siblings.All(sibling => SiblingSnapshotOf(snapshot, sibling) is not null)
-            && DefectOf(volume, snapshot) is not null;
+        var isComplete = ListedSiblingsOf(snapshot).All(sibling => SiblingSnapshotOf(snapshot, sibling) is not null);
+        return isComplete && DefectOf(volume, snapshot) is not null; // the only other defects are losses of data
     }
 
-    /// <summary>The volumes of the snapshot's consistency group that had lost all their files.</summary>
-    public string[] EmptiedIn(string volume, ResticSnapshot snapshot) =>
-    [
-        .. SnapshotNames.SiblingsOf(snapshot).Prepend(volume).Where(name =>
-            (name == volume ? snapshot : SiblingSnapshotOf(snapshot, name)) is { } match
-            && _acceptances[name].IsEmptied(match)),
-    ];
+    /// <summary>Omits siblings without any snapshot: their repository is unknown or unreadable, so the group may be
+    /// complete.</summary>
+    private IEnumerable<string> ListedSiblingsOf(ResticSnapshot snapshot) =>
+        SnapshotNames.SiblingsOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty);
 
     /// <summary>Finds a valid snapshot with this cluster's ID that none of its backups took. The cluster has then
     /// returned to an older disk image, or a clone of it uses the repository.</summary>
     /// <returns>null also if the recorded runs cannot tell: a failed backup may have saved a snapshot</returns>
-    public ResticSnapshot? UnrecordedOf(string volume)
+    public ResticSnapshot? UnrecordedSnapshotOf(string volume)
     {
         var runs = _finishedRuns.GetValueOrDefault(volume, []);
         if (runs.LastOrDefault() is not { IsRestore: false, Phase: BackupPhase.Succeeded } last)
             return null;
         return SnapshotsOf(volume).SkipWhile(snapshot => !SnapshotNames.BelongsTo(snapshot, last))
-            .LastOrDefault(snapshot => IsOwn(snapshot) && DefectOf(volume, snapshot) is null
+            .LastOrDefault(snapshot => Owners.IsOwn(snapshot) && DefectOf(volume, snapshot) is null
                 && !runs.Any(run => SnapshotNames.BelongsTo(snapshot, run)));
     }
 
     /// <summary>The snapshot of the last backup that the cluster has recorded.</summary>
-    public ResticSnapshot? LastRecordedOf(string volume) => SnapshotsOf(volume).LastOrDefault(
+    public ResticSnapshot? LastRecordedSnapshotOf(string volume) => SnapshotsOf(volume).LastOrDefault(
         snapshot => _finishedRuns[volume].Any(run => !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run)));
 
     /// <summary>The newest valid snapshot, or null. <c>RankOf</c> puts this cluster's snapshots above those of the
     /// clusters that it was restored from, and those above the snapshots of unrelated clusters.</summary>
-    public ResticSnapshot? DefaultOf(string volume) =>
+    public ResticSnapshot? DefaultSnapshotOf(string volume) =>
         SnapshotsOf(volume).OrderBy(Owners.RankOf).LastOrDefault(snapshot => DefectOf(volume, snapshot) is null);
 }

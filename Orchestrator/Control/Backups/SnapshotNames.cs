@@ -4,7 +4,8 @@ namespace Orchestrator.Control.Backups;
 /// <remarks>Volumes that are backed up during one stop of their tasks form a consistency group. Each of their snapshots
 /// has the group's <c>set=</c> tag, and a <c>with=</c> tag for each sibling volume.
 /// A lineage ID identifies a volume's data. A move to another node keeps it, and emptying the volume changes it. By
-/// default, only snapshots of the known good lineage are restored, so an emptied volume hides no backup.</remarks>
+/// default, only snapshots of the known good lineage are restored, so an emptied volume hides no backup. That is the
+/// lineage of the first backup, or the last one that a user has accepted. A backup's <c>LineageId</c> has it.</remarks>
 public static class SnapshotNames
 {
     public const string Stop = "stop"; // a cold backup, with the tasks stopped
@@ -18,7 +19,7 @@ public static class SnapshotNames
     private const string KindPrefix = "kind=";
     private const string ClusterPrefix = "cluster=";
     private const string LineageIdPrefix = "lineage=";
-    private const string ReplacesPrefix = "replaces="; // the known good lineage, if the snapshot has another
+    private const string ReplacesPrefix = "replaces="; // names the good lineage, which other data has replaced
     private const string SiblingPrefix = "with=";
     private const string AcceptedTag = "accepted";
     private const string SafetySnapshotTag = "before-restore";
@@ -53,6 +54,7 @@ public static class SnapshotNames
 
     /// <summary>Sibling tags come last, because agents before 0.4 list only 8 tags of up to 64 characters.</summary>
     /// <param name="copy">the node's copy of the volume that is backed up; null for the cluster state</param>
+    /// <param name="runs">all runs of the consistency group, including this one</param>
     public static ImmutableArray<string> TagsOf(BackupRun run, Cluster cluster, Volume? copy, BackupRun[] runs)
     {
         List<string> tags = [.. OwnerTags(cluster), KindPrefix + KindOf(run)];

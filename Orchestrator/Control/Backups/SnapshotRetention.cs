@@ -13,7 +13,7 @@ internal sealed class SnapshotRetention(
 
     /// <summary>The snapshots to delete, oldest first. Snapshots that another cluster took never expire.</summary>
     public IEnumerable<ResticSnapshot> Expired(string volume) => history.SnapshotsOf(volume).Where(snapshot =>
-        history.IsOwn(snapshot) && !KeptIdsOf(volume).Contains(snapshot.Id)
+        history.Owners.IsOwn(snapshot) && !KeptIdsOf(volume).Contains(snapshot.Id)
         && !SnapshotNames.SiblingsOf(snapshot).Any(sibling => IsNeededBy(sibling, snapshot)));
 
     /// <summary>Like <c>restic forget</c>, keeps the newest snapshot of each of the last N non-empty periods.</summary>
@@ -46,18 +46,18 @@ internal sealed class SnapshotRetention(
         if (_keptIdsByVolume.TryGetValue(volume, out var kept))
             return kept;
         var rules = rulesOf(volume) ?? new BackupRetention();
-        var all = history.SnapshotsOf(volume).Where(history.IsOwn).Reverse().ToList(); // newest first
+        var newestFirst = history.SnapshotsOf(volume).Where(history.Owners.IsOwn).Reverse().ToList();
         // Snapshots of a failed backup or of lost data must not displace good ones, so the rules apply to both lists.
-        var good = all.FindAll(snapshot => history.DefectOf(volume, snapshot) is null);
+        var good = newestFirst.FindAll(snapshot => history.DefectOf(volume, snapshot) is null);
         // A volume gets a new lineage ID each time its data is replaced. Data that was written after the last good
         // snapshot may be valuable too, so keep the newest snapshot of each such lineage.
-        var newestPerLineageId = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
-            .Where(SnapshotNames.HasLineageId).DistinctBy(SnapshotNames.LineageIdOf);
+        var afterLastGood = newestFirst.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id);
+        var perLineage = afterLastGood.Where(SnapshotNames.HasLineageId).DistinctBy(SnapshotNames.LineageIdOf);
         // An emptied volume counts as data loss. Keep the snapshot that records the user's acceptance of that loss.
-        var acceptedEmpty = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
-        var recent = all.Where(snapshot => rules.HasPeriods && now - snapshot.Time < MinAge);
+        var acceptedEmpty = newestFirst.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
+        var recent = newestFirst.Where(snapshot => rules.HasPeriods && now - snapshot.Time < MinAge);
         ResticSnapshot[] snapshots =
-            [.. Retain(rules, good), .. Retain(rules, all), .. newestPerLineageId, .. acceptedEmpty, .. recent];
+            [.. Retain(rules, good), .. Retain(rules, newestFirst), .. perLineage, .. acceptedEmpty, .. recent];
         return _keptIdsByVolume[volume] = [.. snapshots.Select(item => item.Id)];
     }
 }

@@ -18,13 +18,18 @@ internal static class MemoryVictims
     /// Otherwise a task that fits nowhere would move from node to node, or displace the others one by one.</summary>
     internal static readonly TimeSpan Cooldown = TimeSpan.FromMinutes(10);
 
-    /// <summary>Whether a task was just evicted, is still terminating, or still appears in the usage report.</summary>
     public static bool IsEvictionPending(ReconcileContext context, Node node) =>
-        context.State.TasksOn(node.Id).Values.Where(MemoryPressure.HasEvicted).Any(evicted =>
-            (context.Now - evicted.Eviction!.At).Duration() < MinInterval
-            || (evicted.Status.State.HoldsResources()
-                ? PlacedTask.Of(context.State, evicted).StopsSoon(context.State, context.Now) // terminating, not hung
-                : context.Usage.Of(evicted) is not null));
+        context.State.TasksOn(node.Id).Values.Where(MemoryPressure.HasEvicted).Any(task => IsLeaving(context, task));
+
+    /// <summary>The task was just evicted, is still terminating, or still appears in the usage report.</summary>
+    private static bool IsLeaving(ReconcileContext context, ServiceTask evicted)
+    {
+        if ((context.Now - evicted.Eviction!.At).Duration() < MinInterval)
+            return true;
+        return evicted.Status.State.HoldsResources()
+            ? PlacedTask.Of(context.State, evicted).StopsSoon(context.State, context.Now) // terminating, not hung
+            : context.Usage.Of(evicted) is not null;
+    }
 
     /// <returns>the task with its eviction, or null if no eviction is needed or would help</returns>
     public static ServiceTask? Choose(ReconcileContext context, Node node)

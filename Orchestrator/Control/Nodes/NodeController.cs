@@ -6,7 +6,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Nodes;
 
 /// <summary>Evicts tasks that a node may no longer run, whenever the node changes. Like Kubernetes' Eviction API,
-/// <see cref="StopPermit"/> enforces disruption budgets.</summary>
+/// <see cref="StopPermit"/> enforces disruption budgets. A drain only marks each task with a graceful eviction, and the
+/// service's reconciler then moves it.</summary>
 public sealed class NodeController : IController
 {
     /// <summary>Blocked evictions are polled: no watch fires when a replica gets ready or a restore ends.</summary>
@@ -36,11 +37,9 @@ public sealed class NodeController : IController
             ? []
             : now.TasksOf(id).Values.Select(task => task.NodeId?.Value).OfType<string>();
 
-    /// <summary>The task's node if a drain applies to the task, but the task started too late to be marked.</summary>
+    /// <summary>Finds a task that began to run only after the drain of its node had marked the other tasks.</summary>
     private static string? DrainedNodeOf(StateSnapshot state, string key) =>
-        state.Tasks.TryGetValue(key, out var task) && task.Desired <= TaskState.Complete
-            && task.Status.State == TaskState.Running && NodeEviction.DrainEvictionOf(task) is null
-            && NodeEviction.IsDrained(state, task)
+        state.Tasks.TryGetValue(key, out var task) && task.Desired <= TaskState.Complete && LacksDrainMark(state, task)
             ? task.NodeId!.Value.Value
             : null;
 
@@ -76,15 +75,14 @@ public sealed class NodeController : IController
         if (node.Spec.Availability != Availability.Drain)
             return cancelledMoves;
         var reason = $"node {node.Description.Hostname} is drained";
-        return tasks.Where(task => NeedsDrainMark(context.State, task))
+        return tasks.Where(task => LacksDrainMark(context.State, task))
+            // A global task cannot move. It is marked only to start the deadline that overrides its disruption budget.
+            .Where(task => task.PinnedNode is null || NodeEviction.IsProtectedFromDrain(context.State, task))
             .Select(task => Change.Update(StopPermit.RequestMove(task, isDrain: true, reason, context.Now)))
             .Concat(cancelledMoves);
     }
 
-    /// <summary>A global service's task cannot move. It is marked only to start the drain deadline, after which its
-    /// disruption budget is overridden.</summary>
-    private static bool NeedsDrainMark(StateSnapshot state, ServiceTask task) =>
+    private static bool LacksDrainMark(StateSnapshot state, ServiceTask task) =>
         task.Status.State == TaskState.Running && NodeEviction.DrainEvictionOf(task) is null
-        && (task.PinnedNode is null || NodeEviction.IsProtectedFromDrain(state, task))
         && NodeEviction.IsDrained(state, task); // its node is drained, and the task does not wait for a volume move
 }

@@ -10,8 +10,13 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Nodes;
 
 /// <summary>Decides whether a task must leave a node that is down or drained.</summary>
-/// <remarks>The tasks of global services and global jobs have a <c>PinnedNode</c>, like DaemonSet pods. A task depends
-/// on another task if it shares that task's network or volumes, as with <c>network_mode: service:NAME</c>.</remarks>
+/// <remarks>The tasks of global services and global jobs have a <c>PinnedNode</c>, like DaemonSet pods. A sidecar
+/// shares the network or volumes of another task, its owner, and stops with it. A client only calls another service,
+/// which it names in <c>depends_on</c> or as its forward auth server. Four rules delay a drain:
+/// 1. A global service's task leaves last.
+/// 2. A task that can move keeps running while its replacement starts.
+/// 3. A task that cannot move, but must stay available, waits for its disruption budget. So do its sidecars.
+/// 4. A task that cannot move waits until its clients on the node have stopped.</remarks>
 public static class NodeEviction
 {
     internal static bool MustLeave(TaskPlan plan, ServiceTask task)
@@ -20,10 +25,11 @@ public static class NodeEviction
             return false;
         if (task.PinnedNode is null && IsNodeLost(plan.State, task) && IsDueForRescheduling(plan, task))
             return true;
-        // A drain evicts the task unless one of four rules delays that. They follow below, in this order.
-        return IsDrained(plan.State, task)
-            && !LeavesLast(plan.State, task) && !IsInGracePeriod(plan, task) && !WaitsForBudget(plan, task)
-            && !AwaitsDependents(plan, task);
+        if (!IsDrained(plan.State, task))
+            return false;
+        var isDelayed = LeavesLast(plan.State, task) || IsInGracePeriod(plan, task) || WaitsForBudget(plan, task)
+            || AwaitsDependents(plan, task);
+        return !isDelayed;
     }
 
     /// <summary>The node is removed or down, so the task's status is not being reported.</summary>
@@ -75,8 +81,8 @@ public static class NodeEviction
         return eviction.IsGraceful && !plan.IsDue(deadline);
     }
 
-    /// <summary>Rule 3: a task that must stay available but has immovable data would be down for the whole drain. So it
-    /// is protected: it stays until its disruption budget allows the stop, or a user-set deadline passes.</summary>
+    /// <summary>Rule 3: a protected task would be down for the whole drain. So it stays until its disruption budget
+    /// allows the stop, or a user-set deadline passes. An allowed stop counts in the plan's later checks.</summary>
     internal static bool WaitsForBudget(TaskPlan plan, ServiceTask task)
     {
         var state = plan.State;
@@ -85,52 +91,58 @@ public static class NodeEviction
         var deadline = DrainEvictionOf(task)?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!);
         if (deadline is not null && plan.IsDue(deadline.Value))
             return false;
-        if (HasProtectedDependency(state, task))
+        if (HasProtectedOwner(state, task))
             return true;
-        // A down node would apply the stop when it reconnects, even if other replicas are unavailable by then.
-        return IsProtectedFromDrain(state, task)
-            && (IsNodeLost(state, task) || !plan.TryAdmitStop(task, StopCause.Drain));
+        if (!IsProtectedFromDrain(state, task))
+            return false;
+        if (IsNodeLost(state, task))
+            return true; // the node would apply the stop when it reconnects, even if other replicas are down by then
+        return !plan.TryAdmitStop(task, StopCause.Drain);
     }
 
     /// <summary>Whether a drain needs the approval of the <see cref="DisruptionCheck"/> to stop the task.</summary>
     public static bool IsProtectedFromDrain(StateSnapshot state, ServiceTask task)
     {
         if (VolumeLocks.DumpTargetOf(state, task) is not null)
-            return true; // the task or a dependent task is restoring a database dump
-        ServiceTask[] stoppedTogether = [.. DisruptionCheck.WithDependents(state, [task])];
-        var mustStayAvailable = stoppedTogether.Any(t => DisruptionCheck.HasBudget(state, t) || IsDatabaseReplica(t));
-        return mustStayAvailable && stoppedTogether.Any(t => VolumeFailover.IsPinnedByData(state, t));
+            return true; // the task or a sidecar is restoring a database dump
+        ServiceTask[] withSidecars = [.. DisruptionCheck.WithDependents(state, [task])];
+        var mustStayAvailable = withSidecars.Any(t => DisruptionCheck.HasBudget(state, t) || IsDatabaseReplica(t));
+        return mustStayAvailable && withSidecars.Any(t => VolumeFailover.IsPinnedByData(state, t));
 
         bool IsDatabaseReplica(ServiceTask member) =>
             state.Service(member.ServiceId) is { } service && !DatabasePeers.OthersOf(state, service).IsEmpty;
     }
 
-    /// <summary>Whether the task depends on a protected task that has not been told to stop yet.</summary>
-    private static bool HasProtectedDependency(StateSnapshot state, ServiceTask task) =>
+    /// <summary>Whether the task is a sidecar of a protected task that has not been told to stop yet.</summary>
+    private static bool HasProtectedOwner(StateSnapshot state, ServiceTask task) =>
         DisruptionCheck.WithDependencies(state, task).Skip(1) // the first is the task itself
             // By rule 1, a global task waits for the non-global tasks. So those must not wait for it in turn.
-            .Where(dependency => IsOfGlobalService(task) || !IsOfGlobalService(dependency))
-            .Any(dependency => !ReservationTable.IsStopping(dependency) && IsProtectedFromDrain(state, dependency));
+            .Where(owner => IsOfGlobalService(task) || !IsOfGlobalService(owner))
+            .Any(owner => !ReservationTable.IsStopping(owner) && IsProtectedFromDrain(state, owner));
 
-    /// <summary>Rule 4: a task that cannot move stays until the drain deadline while the tasks that depend on it are
-    /// stopping on its node, because they may still have to save their work.</summary>
+    /// <summary>Rule 4: a task that cannot move, such as a database, stays while the drain stops its clients, because
+    /// they may still have to save their work. The drain deadline limits this wait.</summary>
     internal static bool AwaitsDependents(TaskPlan plan, ServiceTask task)
     {
         var state = plan.State;
-        if (task is not { Run: 0, Status.State: TaskState.Running } || DrainEvictionOf(task) is not { } eviction
-            || state.Service(task.ServiceId) is not { } service || state.Node(task.NodeId!.Value) is not { } node
-            || IsNodeLost(state, task) || !VolumeFailover.IsPinnedByData(state, task))
+        if (IsOfJob(task) || task.Status.State != TaskState.Running || DrainEvictionOf(task) is not { } eviction)
             return false;
-        // A task that shares this one's network or volumes stops only after it.
-        var dependents = Dependents.Of(state, service)
-            .Where(other => !other.Spec.Mode.IsGlobal && !other.Spec.Mode.IsJob && Dependencies.Of(other.Spec).IsEmpty);
-        var isAwaiting = dependents.SelectMany(other => state.TasksOf(other.Id).Values).Any(other =>
-            other.NodeId == node.Id && other.Status.State == TaskState.Running && IsDrained(state, other));
-        if (!isAwaiting || plan.IsDue(eviction.At + Draining.DeadlineOf(node)))
+        if (IsNodeLost(state, task) || !VolumeFailover.IsPinnedByData(state, task) || !HasDrainedClient(state, task))
+            return false;
+        if (plan.IsDue(eviction.At + Draining.DeadlineOf(state.Node(task.NodeId!.Value)!)))
             return false;
         plan.RequeueAt(plan.Now + OneShots.PollInterval); // the end of another service's task wakes no reconciler
         return true;
     }
+
+    /// <summary>Whether a task of a replicated client still runs on the task's node, and is being drained.</summary>
+    private static bool HasDrainedClient(StateSnapshot state, ServiceTask task) =>
+        state.Service(task.ServiceId) is { } service && Dependents.Of(state, service)
+            .Where(other => other.Spec.Mode is { IsGlobal: false, IsJob: false })
+            .Where(other => Dependencies.Of(other.Spec).IsEmpty) // no sidecar, which stops only after its owner
+            .SelectMany(client => state.TasksOf(client.Id).Values)
+            .Any(other => other.NodeId == task.NodeId && other.Status.State == TaskState.Running
+                && IsDrained(state, other));
 
     /// <summary>The eviction that starts the drain timer. Rebalancing evictions may be old, and are ignored.</summary>
     public static Eviction? DrainEvictionOf(ServiceTask task) =>

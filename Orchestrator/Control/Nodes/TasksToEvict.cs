@@ -59,8 +59,8 @@ public static class TasksToEvict
             && state.Nodes.Values.Any(node => node.IsSchedulable && NodeEligibility.RejectionOf(node, spec) is null);
     }
 
-    /// <summary>For a task with an unmet constraint: it keeps running if the stop would be permanent, and either a
-    /// budget forbids that, or the task has data and only its host has changed, as by a new host name.</summary>
+    /// <summary>For a task with an unmet constraint: it keeps running if no other node could take it, and either it has
+    /// a disruption budget, or it has local data and no user caused the mismatch, as with a new host name.</summary>
     public static bool IsKept(StateSnapshot state, ServiceTask task) => !HasOtherNode(state, task)
         && (DisruptionCheck.HasBudget(state, task)
             || (VolumeFailover.IsPinnedByData(state, task) && HasOnlyHostChanged(state, task)));
@@ -99,8 +99,7 @@ public static class TasksToEvict
             remaining.RemoveAll(placed => placed.Record.Status.State == TaskState.Running
                 && VolumeFailover.IsPinnedByData(state, placed.Record));
         var victims = new List<PlacedTask>();
-        while (ExceededResource(allocated, capacity, node) is { } amountOf
-            && remaining.Find(placed => amountOf(placed.SubtractFrom(allocated)) < amountOf(allocated)) is { } victim)
+        while (FirstUserOfExceededResource() is { } victim)
         {
             remaining.Remove(victim);
             victims.Add(victim);
@@ -118,6 +117,10 @@ public static class TasksToEvict
         return victims.Select(placed => new TaskToEvict(
             placed.Record, StopCause.Capacity,
             $"node {node.Description.Hostname} no longer has enough capacity for its tasks"));
+
+        PlacedTask? FirstUserOfExceededResource() => ExceededResource(allocated, capacity, node) is { } amountOf
+            ? remaining.Find(placed => amountOf(placed.SubtractFrom(allocated)) < amountOf(allocated))
+            : null;
     }
 
     /// <summary>Returns a selector for the first resource that is over capacity; null if there is none.</summary>

@@ -61,6 +61,7 @@ public static class BrokenReferences
     /// <summary>A reference from the dependent to a target service (the server), resolved in one snapshot.</summary>
     private sealed class Reference(StateSnapshot state, Service dependent, ReferenceKind kind, string target)
     {
+        /// <summary>The address of a forward auth server; null for the other kinds of reference.</summary>
         private readonly AuthAddress? _address =
             kind == ReferenceKind.AuthServer ? AuthAddress.Parse(target).Value : null;
 

@@ -27,10 +27,11 @@ public static class EngineUses
         };
     }
 
-    /// <summary>Images of cron jobs and of services without tasks, unless a running service also uses them.</summary>
+    /// <summary>Images of cron jobs and of services without tasks, unless a running service also uses them. No
+    /// container protects these images, so the node archives those that it could not pull again.</summary>
     private static IEnumerable<string> IdleImages(StateSnapshot state) => ImageCatalog.CurrentUses(state)
         .GroupBy(use => use.Image.Split('@')[^1], StringComparer.Ordinal) // by digest
-        .Where(uses => uses.All(use => use.Service.Spec.Mode.IsJob || IsIdle(state, use.Service)))
+        .Where(uses => uses.Where(use => !use.Service.Spec.Mode.IsJob).All(use => IsIdle(state, use.Service)))
         .SelectMany(uses => uses.Where(use => IsIdle(state, use.Service)).Select(use => use.Image)).Distinct();
 
     private static bool IsIdle(StateSnapshot state, Service service)
@@ -41,7 +42,7 @@ public static class EngineUses
         return mayAutoscaleToZero || InUse.IsScaledToZero(state, service) || WaitsForNode(state, service);
     }
 
-    /// <summary>No container keeps the image of a service that waits for a drained node, or will soon.</summary>
+    /// <summary>Each task is on a drained node, where it is about to stop, or cannot be scheduled.</summary>
     private static bool WaitsForNode(StateSnapshot state, Service service)
     {
         var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Safety;
 
 /// <summary>Decides whether a volume, network, secret, config or image is in use, which protects it from removal and
 /// pruning. An object is in use if a spec from <see cref="SpecsOf"/> refers to it, even if no task runs. Results are
-/// cached, so create one instance for each decision. Pure.</summary>
+/// cached, so create one instance for each decision. Pure. A "file" is a secret or a config.</summary>
 /// <param name="state">if it is scoped to a namespace, only references from that namespace are found</param>
 public sealed class InUse(StateSnapshot state)
 {
@@ -29,7 +29,7 @@ public sealed class InUse(StateSnapshot state)
     /// an unfinished update, and the specs of unfinished job runs and of tasks that are not replaced yet.</summary>
     public static IEnumerable<ServiceSpec> SpecsOf(StateSnapshot state, Service service)
     {
-        if (service.Revision == 1)
+        if (service.Revision == 1) // it was never updated, so it has no other spec
             return [service.Spec];
         var revisions = state.TasksOf(service.Id).Values
             .Where(task => task.Desired <= TaskState.Complete // not marked for shutdown

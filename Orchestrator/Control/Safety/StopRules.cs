@@ -38,6 +38,9 @@ internal readonly record struct StopRule(
 {
     public bool MayWait =>
         Budget >= AtLeastOne || StopConcurrency != StopConcurrency.None || WaitsForRestore || PrimaryLast;
+
+    /// <summary>Only the rule for backups and volume moves stops replicas one by one.</summary>
+    public bool IsBackupOrMove => StopConcurrency == StopConcurrency.OneByOne;
 }
 
 internal static class StopRules

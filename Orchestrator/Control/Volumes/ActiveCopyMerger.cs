@@ -4,11 +4,14 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>After a cluster restore, activates a volume copy that a node reports as active. The copy replaces the
-/// records that conflict with it, unless one of them has a generation (a timestamp) that is at least as new.</summary>
+/// <summary>After the cluster state was restored from a backup, stores a copy of a volume that a node reports as active
+/// (tasks may mount it). The copy replaces the records that conflict with it, unless one is at least as new.</summary>
 /// <remarks>A volume has either one bound copy, which all its tasks mount, or per-node copies, which each serve the
-/// replicas in their <c>Slots</c>. A copy's <c>Id</c> is fixed. Its location (node ID and Docker volume name) is its
-/// key in the table, and changes if its host rejoins.</remarks>
+/// replicas in their <c>Slots</c>. A replaced copy is stale. A record and a reported copy are compared by:
+/// - <c>Id</c>, which never changes.
+/// - Location: the node ID and the Docker volume's name. It is the record's key, and changes if the host rejoins.
+/// - <c>LineageId</c>, which identifies the data. A move keeps it, but an empty volume gets a new one.
+/// - <c>Generation</c>, which is the time when the copy last became active or stale.</remarks>
 internal sealed class ActiveCopyMerger(
     StateSnapshot state, VolumeChangeSet table, SortedDictionary<string, Change> evictions, DateTimeOffset now)
 {
@@ -21,8 +24,13 @@ internal sealed class ActiveCopyMerger(
         var hasActiveCopy = Array.Exists(conflicting, stored => stored.IsActive);
         if (isTableNewer || (!hasActiveCopy && WasResetAfter(copy)))
             return;
+        foreach (var stored in conflicting)
+            if (HasFailedOverFrom(stored, copy))
+                TakeOverReplicas(stored, copy);
+            else
+                Replace(stored, copy);
+        var inheritedSlots = conflicting.Where(old => !HasFailedOverFrom(old, copy)).SelectMany(old => old.Slots);
         var existing = Array.Find(conflicting, stored => SameLocation(stored, copy));
-        var inheritedSlots = conflicting.SelectMany(stored => Supersede(stored, copy)).ToArray();
         table.PutKeepingGeneration(copy with
         {
             Meta = existing?.Meta ?? copy.Meta,
@@ -46,34 +54,33 @@ internal sealed class ActiveCopyMerger(
         stored is { IsStale: true, IsIncomplete: false, IsPerNode: false } && stored.Generation > copy.Generation
         && !WasReportedAsStale(stored));
 
-    /// <summary>A record that was stale before its creation comes from a node's report. The report does not say whether
-    /// a reset or a failover made the copy stale, so it is no proof of a reset.</summary>
+    /// <summary>If a copy became stale before its record was created, the record comes from a node's report. That does
+    /// not say whether a reset or a failover made the copy stale, so it is no proof of a reset.</summary>
     private static bool WasReportedAsStale(Volume stale) =>
         stale.Generation < stale.Meta.CreatedAt.ToUnixTimeMilliseconds();
 
-    /// <summary>Replaces a conflicting record with the newer copy, and evicts the tasks with outdated data.</summary>
-    /// <returns>the slots that the copy takes over</returns>
-    private ImmutableArray<string> Supersede(Volume stored, Volume copy)
+    /// <summary>Some replicas have left the stored copy, and have started without its data on another node.</summary>
+    private static bool HasFailedOverFrom(Volume stored, Volume copy) =>
+        stored.IsPerNode && copy.IsPerNode && stored.NodeId != copy.NodeId && stored.LineageId != copy.LineageId;
+
+    /// <summary>The stored copy stays active for its other replicas.</summary>
+    private void TakeOverReplicas(Volume stored, Volume copy)
     {
-        var mountingTasks = VolumeLocks.UsersOf(state, stored);
-        var hasOtherData = stored.LineageId != copy.LineageId; // a move keeps the lineage ID, an empty volume does not
-        if (stored.IsPerNode && copy.IsPerNode && stored.NodeId != copy.NodeId && hasOtherData)
-        {
-            // Some replicas have failed over to the copy's node. The record stays active for its other replicas.
-            Evict(mountingTasks.Where(task => copy.Slots.Contains(state.NameOf(task))), copy);
-            table.PutKeepingGeneration(stored with { Slots = stored.Slots.RemoveRange(copy.Slots) });
-            return [];
-        }
-        var (sameId, sameLocation) = (stored.Id == copy.Id, SameLocation(stored, copy));
-        if (!(sameId && sameLocation)) // only if both match do the tasks already use this data
-            Evict(mountingTasks, copy);
-        if (sameLocation)
-            return stored.Slots; // the caller overwrites the record
-        if (sameId)
+        Evict(VolumeLocks.UsersOf(state, stored).Where(task => copy.Slots.Contains(state.NameOf(task))), copy);
+        table.PutKeepingGeneration(stored with { Slots = stored.Slots.RemoveRange(copy.Slots) });
+    }
+
+    private void Replace(Volume stored, Volume copy)
+    {
+        var tasksUseCopyAlready = stored.Id == copy.Id && SameLocation(stored, copy);
+        if (!tasksUseCopyAlready)
+            Evict(VolumeLocks.UsersOf(state, stored), copy);
+        if (SameLocation(stored, copy))
+            return; // the copy's record overwrites this one
+        if (stored.Id == copy.Id)
             table.Delete(stored); // it is this copy's old record, from before its host got a new node ID
         else
-            table.PutKeepingGeneration(stored with { IsStale = true, Slots = [], StoredGeneration = copy.Generation });
-        return stored.Slots;
+            table.PutKeepingGeneration(stored.AsStale().WithGeneration(copy.Generation));
     }
 
     private void Evict(IEnumerable<ServiceTask> tasks, Volume copy)

@@ -58,6 +58,7 @@ public static class CurrentCopies
                 + "the current copy: upgrade the node"
             : null;
 
+    /// <returns>why the node must not mount its active copy now; empty if it may</returns>
     private static string RejectionFor(StateSnapshot state, Volume copy)
     {
         if (copy.Lock is { StopsTasks: true } or { IsLoading: true }) // locked by an operation, such as a move
@@ -73,12 +74,10 @@ public static class CurrentCopies
     }
 
     /// <summary>Omits the copies that were deleted through Docker and that no service needs.</summary>
-    private static IEnumerable<Volume> CopiesOf(StateSnapshot state, string name) =>
-        state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value)
-            .Where(copy => !WasDeletedInDocker(state, copy) || new InUse(state).Volumes.ServicesOf(copy).Any());
+    private static IEnumerable<Volume> CopiesOf(StateSnapshot state, string name) => state.CopiesOf(name)
+        .Where(copy => !WasDeletedInDocker(state, copy) || new InUse(state).Volumes.ServicesOf(copy).Any());
 
     /// <summary>Whether swarmnet has created and labeled the Docker volume, but the node no longer has it.</summary>
     private static bool WasDeletedInDocker(StateSnapshot state, Volume copy) =>
-        copy.IsLabelled && new VolumeUsers(state).IsMissing(copy)
-        && state.Node(copy.NodeId)!.Description.Volumes?.Find(copy.EngineName) is null;
+        copy.IsLabelled && new VolumeUsers(state).IsAbsent(copy);
 }

@@ -3,81 +3,11 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Restores a database dump into a new, empty copy (an instance on one node) of a volume. Only a running
-/// database can load a dump, so its tasks switch from the earlier copy to the new one before the load. Pure.</summary>
-/// <remarks>Tasks mount the active copy. A stale copy is kept, but not mounted. An isolated task gets no traffic.
-///   After      New copy         Earlier copy    Tasks on the new copy
-///   Begin      active, locked   stale, locked   isolated
-///   Complete   active           stale           serving
-///   Undo       deleted          active          evicted
-/// Each copy has a generation, which rises when the copy becomes active or stale. Nodes store it beside the data, so
-/// that managers restored from a backup can find the newest active copy. During a load, nodes keep the old generations,
-/// because the load may still be undone.</remarks>
+/// <summary>Controls the tasks of a volume while a restore loads a database dump into it. The database then runs on a
+/// new copy (a Docker volume on one node), in an isolated task, which gets no traffic. Pure.</summary>
+/// <remarks><see cref="DumpCutover"/> switches between the copies.</remarks>
 public static class DumpLoads
 {
-    /// <param name="target">the new copy, from <see cref="VolumeCutover.Begin"/></param>
-    /// <param name="earlier">the copy to replace; null if the volume has no copy yet</param>
-    /// <param name="isCreated">false if the Docker volume does not exist yet, so that the first task creates it</param>
-    internal static void Begin(VolumeChangeSet changeSet, Volume target, Volume? earlier, bool isCreated)
-    {
-        var loadLock = target.Lock! with { IsLoading = true };
-        var activated = VolumeCutover.Complete(changeSet, target, earlier is null ? [] : [earlier]);
-        var relocked = activated with { Lock = loadLock }; // the cutover has unlocked both copies
-        changeSet.Put(relocked with { IsCreated = isCreated, IsLabelled = isCreated }); // labels are set at creation
-        // The cutover raised the earlier copy's generation. Keep the old one, or it would look newer after an undo.
-        if (earlier is not null)
-            PutWithGeneration(changeSet, AsStale(earlier) with { Lock = loadLock }, earlier.Generation);
-    }
-
-    /// <summary>Raises both generations, so that the nodes record the switch. The loaded copy's is higher.</summary>
-    /// <returns>changes for the transaction that releases the locks</returns>
-    internal static IEnumerable<Change> Complete(
-        StateSnapshot state, VolumeChangeSet changeSet, Volume loaded, DateTimeOffset now)
-    {
-        if (EarlierCopyOf(changeSet, loaded) is { } earlier)
-            changeSet.Put(changeSet.WithNextGeneration(earlier));
-        changeSet.Put(changeSet.WithNextGeneration(loaded));
-        return EndIsolation(state, loaded, now);
-    }
-
-    /// <returns>changes to commit in one transaction with the change set</returns>
-    internal static IEnumerable<Change> Undo(
-        StateSnapshot state, VolumeChangeSet changeSet, Volume loading, DateTimeOffset now)
-    {
-        VolumeLocks.Release(changeSet, AsIncomplete(loading)); // releasing an incomplete copy deletes it
-        if (EarlierCopyOf(changeSet, loading) is { } earlier)
-            changeSet.PutKeepingGeneration(Reactivated(earlier, loading));
-        return EvictIsolated(state, [loading], now);
-    }
-
-    /// <summary>Rolls back unfinished loads after the cluster state was restored from a backup. A load may have
-    /// succeeded since, so both copies get the lowest generation, 1: any generation that a node reports wins.</summary>
-    public static IEnumerable<Change> UndoUnfinished(StateSnapshot state)
-    {
-        var loading = state.Volumes.Values.Where(IsLoading).ToArray();
-        if (loading.Length == 0)
-            return [];
-        var now = loading.Max(copy => copy.Meta.UpdatedAt);
-        var changeSet = new VolumeChangeSet(state, now);
-        foreach (var copy in loading)
-        {
-            PutWithGeneration(changeSet, AsIncomplete(copy) with { Lock = null }, generation: 1);
-            if (EarlierCopyOf(changeSet, copy) is { } earlier)
-                PutWithGeneration(changeSet, Reactivated(earlier, copy), generation: 1);
-        }
-        return changeSet.Changes.Concat(EvictIsolated(state, loading, now));
-    }
-
-    private static Volume AsStale(Volume copy) => copy with { IsStale = true, Slots = [] }; // serves no replicas
-
-    private static Volume AsIncomplete(Volume copy) => AsStale(copy) with { IsIncomplete = true };
-
-    private static Volume Reactivated(Volume earlier, Volume failed) =>
-        earlier with { IsStale = false, Slots = failed.Slots, Lock = null };
-
-    private static void PutWithGeneration(VolumeChangeSet changeSet, Volume copy, long generation) =>
-        changeSet.PutKeepingGeneration(copy with { StoredGeneration = generation });
-
     public static bool IsLoading(Volume copy) => copy is { IsActive: true, Lock.IsLoading: true };
 
     /// <summary>Whether the task's host ports are unpublished while it is isolated. This is possible only for a
@@ -97,26 +27,30 @@ public static class DumpLoads
     {
         var isJob = task.Run > 0; // only a job's tasks have a run number
         var loading = mounts.Select(mount => changeSet.CopiesOf(mount.Name).FirstOrDefault(IsLoading)).OfType<Volume>();
-        return loading.FirstOrDefault(copy => isJob || !IsWritable(copy, mounts))
+        return loading.FirstOrDefault(copy => isJob || !VolumeMounts.CanWrite(state, task, copy))
             ?? LoadingCopyOfDependency(state, changeSet, task);
     }
 
+    /// <summary>Checks the volumes of the services whose network or volumes the task shares.</summary>
     private static Volume? LoadingCopyOfDependency(StateSnapshot state, VolumeChangeSet changeSet, ServiceTask task)
     {
+        if (state.Volumes.IsEmpty)
+            return null;
         var spec = state.SpecOf(task);
-        foreach (var dependency in state.Volumes.IsEmpty ? [] : Dependencies.Of(spec)) // shared networks and volumes
-            if (state.In(spec.Namespace).ResolveService(dependency.Service) is { } source
-                && VolumeMounts.Of(source.Spec, source.Id, Math.Max(1, task.Slot))
-                    .SelectMany(mount => changeSet.CopiesOf(mount.Name)).FirstOrDefault(IsLoading) is { } copy)
+        var slot = Math.Max(1, task.Slot); // the task of a global service has slot 0
+        foreach (var dependency in Dependencies.Of(spec))
+        {
+            if (state.In(spec.Namespace).ResolveService(dependency.Service) is not { } source)
+                continue;
+            var copies = VolumeMounts.Of(source.Spec, source.Id, slot).SelectMany(m => changeSet.CopiesOf(m.Name));
+            if (copies.FirstOrDefault(IsLoading) is { } copy)
                 return copy;
+        }
         return null;
     }
 
-    public static bool IsWritable(Volume copy, ImmutableArray<VolumeMount> mounts) =>
-        mounts.Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly);
-
     /// <summary>Lets the tasks that wait for no other load receive traffic.</summary>
-    private static IEnumerable<Change> EndIsolation(StateSnapshot state, Volume loaded, DateTimeOffset now)
+    internal static IEnumerable<Change> EndIsolation(StateSnapshot state, Volume loaded, DateTimeOffset now)
     {
         var others = state.VolumesOn(loaded.NodeId).Where(copy => IsLoading(copy) && copy.Key != loaded.Key).ToArray();
         var waiting = others.SelectMany(copy => IsolatedUsersOf(state, copy)).Select(task => task.Id).ToHashSet();
@@ -130,12 +64,14 @@ public static class DumpLoads
                 : task with { IsIsolated = false, Meta = task.Meta.Touched(now) });
     }
 
-    private static Volume? EarlierCopyOf(VolumeChangeSet changeSet, Volume loading) =>
-        changeSet.CopiesOf(loading.Name).FirstOrDefault(copy => copy is { IsStale: true, Lock.IsLoading: true });
-
-    private static IEnumerable<Change> EvictIsolated(StateSnapshot state, Volume[] copies, DateTimeOffset now) => copies
-        .SelectMany(copy => IsolatedUsersOf(state, copy), (copy, task) =>
-            StopPermit.Unconditional(state, StopCause.OutdatedCopy, now)
-                .Evict(task, $"the restore of volume {copy.DisplayName} failed"))
-        .DistinctBy(task => task.Id).Select(Change.Update);
+    /// <summary>After a failed load, the tasks must start again on the earlier copies.</summary>
+    internal static IEnumerable<Change> EvictIsolated(StateSnapshot state, Volume[] copies, DateTimeOffset now)
+    {
+        var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now);
+        var evicted =
+            from copy in copies
+            from task in IsolatedUsersOf(state, copy)
+            select permit.Evict(task, $"the restore of volume {copy.DisplayName} failed");
+        return evicted.DistinctBy(task => task.Id).Select(Change.Update);
+    }
 }

@@ -43,16 +43,16 @@ public static class HostPathPins
         for (var at = 0; at < group.Count; at++)
         {
             var pin = group[at].Pin!;
-            var shares = others.ToLookup(record => record.Pin!.NodeId == pin.NodeId && ShareData(pin, record.Pin));
+            var shares = others.ToLookup(r => r.Pin!.NodeId == pin.NodeId && ShareData(pin.Paths, r.Pin.Paths));
             group.AddRange(shares[true]);
             others = [.. shares[false]];
         }
         return group;
     }
 
-    public static bool ShareData(HostPathPin left, HostPathPin right) =>
-        left.Paths.Any(path => path.IsWritable && right.Overlaps(path.Source))
-        || right.Paths.Any(path => path.IsWritable && left.Overlaps(path.Source));
+    /// <summary>Whether two services mount a common path, and at least one of them writes to it.</summary>
+    public static bool ShareData(ImmutableArray<ProjectPath> left, ImmutableArray<ProjectPath> right) => left.Any(one =>
+        right.Any(other => (one.IsWritable || other.IsWritable) && MountSources.Overlap(one.Source, other.Source)));
 
     /// <summary>When a host rejoins under a new node ID, transfers the pins of its former IDs to the new ID.</summary>
     public static IEnumerable<Change> AfterRejoin(StateSnapshot state, Node? node)
@@ -79,10 +79,10 @@ public static class HostPathPins
         if (VolumeMounts.HasRun(task))
         {
             // A confirmed pin changes only with volume failover, where it follows the task to its new node.
+            var mayChange = !pin.IsConfirmed || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
             if (pin.Paths.IsEmpty) // needed only for the first start
                 changed[record.Key] = record with { Pin = null };
-            else if (Of(state, spec) is not null
-                && (!pin.IsConfirmed || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never))
+            else if (mayChange && Of(state, spec) is not null)
                 changed[record.Key] = record with { Pin = pin.ConfirmedOn(node) };
         }
         else if (IsRejectedForMissingPath(task, pin) && NextNodeToTry(state, pin) is { } next)

@@ -51,6 +51,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
             : throw StorageException.Missing($"path {path} is not bound to a node: give the source of a bind mount");
     }
 
+    /// <summary>Omits services with volume failover, which need no pin, and those that need several nodes.</summary>
     private IEnumerable<PlacementRecord> NewPins(Node node) =>
         from service in state.Services.Values
         where HostPathPins.Of(state, service.Spec) is null

@@ -56,10 +56,11 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
     /// <returns>null if the volume's active copy is known to be the newest, or its first copy may be created</returns>
     public string? ReasonToWait(string name, bool failsOver)
     {
-        var copies = state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value).ToList();
+        var copies = state.CopiesOf(name).ToList();
         var hasActiveCopy = copies.Exists(copy => copy.IsActive);
         if (hasActiveCopy && !copies.Exists(MayBeOutdated))
             return null;
+        // The first node is the last to be ignored: it is up, or else it is the down node that changed last.
         if (UnreportedNodes is [var node, ..] && !MayIgnore(node, copies, failsOver))
         {
             var host = node.Description.Hostname;

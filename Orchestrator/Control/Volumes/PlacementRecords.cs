@@ -20,13 +20,13 @@ public static class PlacementRecords
     public static IEnumerable<Change> AfterStatuses(
         StateSnapshot state, IEnumerable<ServiceTask> tasks, DateTimeOffset now)
     {
-        SortedDictionary<string, PlacementRecord>? changed = null;
+        SortedDictionary<string, PlacementRecord>? changed = null; // most statuses change no record
         foreach (var task in tasks)
         {
             // The task's status confirms the pinned node, or shows that the files are missing there.
             if (!state.Placements.IsEmpty && HostPathPins.StoredFor(state, state.SpecOf(task)) is not null)
                 HostPathPins.UpdateFrom(state, task, changed ??= new(StringComparer.Ordinal));
-            if (MayHaveLeftData(state, task))
+            if (HasRunWithUntrackedData(state, task))
                 RecordNodeOfSlot(state, task, changed ??= new(StringComparer.Ordinal), now);
         }
         return changed is null ? [] : Changes(state, changed.Values, now);
@@ -37,7 +37,7 @@ public static class PlacementRecords
         ?? new PlacementRecord { ServiceName = HostPathPins.KeyOf(spec), Meta = ObjectMeta.New(now) };
 
     /// <summary>Excludes the tasks of global services and jobs, which have a fixed node instead of a slot.</summary>
-    private static bool MayHaveLeftData(StateSnapshot state, ServiceTask task) =>
+    private static bool HasRunWithUntrackedData(StateSnapshot state, ServiceTask task) =>
         task is { PinnedNode: null, Slot: >= 1 and <= MaxSlots } && VolumeMounts.HasRun(task)
         && state.SpecOf(task).Template.AllMounts().Any(VolumeMounts.MayContainUntrackedData);
 

@@ -17,19 +17,18 @@ public static class Suspensions
 
     /// <summary>Suspends the tasks that mount the copies. Tasks that have not started, or whose node is older than
     /// version 0.4, are evicted instead.</summary>
-    /// <param name="evictor">stops tasks like the Kubernetes Eviction API, enforcing their disruption budgets</param>
     public static ImmutableArray<Change> StopMountingTasks(
-        StateSnapshot state, IEnumerable<Volume> copies, VolumeLock volumeLock, StopPermit evictor, DateTimeOffset now)
+        StateSnapshot state, IEnumerable<Volume> copies, VolumeLock volumeLock, StopPermit permit, DateTimeOffset now)
     {
         var stopped = new SortedDictionary<string, ServiceTask>(StringComparer.Ordinal);
         foreach (var copy in copies.Select(copy => copy with { Lock = volumeLock }))
             foreach (var mountingTask in ActiveTasksMounting(state, copy))
             {
                 if (!CanSuspend(state, mountingTask))
-                    stopped.TryAdd(mountingTask.Key, evictor.Evict(mountingTask, VolumeLocks.ReasonOf(copy)!));
+                    stopped.TryAdd(mountingTask.Key, permit.Evict(mountingTask, VolumeLocks.ReasonOf(copy)!));
                 else
                     foreach (var task in WithDependents(state, mountingTask))
-                        stopped[task.Key] = Suspend(stopped.GetValueOrDefault(task.Key, task), copy, evictor, now);
+                        stopped[task.Key] = Suspend(stopped.GetValueOrDefault(task.Key, task), copy, permit, now);
             }
         return [.. stopped.Values.Select(Change.Update)];
     }
@@ -40,12 +39,12 @@ public static class Suspensions
     public static ImmutableArray<Change> EvictMountingTasks(
         StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
     {
-        var evictor = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
+        var permit = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
         var evicted =
             from copy in copies
             where copy.Lock is { StopsTasks: true }
             from task in ActiveTasksMounting(state, copy).Where(KeepsSlot)
-            select evictor.Evict(task, VolumeLocks.ReasonOf(copy)!);
+            select permit.Evict(task, VolumeLocks.ReasonOf(copy)!);
         return [.. evicted.DistinctBy(task => task.Id).Select(Change.Update)];
     }
 
@@ -86,17 +85,17 @@ public static class Suspensions
     private static bool HasStarted(ServiceTask task) => task.Status
         is { State: TaskState.Running } or { Container.Pid: > 0 } or { Restarts: > 0 } or { Suspension: not null };
 
-    private static ServiceTask Suspend(ServiceTask task, Volume copy, StopPermit evictor, DateTimeOffset now)
+    private static ServiceTask Suspend(ServiceTask task, Volume copy, StopPermit permit, DateTimeOffset now)
     {
         var suspension = task.Suspension;
         if (suspension is null || HasResumed(task))
             suspension = new Suspension
             {
-                Number = (task.Status.Suspension?.Number ?? 0) + 1,
+                Number = (task.Status.Suspension?.Number ?? 0) + 1, // follows the last one that the node has reported
                 Reason = VolumeLocks.ReasonOf(copy)!,
                 At = now,
                 Limit = copy.Lock!.MaxDowntime < Lease ? copy.Lock.MaxDowntime.Value : Lease,
             };
-        return evictor.Suspend(task, suspension with { Volumes = [.. suspension.Volumes.Union([copy.EngineName])] });
+        return permit.Suspend(task, suspension with { Volumes = [.. suspension.Volumes.Union([copy.EngineName])] });
     }
 }

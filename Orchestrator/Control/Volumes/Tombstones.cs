@@ -23,7 +23,7 @@ internal static class Tombstones
         foreach (var node in nodes)
         {
             var record = changeSet.New(name, node, removalId + node.Key); // removalId must be unique
-            // The tombstone looks like a replaced copy that is being removed, so it binds no task to the node.
+            // No task mounts a stale copy, so the tombstone keeps none on this node. The suffix gives it its own key.
             var tombstone = changeSet.WithNextGeneration(record with
             {
                 EngineName = $"{name}-{record.Id[..8]}", IsTombstone = true, IsStale = true, IsPerNode = true,

@@ -21,6 +21,7 @@ public static class VolumeAdoption
             select (task, mount)).ToArray();
         foreach (var (task, mount) in uses)
             Adopt(state, changeSet, task, mount);
+        // If a volume is bound to one node now, then any other node where its tasks have run has an outdated copy.
         foreach (var (task, mount) in uses)
         {
             if (state.Node(task.NodeId!.Value) is not { } node)
@@ -45,6 +46,7 @@ public static class VolumeAdoption
         var volume = changeSet.ActiveOn(mount.Name, node.Id) ?? changeSet.New(mount.Name, node, task.Key) with
         {
             IsCreated = true,
+            // A volume can have only one bound copy.
             IsPerNode = VolumeMounts.IsSharedByReplicas(service.Spec, mount.Mount)
                 || changeSet.CopiesOf(mount.Name).Any(copy => copy.IsBound),
         };

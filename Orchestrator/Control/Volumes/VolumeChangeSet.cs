@@ -59,7 +59,7 @@ internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
             return volume; // the cluster's state format is too old to store a generation
         var reported = state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName)?.Identity;
         var highest = Load(volume.Name).Select(copy => copy.Generation).Append(reported?.Generation ?? 0).Max();
-        return volume with { StoredGeneration = Math.Max(now.ToUnixTimeMilliseconds(), highest + 1) };
+        return volume.WithGeneration(Math.Max(now.ToUnixTimeMilliseconds(), highest + 1));
     }
 
     /// <summary>Adds or updates a copy whose change happened earlier, or whose generation the caller has set.</summary>
@@ -86,7 +86,7 @@ internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
     {
         if (_copies.TryGetValue(name, out var copies))
             return copies;
-        copies = [.. state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value)];
+        copies = [.. state.CopiesOf(name)];
         copies.ForEach(IndexSlots);
         return _copies[name] = copies;
     }

@@ -14,60 +14,7 @@ public sealed class VolumeController : IController
         new(Table.Nodes, Table.Volumes, Table.VolumeMoves, Table.BackupRuns, Table.Namespaces);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
-        NodesWithVolumeRecords(change).Concat(NodesToRecover(change, before)).Concat(RejoinedNodes(change)).Distinct();
-
-    /// <summary>Finds hosts that rejoined with a new ID. Their old node may be marked down before or after.</summary>
-    private static IEnumerable<string> RejoinedNodes(StateChange change)
-    {
-        if (change.Snapshot.Placements.IsEmpty) // these records pin services to node IDs; there are none to transfer
-            yield break;
-        var changed = change.Keys?.Where(key => key.Table == Table.Nodes).Select(key => key.Key).ToHashSet();
-        if (changed is { Count: 0 })
-            yield break;
-        foreach (var node in change.Snapshot.Nodes.Values)
-            if (node.Description.Volumes is { FormerNodeIds: { IsEmpty: false } formerIds }
-                && (changed is null || changed.Overlaps(formerIds.Add(node.Key))))
-                yield return node.Key;
-    }
-
-    /// <summary>Finds nodes that may report volumes that are missing from a restored cluster state.</summary>
-    private static IEnumerable<string> NodesToRecover(StateChange change, StateSnapshot before)
-    {
-        var state = change.Snapshot;
-        // All nodes are checked when a namespace changes, because the restored state may have lacked it. They are
-        // also checked after a node's first report, because that report may supersede a copy on another node.
-        var nodes = change.Keys is { } keys && !keys.Any(key => key.Table == Table.Namespaces || IsNewReport(key))
-            ? keys.Where(key => key.Table == Table.Nodes).Select(key => key.Key)
-            : state.Nodes.Keys;
-        return nodes.Where(id => VolumeRecovery.AppliesTo(state.Node(new(id))));
-
-        bool IsNewReport(ChangedKey key) => key.Table == Table.Nodes
-            && VolumeRecovery.HasReportedVolumes(state.Node(new(key.Key)))
-            && !VolumeRecovery.HasReportedVolumes(before.Node(new(key.Key)));
-    }
-
-    /// <summary>The nodes whose volume records the change may affect. Null keys mean a full resync.</summary>
-    private static IEnumerable<string> NodesWithVolumeRecords(StateChange change)
-    {
-        var state = change.Snapshot;
-        if (state.Volumes.IsEmpty)
-            return [];
-        if (change.Keys is not { } keys)
-            return state.VolumesByNode.Keys;
-        var changed = keys.Select(key => key.Table switch
-        {
-            Table.Nodes => key.Key,
-            Table.Volumes => state.Volumes.GetValueOrDefault(key.Key)?.NodeId.Value,
-            _ => null,
-        }).OfType<string>();
-        if (keys.Any(key => key.Table is Table.VolumeMoves or Table.BackupRuns))
-            changed = changed.Concat(state.Volumes.Values.Where(volume => VolumeLocks.IsAbandoned(state, volume))
-                .Select(volume => volume.NodeId.Value));
-        // The changed node may now have the disk of a node that is down or removed, so those nodes are checked too.
-        return keys.Any(key => key.Table == Table.Nodes)
-            ? changed.Concat(state.VolumesByNode.Keys.Where(id => state.Node(new(id)) is not { IsDown: false }))
-            : changed;
-    }
+        VolumeTriggers.NodesOf(change, before);
 
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
@@ -126,30 +73,35 @@ public sealed class VolumeController : IController
             || state.Node(volume.NodeId) is not { IsReady: true } node || PendingReports.IsReportPending(node))
             return false;
         var users = new VolumeUsers(state);
-        return users.IsMissing(volume) && node.Description.Volumes?.Find(volume.EngineName) is null
+        return users.IsAbsent(volume)
             && changeSet.CopiesOf(volume.Name).Any(copy => copy.IsActive && copy.IsCreated && !users.IsMissing(copy));
     }
 
-    /// <summary>Applies the node's report: the result of a pending removal, or else the label and host name.</summary>
     private static void ApplyReport(VolumeChangeSet changeSet, Volume volume, Node node)
     {
         var inventory = node.Description.Volumes;
         var found = inventory?.Find(volume.EngineName);
-        var removalResult = inventory?.Removals.FirstOrDefault(removal => removal.RemovalId == volume.RemovalId);
         var isLabelled = volume.IsLabelled || found?.Id == volume.Id; // the Docker volume has the record's ID as label
         // An existing volume with a non-local driver is not tied to this node, so it needs no record.
-        var isRemote = found is { IsLocal: false } && !volume.IsLabelled && volume.IsActive;
-        if (removalResult is { Error.Length: 0 } || isRemote)
+        if (found is { IsLocal: false } && !volume.IsLabelled && volume.IsActive)
             changeSet.Delete(volume);
-        else if (removalResult is { } result)
+        else if (inventory?.Removals.FirstOrDefault(removal => removal.RemovalId == volume.RemovalId) is { } result)
+            ApplyRemovalResult(changeSet, volume, result);
+        else if (isLabelled != volume.IsLabelled || volume.Hostname != node.Description.Hostname)
+            changeSet.Put(volume with { IsLabelled = isLabelled, Hostname = node.Description.Hostname });
+    }
+
+    private static void ApplyRemovalResult(VolumeChangeSet changeSet, Volume volume, VolumeRemovalResult result)
+    {
+        if (result.Error.Length == 0)
+            changeSet.Delete(volume);
+        else
             changeSet.Put(volume with
             {
                 RemovalId = "",
                 Warning = $"volume {volume.DisplayName} was not removed from node {volume.Hostname}: {result.Error}",
                 IsStale = volume.IsStale || changeSet.CopiesOf(volume.Name).Any(other => Replaces(other, volume)),
             });
-        else if (isLabelled != volume.IsLabelled || volume.Hostname != node.Description.Hostname)
-            changeSet.Put(volume with { IsLabelled = isLabelled, Hostname = node.Description.Hostname });
     }
 
     /// <summary>Whether tasks began to use the other copy while the removal was pending: it is on the same node, or

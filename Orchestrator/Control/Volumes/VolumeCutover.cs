@@ -28,15 +28,15 @@ internal static class VolumeCutover
         var oldCopies = replaced.Append(changeSet.ActiveOn(target.Name, target.NodeId)).OfType<Volume>()
             .DistinctBy(copy => copy.Key).ToArray();
         foreach (var copy in oldCopies)
-            changeSet.Put(copy with { IsStale = true, Slots = [], Lock = null });
+            changeSet.Put(copy.AsStale() with { Lock = null });
         // A bound copy pins all tasks to its node, like a local PersistentVolume. Otherwise, each node has its own.
-        var isBound = oldCopies.Any(copy => copy.IsBound)
-            || (oldCopies.Length == 0 && !changeSet.CopiesOf(target.Name).Any(copy => copy.IsActive));
+        var isFirstCopy = oldCopies.Length == 0 && !changeSet.CopiesOf(target.Name).Any(copy => copy.IsActive);
+        var isBound = isFirstCopy || oldCopies.Any(copy => copy.IsBound);
         return changeSet.Put(target with
         {
             IsStale = false, IsIncomplete = false, IsCreated = true, IsPerNode = !isBound, Lock = null,
             Slots = [.. oldCopies.SelectMany(copy => copy.Slots).Distinct()],
-            StoredDataId = oldCopies.FirstOrDefault()?.LineageId ?? "", // identifies the same data across moves
+            StoredDataId = oldCopies.FirstOrDefault()?.LineageId ?? "", // the lineage ID, which identifies the data
         });
     }
 }

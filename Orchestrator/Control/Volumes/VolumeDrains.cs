@@ -31,7 +31,7 @@ internal static class VolumeDrains
     /// is a cache, which is not worth moving.</summary>
     private static bool HasDataOn(StateSnapshot state, Node node, ServiceTask task) =>
         VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always && VolumeMounts.Of(state, task)
-            .SelectMany(mount => state.Volumes.StartingWith($"{mount.Name}/{node.Key}/")).Select(pair => pair.Value)
+            .SelectMany(mount => state.CopiesOn(mount.Name, node.Id))
             .Where(copy => copy.IsActive) // neither replaced by another copy nor being removed
             .Any(copy => copy.IsBound || copy.Slots.Contains(state.NameOf(task))); // replica names, such as db.1
 }

@@ -22,7 +22,8 @@ public static class VolumeLocks
         ? state.TasksOn(copy.NodeId).Values.Where(task => !task.Status.State.IsTerminal() && Uses(state, task, copy))
         : [];
 
-    /// <summary>Finds a job or migration that uses a copy. A stop would rerun it, so callers wait or fail.</summary>
+    /// <summary>Finds a job or migration that uses a copy. A stop would rerun it, so callers wait or fail. A migration
+    /// is a Helm hook, or a service whose completion other services depend on.</summary>
     public static ServiceTask? JobUsing(StateSnapshot state, IEnumerable<Volume> copies) =>
         copies.SelectMany(copy => UsersOf(state, copy))
             .FirstOrDefault(task => task.Run > 0 || OneShots.IsMigrating(state, task)); // only jobs have runs
@@ -48,7 +49,7 @@ public static class VolumeLocks
         foreach (var copy in state.VolumesOn(node))
             if (copy is { IsActive: true, Lock: { Table: Table.BackupRuns } volumeLock }
                 && state.All(StoredKinds.BackupRuns).GetValueOrDefault(volumeLock.Operation) is { IsReadingDump: true }
-                && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)))
+                && VolumeMounts.CanWrite(state, task, copy))
                 return copy;
         return null;
     }
@@ -78,7 +79,8 @@ public static class VolumeLocks
 
     /// <summary>Whether the replica is unavailable because a lock has stopped this task or its predecessor.</summary>
     public static bool IsStoppedByLock(StateSnapshot state, ServiceTask task) => EvictedByLock(task)
-        || task is { Suspension: not null } or { Status: { Suspension: not null, IsServing: false } }
+        || task.Suspension is not null
+        || task.Status is { Suspension: not null, IsServing: false } // it was resumed, but is not ready again yet
         || IsStartingAfterLock(state, task);
 
     private static bool IsStartingAfterLock(StateSnapshot state, ServiceTask task) =>
@@ -100,9 +102,8 @@ public static class VolumeLocks
         {
             Lock = null,
             Warning = $"Docker volume {copy.EngineName} on node {copy.Hostname} was being filled when this state was "
-                + "saved. If that finished, it has the current data: select it with swarmnet volume reset "
-                + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
-        })).Concat(DumpLoads.UndoUnfinished(state));
+                + $"saved. If that finished, it has the current data: select it with {copy.ResetCommand()}",
+        })).Concat(DumpCutover.UndoUnfinished(state));
 
     /// <summary>Unlocks the copy. If it is only partly written, a removal ID also requests its deletion.</summary>
     internal static Volume Release(VolumeChangeSet changeSet, Volume copy) => changeSet.Put(copy with
@@ -117,10 +118,10 @@ public static class VolumeLocks
         Lock = null,
         Warning = !copy.IsIncomplete ? copy.Warning
             : $"Docker volume {copy.EngineName} on node {copy.Hostname} is left from an unfinished move, and may be "
-                + "partial. If the source is lost, select it with swarmnet volume reset "
-                + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
+                + $"partial. If the source is lost, select it with {copy.ResetCommand()}",
     });
 
+    /// <summary>The operation that has locked the copy has finished or was deleted.</summary>
     public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Lock is { } volumeLock
         && StoredKinds.Of(volumeLock.Table).Find(state.AllNamespaces, volumeLock.Operation)
             is null or IVolumeOperation { IsFinished: true };

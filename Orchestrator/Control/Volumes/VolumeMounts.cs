@@ -33,7 +33,7 @@ public static class VolumeMounts
         return
         [
             .. SpecReferences.VolumesOf(spec).Where(IsNamed)
-                .Select(mount => new VolumeMount(Expand(mount.Source, context), mount))
+                .Select(mount => new VolumeMount(TryExpand(mount.Source, context) ?? "", mount))
                 .Where(mount => mount.Name.Length > 0 && !mount.Name.Contains('/', StringComparison.Ordinal)
                     && EngineNames.ProblemOf(spec.Namespace, mount.Name) is null)
                 .Select(mount => mount with { Name = EngineNames.Of(spec.Namespace, mount.Name) }),
@@ -62,6 +62,15 @@ public static class VolumeMounts
     public static string? SlotOf(StateSnapshot state, ServiceTask task) =>
         task.PinnedNode is null ? state.NameOf(task) : null;
 
+    /// <param name="slot">a replica's name, such as <c>db.1</c></param>
+    public static string ServiceNameOf(string slot) => slot[..slot.LastIndexOf('.')];
+
+    public static Service? ServiceOfSlot(this StateSnapshot state, Volume copy, string slot) =>
+        state.In(copy.Namespace).ServiceNamed(ServiceNameOf(slot));
+
+    public static bool CanWrite(StateSnapshot state, ServiceTask task, Volume volume) =>
+        Of(state, task).Any(mount => mount.Name == volume.Name && !mount.Mount.ReadOnly);
+
     /// <summary>A rejected task still needs its volumes until it is retried.</summary>
     public static bool NeedsVolumes(ServiceTask task) => task.Desired <= TaskState.Complete
         && (!task.Status.State.IsTerminal() || task.Status.State == TaskState.Rejected);
@@ -82,7 +91,8 @@ public static class VolumeMounts
     private static bool HasPlaceholder(Mount mount, string field) =>
         mount.Source.Contains("{{", StringComparison.Ordinal) && mount.Source.Contains(field, StringComparison.Ordinal);
 
-    private static string Expand(string source, TemplateContext context)
+    /// <returns>null if the template is invalid; the agent then rejects the task</returns>
+    internal static string? TryExpand(string source, TemplateContext context)
     {
         try
         {
@@ -90,7 +100,7 @@ public static class VolumeMounts
         }
         catch (TemplateException)
         {
-            return ""; // the agent rejects the task with this error
+            return null;
         }
     }
 }

@@ -67,13 +67,10 @@ public static class VolumeProgress
             // A volume has either one bound copy, which all its tasks mount, or independent per-node copies.
             // Once no replica of an existing service remains on a bound source, the target takes over that role.
             var remaining = source.Slots.Remove(replica);
-            var isReplaced = source.IsBound && !remaining.Any(other => HasService(state.In(source.Namespace), other));
+            var isReplaced = source.IsBound && remaining.All(other => state.ServiceOfSlot(source, other) is null);
             volumes.Put(source with { Slots = isReplaced ? [] : remaining, IsStale = isReplaced });
             target = target with { IsPerNode = target.IsPerNode && !isReplaced }; // false makes it the bound copy
         }
         volumes.Put(target with { Slots = target.Slots.Add(replica) });
     }
-
-    private static bool HasService(StateSnapshot state, string replica) =>
-        state.ServiceNamed(replica[..replica.LastIndexOf('.')]) is not null;
 }

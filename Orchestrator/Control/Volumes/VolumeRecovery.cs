@@ -11,11 +11,13 @@ namespace Orchestrator.Control.Volumes;
 internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
 {
     private readonly VolumeChangeSet _table = new(state, now);
-    private readonly SortedDictionary<string, Change> _evictions = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, Change> _evictions = new(StringComparer.Ordinal); // by task ID
 
+    /// <summary>The node is up, and has an identity file that is newer than the stored records.</summary>
     public static bool AppliesTo(Node? node) => node is { IsDown: false, Description.Volumes: { } inventory }
         && inventory.Volumes.Any(volume => volume.Identity is not null);
 
+    /// <summary>The node is up, and its list of volumes is its own report instead of a part of the backup.</summary>
     public static bool HasReportedVolumes(Node? node) =>
         node is { IsDown: false, Description.Volumes: { IsFromBackup: false, Volumes.IsEmpty: false } };
 
@@ -29,7 +31,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         {
             var copy = ReportedCopy(node, volume, volume.Identity!);
             if (MayBeFromRecoveryDrill(volume.Identity!))
-                copy = copy with { IsStale = true, Slots = [] };
+                copy = copy.AsStale();
             else if (volume.Identity!.Successor is { } successor && !IsBeingRemoved(copy))
                 MergeSuccessor(successor.ToIdentity(copy.Name));
             Merge(copy);
@@ -93,8 +95,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         if (existing is { RemovalId.Length: > 0 } && existing.Generation >= copy.Generation)
             return;
         var requestId = $"{tombstone.RemovalId}/{copy.Id}";
-        _table.PutKeepingGeneration(
-            copy with { Meta = existing?.Meta ?? copy.Meta, IsStale = true, Slots = [], RemovalId = requestId });
+        _table.PutKeepingGeneration(copy.AsStale() with { Meta = existing?.Meta ?? copy.Meta, RemovalId = requestId });
     }
 
     private void MergeStale(Volume copy)

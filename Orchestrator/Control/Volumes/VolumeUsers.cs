@@ -25,6 +25,13 @@ public sealed class VolumeUsers(StateSnapshot state)
         && state.Node(volume.NodeId)?.Description is { } node && HasCompleteInventory(node)
         && !VolumeReference.To(volume).Matches(node.Volumes?.Find(volume.EngineName));
 
+    /// <summary>Missing, and no other Docker volume has taken its name.</summary>
+    public bool IsAbsent(Volume volume) =>
+        IsMissing(volume) && state.Node(volume.NodeId)!.Description.Volumes?.Find(volume.EngineName) is null;
+
+    /// <summary>Missing, or on a node that is down or was removed.</summary>
+    public bool IsLost(Volume volume) => state.Node(volume.NodeId) is not { IsDown: false } || IsMissing(volume);
+
     private static bool HasCompleteInventory(NodeDescription node) =>
         node is { RuntimeError.Length: 0 } && node.Capabilities.HasFlag(AgentCapabilities.Volumes)
         && node.Volumes?.Volumes.Length != VolumeInventory.MaxVolumes; // a list of this length may be truncated

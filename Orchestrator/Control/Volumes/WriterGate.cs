@@ -1,20 +1,22 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Primitives.Templates;
 using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Delays a task's start while a predecessor may still write to its mount sources (volumes or host paths).
-/// A predecessor is an earlier task of the same slot (replica), or a task that writes to an overlapping source and
-/// belongs to a removed slot, a removed service, or an <c>exec --new</c> job that needs the data to itself.</summary>
+/// <summary>Delays a task's start while a predecessor may still write to its sources (volumes or host paths).</summary>
+/// <remarks>An earlier task of the same slot (replica) is always a predecessor. These tasks are predecessors only if
+/// they write to an overlapping source, and are called the other writers:
+/// - The service's tasks in slots that were removed.
+/// - The tasks of removed services.
+/// - The tasks of an <c>exec --new</c> job that needs the data to itself.</remarks>
 public sealed class WriterGate
 {
     private readonly StateSnapshot _state;
-    private readonly ILookup<TaskSlot, ServiceTask> _liveBySlot;
-    private readonly ILookup<string, ServiceTask> _otherWriters;
-    private readonly HashSet<string> _sourcesInUse;
+    private readonly ILookup<TaskSlot, ServiceTask> _liveBySlot; // the service's tasks that run or may start
+    private readonly ILookup<string, ServiceTask> _otherWriters; // by source
+    private readonly HashSet<string> _sourcesInUse; // by the service's running tasks; only needed with other writers
 
     /// <param name="tasks">all tasks of one service</param>
     public WriterGate(StateSnapshot state, ImmutableArray<ServiceTask> tasks)
@@ -32,10 +34,11 @@ public sealed class WriterGate
     /// <param name="awaited">a predecessor to ignore, because the task's node itself waits for it to stop</param>
     public bool Blocks(ServiceTask task, ServiceTask? awaited = null)
     {
-        if (!_liveBySlot.Contains(task.SlotKey) && _otherWriters.Count == 0)
+        var mayHavePredecessor = _liveBySlot.Contains(task.SlotKey) || _otherWriters.Count > 0;
+        if (!mayHavePredecessor)
             return false;
-        // A task's node and sources are final only once it is Ready (prepared, but not started) on a live node. It is
-        // blocked until then, also because a predecessor's lost node may return in the meantime.
+        // The check is final only once the task is Ready (prepared, but not started) on a live node. Until then, its
+        // node and sources may change, and a predecessor that is ignored now may come back with its lost node.
         var isUnprepared = task.Status.State < TaskState.Ready || NodeEviction.IsNodeLost(_state, task);
         return isUnprepared || PredecessorOf(task, awaited) is not null;
     }
@@ -50,7 +53,8 @@ public sealed class WriterGate
     }
 
     /// <returns>a predecessor that may still write; null if there is none</returns>
-    /// <remarks>A task on a lost node counts only if it must never run twice and is not known to be dead.</remarks>
+    /// <remarks>A task on a down or removed node is assumed to have ended. The exceptions are the tasks of exclusive
+    /// services and of StatefulSets, which must never run twice.</remarks>
     public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _liveBySlot[task.SlotKey]
         .Where(old => old.Id != task.Id && old.Id != awaited?.Id).Concat(ConflictingWriters(task))
         .FirstOrDefault(old => !NodeEviction.IsNodeLost(_state, old) || NodeEviction.MayStillRun(_state, old));
@@ -69,10 +73,11 @@ public sealed class WriterGate
     {
         if (old.ServiceId == task.ServiceId)
             return !serviceAlreadyWrites;
-        var isSameNode = (old.NodeId ?? old.PinnedNode) == task.NodeId;
-        var areBothGlobal = old.PinnedNode is not null && task.PinnedNode is not null; // each node has its own writer
-        var waitsAcrossNodes = !serviceAlreadyWrites && !areBothGlobal;
-        return isSameNode || waitsAcrossNodes;
+        if ((old.NodeId ?? old.PinnedNode) == task.NodeId)
+            return true;
+        // Only the tasks of global services have a PinnedNode. Such a service has a separate writer on each node.
+        var areBothGlobal = old.PinnedNode is not null && task.PinnedNode is not null;
+        return !serviceAlreadyWrites && !areBothGlobal;
     }
 
     /// <summary>The task runs or is allowed to start. A removed service's pending task may still start.</summary>
@@ -120,13 +125,6 @@ public sealed class WriterGate
         if (!source.Contains("{{", StringComparison.Ordinal) || task.NodeId is not { } id
             || _state.Node(id) is not { } node)
             return source;
-        try
-        {
-            return TemplateExpander.Expand(source, TemplateContext.Of(task, _state.SpecOf(task), node));
-        }
-        catch (TemplateException)
-        {
-            return source; // the node rejects this task
-        }
+        return VolumeMounts.TryExpand(source, TemplateContext.Of(task, _state.SpecOf(task), node)) ?? source;
     }
 }

@@ -25,7 +25,7 @@ public static class DrainMoves
             && !failed.Contains(copy.Name) && !IsDisposable(state, copy));
     }
 
-    /// <summary>The records of such moves prevent endless retries.</summary>
+    /// <summary>A failed or cancelled move of the current drain. Its record prevents endless retries.</summary>
     public static bool IsFailureOfDrain(StateSnapshot state, VolumeMove move) =>
         move.Phase is VolumeMovePhase.Failed or VolumeMovePhase.Cancelled && IsOfCurrentDrain(state, move);
 
@@ -52,19 +52,21 @@ public static class DrainMoves
         var move = MoveRecords.NewMove(group, id, now) with { Drain = Draining.MoveRequestOf(node)! };
         var tried = FailuresOf(state, node).Where(failure => failure.Volumes.Intersect(move.Volumes).Any())
             .Select(failure => failure.Target).ToHashSet();
-        var reason = group.SourceProblem() ?? (tried.Count >= MaxTargets ? $"gave up after {MaxTargets} nodes" : null);
-        if (reason is not null)
-            return Failure(move, reason);
+        if (group.SourceProblem() is { } problem)
+            return Failure(move, problem);
+        if (tried.Count >= MaxTargets)
+            return Failure(move, $"gave up after {MaxTargets} nodes");
+        string? firstRejection = null;
         foreach (var target in TargetsOf(state, group).Where(other => !tried.Contains(other.Id)))
             if (group.TargetProblem(target) is { } rejection)
-                reason ??= $"no node can take it; for example, {rejection}";
+                firstRejection ??= $"no node can take it; for example, {rejection}";
             else
                 return MoveRecords.Begin(state, group, target, move);
         var targetMayRecover = state.Nodes.Values.Any(other => other.Spec.Availability == Availability.Active
             && !tried.Contains(other.Id) && MayRecover(other, TargetWaitLimit, now));
         if (targetMayRecover)
             return [];
-        return Failure(move, reason ?? (tried.Count > 0 ? "no other node is available" : "no node is active"));
+        return Failure(move, firstRejection ?? (tried.Count > 0 ? "no other node is available" : "no node is active"));
     }
 
     /// <summary>A database's primary moves after its other replicas (standbys), so it fails over only once.</summary>
@@ -107,6 +109,6 @@ public static class DrainMoves
 
     /// <summary>The data need not move, because every service that uses it may always fail over without it.</summary>
     private static bool IsDisposable(StateSnapshot state, Volume copy) => !copy.Slots.IsEmpty && copy.Slots.All(slot =>
-        state.In(copy.Namespace).ServiceNamed(slot[..slot.LastIndexOf('.')]) is { } service
+        state.ServiceOfSlot(copy, slot) is { } service
         && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Always);
 }

@@ -26,7 +26,7 @@ public sealed class MoveGroup
     {
         (_state, _users, _now, _copies) = (state.AllNamespaces, new(state), now, [.. copies]);
         var changeSet = new VolumeChangeSet(_state, now);
-        // A transitive closure: the list grows while it is read.
+        // A transitive closure: the list grows while it is read, because AddTask appends a task's other volumes.
         for (var at = 0; at < _copies.Count; at++)
         {
             _copies.AddRange(CoMountedByRemovedServices(_copies[at]));
@@ -151,29 +151,28 @@ public sealed class MoveGroup
     /// <summary>The volumes that a removed service mounted with this one. A redeployment needs them together.</summary>
     private Volume[] CoMountedByRemovedServices(Volume copy)
     {
-        var slots = copy.Slots.RemoveAll(slot => ServiceOf(copy, slot) is not null);
+        var slots = copy.Slots.RemoveAll(slot => _state.ServiceOfSlot(copy, slot) is not null);
         if (slots.IsEmpty)
             return [];
         return _state.VolumesOn(copy.NodeId).Where(other => other.IsActive && other.Namespace == copy.Namespace
             && other.Slots.Any(slots.Contains) && !_copies.Exists(known => known.Name == other.Name)).ToArray();
     }
 
-    /// <param name="slot">the service's name and the slot's number, such as <c>db.1</c></param>
-    private Service? ServiceOf(Volume copy, string slot) =>
-        _state.In(copy.Namespace).ServiceNamed(slot[..slot.LastIndexOf('.')]);
-
     /// <summary>The tasks that must follow the copy: those that mount it or will once they are scheduled, those that
     /// may have it open through another task, and a simulated task per slot with data, even if scaled down.</summary>
-    private IEnumerable<ServiceTask> TasksThatFollow(Volume copy) => _users.UsersOf(copy)
-        .Concat(VolumeLocks.UsersOf(_state, copy).Where(VolumeMounts.NeedsVolumes))
-        .Concat(
+    private IEnumerable<ServiceTask> TasksThatFollow(Volume copy)
+    {
+        var mayHaveItOpen = VolumeLocks.UsersOf(_state, copy).Where(VolumeMounts.NeedsVolumes);
+        var simulated =
             from slot in copy.Slots
-            let dot = slot.LastIndexOf('.')
-            let service = ServiceOf(copy, slot)
+            let service = _state.ServiceOfSlot(copy, slot)
             where service is { Spec.Mode.IsGlobal: false }
-            let task = SimulatedTask(service, int.Parse(slot[(dot + 1)..], CultureInfo.InvariantCulture))
+            let number = int.Parse(slot[(slot.LastIndexOf('.') + 1)..], CultureInfo.InvariantCulture)
+            let task = SimulatedTask(service, number)
             where VolumeMounts.Of(_state, task).Any(mount => mount.Name == copy.Name)
-            select task);
+            select task;
+        return _users.UsersOf(copy).Concat(mayHaveItOpen).Concat(simulated);
+    }
 
     private static ServiceTask SimulatedTask(Service service, int slot) => new()
     {

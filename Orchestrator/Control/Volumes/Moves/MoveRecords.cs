@@ -37,8 +37,5 @@ public static class MoveRecords
 
     /// <summary>The copies that the move has locked on the node, in the order of the move's volumes.</summary>
     public static Volume[] CopiesOn(StateSnapshot state, VolumeMove move, NodeId? node) =>
-    [
-        .. move.Volumes.SelectMany(name => state.Volumes.StartingWith($"{name}/{node?.Value}/"))
-            .Select(pair => pair.Value).Where(copy => copy.Lock?.Operation == move.Id),
-    ];
+        [.. move.Volumes.SelectMany(name => state.CopiesOn(name, node)).Where(copy => copy.Lock?.Operation == move.Id)];
 }

@@ -12,7 +12,7 @@ public static class MoveRequests
     public static ImmutableArray<Change> Start(
         StateSnapshot state, string name, Node? source, Node target, string id, DateTimeOffset now)
     {
-        var copy = SourceOf(new VolumeChangeSet(state, now).CopiesOf(name), name, source);
+        var copy = SourceOf([.. state.CopiesOf(name)], name, source);
         if (copy.NodeId == target.Id)
             throw StorageException.Conflict($"volume {copy.DisplayName} is already on node {copy.Hostname}");
         var group = new MoveGroup(state, [copy], now);
@@ -37,7 +37,7 @@ public static class MoveRequests
 
     /// <summary>Chooses the copy to move among those that tasks may mount. Prefers the bound copy, which all tasks of
     /// the volume use.</summary>
-    private static Volume SourceOf(IReadOnlyList<Volume> copies, string name, Node? source)
+    private static Volume SourceOf(Volume[] copies, string name, Node? source)
     {
         var displayName = EngineNames.DisplayName(name);
         var active = copies.Where(copy => copy.IsActive && (source is null || copy.NodeId == source.Id)).ToList();
@@ -46,7 +46,7 @@ public static class MoveRequests
         return active switch
         {
             [var only] => only,
-            [] when copies.Count == 0 => throw VolumeErrors.NotFound(name),
+            [] when copies.Length == 0 => throw VolumeErrors.NotFound(name),
             [] => throw StorageException.Missing($"volume {displayName} has no current copy"
                 + $"{(source is null ? "" : $" on node {source.Description.Hostname}")}: see swarmnet volume ls"),
             _ => throw StorageException.Conflict(

@@ -17,7 +17,7 @@ public sealed record MoveDecision(ImmutableArray<Change> Changes, TransferComman
 public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatus? transfer, DateTimeOffset now)
 {
     private const int MaxAttempts = 10;
-    private const int MaxDowntimes = 3;
+    private const int MaxStops = 3;
     private const int MaxLivePasses = 10;
 
     /// <summary>Once the changes are this small, another pass is not worth scanning all files.</summary>
@@ -103,8 +103,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         };
     }
 
-    /// <summary>Records a new attempt. This commit is a fence: it proves that no newer attempt exists, so the target's
-    /// receiver, which has replaced those of earlier attempts, may write only after it.</summary>
+    /// <summary>Records a new attempt. The target's receiver may write only after this commit. A deposed leader fails
+    /// to commit, so an abandoned attempt cannot overwrite the data of a newer one.</summary>
     private MoveDecision BeginAttempt(TransferStatus status) => new([Update(WithPhase(VolumeMovePhase.Copying) with
     {
         Attempts = move.Attempts + 1, Pass = 0, Bytes = 0, TotalBytes = status.TotalBytes,
@@ -236,7 +236,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private MoveDecision Interrupt(string reason)
     {
         var isPreparing = move.Phase == VolumeMovePhase.Preparing;
-        if (move.Attempts >= MaxAttempts || move.Stops >= MaxDowntimes
+        if (move.Attempts >= MaxAttempts || move.Stops >= MaxStops
             || (isPreparing && TimeInPhase > ReconnectTimeout))
             return Fail($"{reason}; gave up after {(isPreparing ? "waiting" : "repeated interruptions")}");
         if (isPreparing && transfer is null && move.Message == reason)

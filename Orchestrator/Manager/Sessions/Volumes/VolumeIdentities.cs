@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 
@@ -64,7 +65,7 @@ internal static class VolumeIdentities
     {
         if (state.Format < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)
             return null;
-        var successor = CopiesOf(state, copy.Name)
+        var successor = state.CopiesOf(copy.Name)
             .Where(other => other is { IsActive: true, Lock: not { IsLoading: true } }
                 && other.Generation > copy.Generation)
             .MinBy(other => other.Generation);
@@ -76,12 +77,9 @@ internal static class VolumeIdentities
     {
         if (state.Format < Formats.Version05 || identity.Successor is not { } successor)
             return null;
-        var isKnown = CopiesOf(state, identity.Name).Any(copy => copy.Generation >= successor.Generation);
+        var isKnown = state.CopiesOf(identity.Name).Any(copy => copy.Generation >= successor.Generation);
         return !isKnown && IsAuthentic(state, successor.ToIdentity(identity.Name)) ? successor : null;
     }
-
-    private static IEnumerable<Volume> CopiesOf(StateSnapshot state, string name) =>
-        state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value);
 
     private static bool IsAuthentic(StateSnapshot state, VolumeIdentity identity) =>
         CryptographicOperations.FixedTimeEquals(

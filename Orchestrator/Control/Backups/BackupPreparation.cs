@@ -1,0 +1,110 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>Completes the records of a backup once restic has listed the snapshots. Chooses each volume's parent
+/// snapshot, and warns if the repository or the volume is not that of the earlier backups. Pure; single use.</summary>
+/// <remarks>A lineage ID identifies a volume's data, and changes when the volume is replaced, as by an empty one. A
+/// backup records the accepted lineage ID, which is that of the last good snapshot. While the volume has another one,
+/// the good snapshots are kept, until a user accepts the new data with <c>--accept</c>.</remarks>
+/// <param name="first">the first run of the group, which has one run for each volume of the same tasks</param>
+internal sealed class BackupPreparation(
+    StateSnapshot state, BackupRun first, RunChangeSet changes, SnapshotHistory history)
+{
+    private readonly BackupCatalog _catalog = new(state);
+    private readonly List<string> _warnings = [];
+
+    /// <summary>The database has one volume per replica, and one chosen replica runs the dump command.</summary>
+    private bool IsReplicatedDatabase => first.Replica is not null;
+
+    public static string ReplacedWarning(BackupRun run) => RunGroups.ErrorOf(run,
+        $"{LegacyMessages.VolumeReplaced}, so its earlier snapshots are kept. Restore one with --snapshot, "
+        + "or accept the current data with swarmnet volume backup --accept "
+        + BackupCatalog.Arguments(run.Namespace, run.Volume));
+
+    /// <returns>the runs of the group, each with the warnings of all of them</returns>
+    public BackupRun[] PrepareGroup()
+    {
+        var runs = IsReplicatedDatabase ? [DatabaseLineage.AssignTo(state, first, history)] : changes.Runs;
+        var prepared = Array.ConvertAll(runs, Prepare);
+        return Array.ConvertAll(prepared, run => run.WithWarning(string.Join("; ", _warnings.Distinct())));
+    }
+
+    private BackupRun Prepare(BackupRun run)
+    {
+        var listing = history.ListingOf(run.Volume)!.Result;
+        var isRepositoryLost = IsRepositoryLost(run, listing);
+        if (isRepositoryLost)
+            _warnings.Add("the repository with the earlier backups was not found at "
+                + $"{run.Settings.Repository.Location}, so a new one was created. Mount its disk, or accept the new "
+                + "one with swarmnet volume backup --accept");
+        var acceptedLineageId = "";
+        if (VolumeOf(run) is { } volume)
+        {
+            acceptedLineageId = run.AcceptsData
+                ? volume.LineageId
+                : history.AcceptanceOf(run.Volume).AcceptedLineageId(volume, run.Settings.Repository);
+            ReviewVolume(run, volume, acceptedLineageId);
+        }
+        var snapshots = history.SnapshotsOf(run.Volume).Where(history.Owners.IsInAncestry).ToList();
+        if (snapshots is [.., var newest] && history.Owners.HasDiverged(newest))
+            _warnings.Add("the cluster that this one was restored from still backs up to this repository: if this "
+                + "is a rehearsal, remove the policy; otherwise, stop the other cluster");
+        var parent = snapshots.FindLast(snapshot => SnapshotNames.KindOf(snapshot) == SnapshotNames.KindOf(first));
+        return run with
+        {
+            Parent = parent?.Id ?? "", LineageId = acceptedLineageId,
+            IsRepositoryLost = isRepositoryLost && state.Format >= Formats.Version05,
+            IsOnNetworkStorage = listing.IsOnNetworkStorage && state.Format >= Formats.DataSafety,
+        };
+    }
+
+    /// <returns>null unless exactly one node has the volume</returns>
+    private Volume? VolumeOf(BackupRun run)
+    {
+        if (IsReplicatedDatabase)
+            return new ReplicaRun(state, run).Copy;
+        return changes.ActiveCopies(run) is [var only] ? only : null;
+    }
+
+    /// <summary>A repository is lost if restic had to create it although an earlier backup succeeded there, as when its
+    /// disk is not mounted. Later backups to the substitute inherit this, until one has <c>--accept</c>.</summary>
+    private bool IsRepositoryLost(BackupRun run, ResticResult listing)
+    {
+        var last = _catalog.BackupsOf(run.Namespace, run.Volume)
+            .Where(earlier => earlier.Phase == BackupPhase.Succeeded && RunQueue.SharesRepository(run, earlier))
+            .MaxBy(earlier => earlier.Meta.CreatedAt);
+        if (last is null || run.AcceptsData)
+            return false;
+        var isStillSubstitute = last.IsRepositoryLost && listing.Snapshots // restic may report an abbreviated ID
+            .Any(snapshot => snapshot.Id.StartsWith(last.Snapshot, StringComparison.Ordinal));
+        return listing.IsNewRepository || isStillSubstitute;
+    }
+
+    /// <summary>Adds warnings if the volume was replaced, or if the backup will miss some of its data.</summary>
+    private void ReviewVolume(BackupRun run, Volume volume, string acceptedLineageId)
+    {
+        var lineageId = volume.LineageId;
+        if (lineageId == acceptedLineageId && UnrecordedSnapshotOf(run) is { } unrecorded)
+        {
+            _warnings.Add($"snapshot {unrecorded.Id[..8]} is newer than this cluster's last backup, as after a return "
+                + "to a disk image, or beside a clone");
+            lineageId = run.Id; // a new lineage, so that this backup does not supersede that snapshot
+            changes.Volumes.Put(volume.WithLineageId(lineageId));
+        }
+        if (lineageId != acceptedLineageId)
+            _warnings.Add(ReplacedWarning(run));
+        var savesFiles = SnapshotNames.KindOf(first) != SnapshotNames.Dump;
+        if (savesFiles && AnonymousVolumeWarnings.WarningOf(state, volume) is { Length: > 0 } unsaved)
+            _warnings.Add(unsaved);
+    }
+
+    /// <summary>A snapshot with this cluster's ID that none of its backups took. Either the hosts were reverted to an
+    /// older disk image, or a clone of them is running. The snapshot may then have newer data.</summary>
+    private ResticSnapshot? UnrecordedSnapshotOf(BackupRun run) =>
+        IsReplicatedDatabase || run.AcceptsData || state.Format < Formats.DataSafety
+            ? null
+            : history.UnrecordedSnapshotOf(run.Volume);
+}

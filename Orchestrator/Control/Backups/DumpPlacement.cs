@@ -1,0 +1,81 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>Decides where a restore loads a database dump. A copy is the Docker volume on one node. Pure.</summary>
+/// <remarks>The first case that applies is used:
+/// 1. Into an empty new copy, if the current copy is lost, or the user abandons it with <c>--node</c>.
+/// 2. Into a new copy that starts with the current files (staging), so that a failure can be undone.
+/// 3. In place, into the running database, if staging is not possible.</remarks>
+internal sealed class DumpPlacement(StateSnapshot state, BackupRun run, RestoreTargets nodes, RestoreOptions options)
+{
+    private readonly VolumeUsers _users = new(state);
+
+    /// <param name="copies">the copies that the volume's tasks mount now</param>
+    public BackupRun Place(Volume[] copies)
+    {
+        if (copies is [var copy] && _users.IsLost(copy))
+            return IntoEmptyCopy(copy);
+        if (options.Node is null)
+            return OnCurrentNode(copies.FirstOrDefault() ?? throw VolumeErrors.NotFound(run.Volume));
+        // The current data may be abandoned only if no ready task uses it.
+        if (copies is [var abandoned] && !_users.UsersOf(abandoned).Any(task => task.Status.IsServing))
+            return IntoEmptyCopy(abandoned);
+        throw StorageException.Invalid("a dump is restored on the volume's node, so --node does not apply");
+    }
+
+    private BackupRun IntoEmptyCopy(Volume lost)
+    {
+        options.RequireFormat(Formats.DataSafety, "restores of a lost volume from a dump");
+        if (ReplicaVolumes.IsReplicated(state, lost))
+            throw StorageException.Conflict($"volume {run.Volume} belongs to a member of replicated software, so a "
+                + $"dump could overwrite newer data. Instead, {ReplicaVolumes.Advice(state, lost)}");
+        if (LoadReadiness.WriterOf(state, lost) is null)
+            throw StorageException.Conflict($"a dump is loaded by a task that writes to volume {run.Volume}, and there "
+                + "is none: deploy its service, or scale it up");
+        return run with { NodeId = nodes.Choose(options).Id, LoadsIntoNewVolume = true };
+    }
+
+    private BackupRun OnCurrentNode(Volume current)
+    {
+        if (!_users.UsersOf(current).Any(task => task.Status.State == TaskState.Running))
+            throw StorageException.Conflict(
+                $"{CommandTargets.NoTaskMessage(run.Volume)}. {LoadReadiness.EmptyCopyAdvice(current)}");
+        var database = CommandTargets.Find(state, run, current);
+        return CanNodeStage(current) && CanDatabaseStage(current, database)
+            ? run with { NodeId = current.NodeId, LoadsIntoNewVolume = true, CopiesFiles = true }
+            : run;
+    }
+
+    private bool CanNodeStage(Volume copy)
+    {
+        var node = state.Node(copy.NodeId)!.Description;
+        var isSupported =
+            state.Format >= Formats.Version05 && node.Capabilities.HasFlag(AgentCapabilities.SafeRestores);
+        var hasDriverOptions = node.Volumes?.Find(copy.EngineName) is { Fingerprint: not 0 };
+        return isSupported && !hasDriverOptions && copy.IsBound; // bound: all tasks of the volume use this copy
+    }
+
+    private bool CanDatabaseStage(Volume copy, ServiceTask database)
+    {
+        // A staged task gets no traffic, but a replica must stay connected to its peers to replicate the dump.
+        if (ReplicaVolumes.MayBeReplica(state, copy) || NeedsPeersDuringLoad(state.Service(database.ServiceId)!))
+            return false;
+        // The load would advance a write-ahead log on another volume, and so ruin the earlier copy.
+        if (RestoreEffects.OtherDataOf(state, database, copy).Any(DatabaseImages.MayBeLog))
+            return false;
+        return LoadReadiness.WriterOf(state, copy) is not null; // a service must start the task on the new copy
+    }
+
+    /// <summary>An SQL standby catches up after the load, unlike a member of a Galera cluster or replica set.</summary>
+    private bool NeedsPeersDuringLoad(Service service)
+    {
+        var container = service.Spec.Template.Container;
+        var isGalera = container.Args.Any(argument => argument.StartsWith("--wsrep", StringComparison.Ordinal));
+        var peersCatchUp = DatabaseImages.IsPostgres(container) || (DatabaseImages.IsMySql(container) && !isGalera);
+        return !peersCatchUp && !DatabasePeers.OthersOf(state, service).IsEmpty;
+    }
+}

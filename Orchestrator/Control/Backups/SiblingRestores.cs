@@ -1,0 +1,85 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>Extends a restore to the siblings: the other volumes that the snapshot's backup saved during the same stop
+/// of their tasks. Only data from one stop is consistent, so they are restored together. Pure.</summary>
+/// <remarks>A sibling is included if the same tasks still write to both volumes.</remarks>
+internal sealed class SiblingRestores(
+    StateSnapshot state, BackupRun run, SnapshotHistory history, ResticSnapshot snapshot)
+{
+    private readonly VolumeSiblings _siblings = new(state, run.Namespace);
+
+    private bool RestoresOneVolume => run.SkipsSiblingVolumes || run.Source != run.Volume;
+
+    /// <exception cref="StorageException">a sibling cannot be restored</exception>
+    public BackupRun[] NewRuns()
+    {
+        if (RestoresOneVolume)
+            return [];
+        if (SnapshotNames.HasUnlistedSiblings(snapshot))
+            throw Error("the node cannot list all of them: upgrade it");
+        var saved = SnapshotNames.SiblingsOf(snapshot).ToArray();
+        var linked = saved.Where(name => IsLinkedOnlyBySnapshot(name) && SnapshotOf(name) is not null);
+        return [.. _siblings.Transitive(run.Volume, saved.Contains).Union(linked).Select(NewRun)];
+    }
+
+    /// <summary>Warns about the related volumes that neither this restore nor another one includes.</summary>
+    public IEnumerable<string> Warnings(BackupRun[] included)
+    {
+        var restored = state.All(StoredKinds.BackupRuns).Values
+            .Where(other => other is { IsRestore: true, IsFinished: false } && other.Namespace == run.Namespace)
+            .Concat(included).Select(other => other.Volume).ToArray();
+        foreach (var volume in _siblings.Of(run.Volume).Except(restored))
+            yield return $"the same tasks write to volume {volume}, which is not part of this restore";
+        var elsewhere = _siblings.MountedWith(run.Volume).Except(restored)
+            .SelectMany(volume => BackupCatalog.ActiveCopies(state, run.Namespace, volume))
+            .Where(copy => copy.IsBound && copy.NodeId != run.NodeId); // a bound copy pins its tasks to its node
+        foreach (var copy in elsewhere)
+            yield return $"the same tasks mount volume {copy.DisplayName} on node {copy.Hostname}, and will wait until "
+                + "both volumes are on one node: restore or move that one too";
+        if (RestoresOneVolume)
+            yield break;
+        foreach (var sibling in SnapshotNames.SiblingsOf(snapshot).Except(restored))
+            yield return $"volume {sibling} was saved in the same stop, but no service mounts both volumes now"
+                + (SnapshotOf(sibling) is { } match ? $": its matching snapshot is {match.Id[..8]}" : "");
+    }
+
+    /// <summary>No service mounts either volume, and one of them exists on no node. Only the snapshot can then tell
+    /// that they belong together, so the sibling is included too.</summary>
+    private bool IsLinkedOnlyBySnapshot(string sibling)
+    {
+        string[] both = [run.Volume, sibling];
+        return !both.SelectMany(_siblings.ServicesOf).Any()
+            && both.Any(volume => BackupCatalog.ActiveCopies(state, run.Namespace, volume).Length == 0);
+    }
+
+    private ResticSnapshot? SnapshotOf(string sibling) => history.SiblingSnapshotOf(snapshot, sibling);
+
+    private BackupRun NewRun(string volume)
+    {
+        if (state.Format < Formats.DataSafety)
+            throw Error("a manager runs an older version: upgrade it");
+        if (run.ForbiddenVolumes.Contains(volume))
+            throw Error($"you lack the host permissions of the tasks of volume {volume}");
+        var listing = history.ListingOf(volume);
+        if (listing is { Result.Error: { Length: > 0 } error })
+            throw Error($"the repository of volume {volume} cannot be read: {error}");
+        var match = SnapshotOf(volume) ?? throw Error($"the snapshot of volume {volume} is missing");
+        if (state.Node(run.NodeId!.Value) is { } node
+            && new RestoreTargets(state, run.Namespace, volume).ProblemOf(node) is { } problem)
+            throw Error(problem);
+        return run.AsFileRestore() with
+        {
+            Id = RunGroups.RunIdOf(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
+            Volume = volume, Source = volume, Snapshot = match.Id,
+            LineageId = history.AcceptanceOf(volume).LineageIdAfterRestoreOf(match),
+            Settings = run.Settings with { Repository = listing!.Repository, Command = [] },
+        };
+    }
+
+    private StorageException Error(string reason) => StorageException.Conflict(
+        $"snapshot {snapshot.Id[..8]} was saved together with other volumes, but {reason}. To restore only this "
+        + $"volume, add --from {run.Volume}");
+}

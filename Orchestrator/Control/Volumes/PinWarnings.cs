@@ -1,0 +1,56 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Collects a deployment's warnings about pins. A pin keeps a service on the node that has the files of its
+/// bind mounts (paths). Messages call such a path bound.</summary>
+/// <param name="newRecords">the pins that this deployment has decided so far, by service</param>
+internal sealed class PinWarnings(StateSnapshot state, SortedDictionary<string, PlacementRecord> newRecords)
+{
+    private readonly List<ServiceSpec> _newlyPinned = [];
+
+    public List<string> Messages { get; } = [];
+
+    /// <summary>For a service whose replicas need several nodes. Only its first deployment warns.</summary>
+    public void AddForUnpinnable(ServicePaths service)
+    {
+        if (!service.Paths.IsEmpty && state.Nodes.Count > 1 && state.ServiceNamed(service.Spec.Name) is null)
+            Messages.Add($"{service.Spec.Name} runs on several nodes, so {service.Paths[0].Source} is bound to none: "
+                + "each node needs its own copy. For a file, use a config instead");
+    }
+
+    /// <param name="others">the records of the other services that are pinned for one of the same paths</param>
+    public void AddForNewPin(ServicePaths service, HostPathPin pin, IEnumerable<PlacementRecord> others)
+    {
+        var (name, source) = (service.Spec.Name, service.Paths[0].Source);
+        var separated = others.FirstOrDefault(
+            other => other.Pin!.NodeId != pin.NodeId && HostPathPins.ShareData(service.Paths, other.Pin.Paths));
+        if (separated is not null)
+            Messages.Add($"{name} and {separated.DisplayName} mount the same path, but constraints or volumes keep "
+                + $"them on nodes {pin.Hostname} and {separated.Pin!.Hostname}: they will not see each other's files");
+        // NodesWithContent comes from a search of the nodes' disks. It lists, by path, the hosts that have files there.
+        foreach (var hosts in service.NodesWithContent.Where(hosts => !hosts.Contains(pin.Hostname)))
+            Messages.Add($"{name} starts on node {pin.Hostname}, but {hosts.Key} has content only on "
+                + $"{string.Join(", ", hosts)}. To use that data, run: swarmnet volume reset --node {hosts.First()} "
+                + $"{ShellWords.Quote(hosts.Key)}{Namespaces.Flag(service.Spec.Namespace)}");
+        if (state.Nodes.Count <= 1)
+            return;
+        var onSameNode = _newlyPinned.Where(other => newRecords[HostPathPins.KeyOf(other)].Pin?.NodeId == pin.NodeId);
+        if (onSameNode.FirstOrDefault(other => LookLikeReplicas(other, service.Spec)) is { } peer)
+            Messages.Add($"{name} and {peer.Name} both run on node {pin.Hostname}, which has {source}, so they fail "
+                + "together. To spread them, use a config instead");
+        if (AutoscaleOptions.MaxConcurrency(service.Spec) > 1)
+            Messages.Add($"all replicas of {name} run on the node that has {source}. If every node has it, set "
+                + $"{ServiceOptions.VolumeFailover.Label}: \"true\" under deploy.labels");
+        _newlyPinned.Add(service.Spec);
+    }
+
+    /// <summary>The same image with separate volumes at one path suggests members of one database cluster.</summary>
+    private static bool LookLikeReplicas(ServiceSpec first, ServiceSpec second)
+    {
+        var (one, other) = (first.Template.Container, second.Template.Container);
+        return one.Image == other.Image && one.Mounts.Where(VolumeMounts.IsLocal)
+            .Any(own => other.Mounts.Any(mount => mount.Target == own.Target && mount.Source != own.Source));
+    }
+}

@@ -1,0 +1,25 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Lookups and edits of <see cref="Volume"/> records. Each record is one node's copy of a volume.</summary>
+public static class VolumeCopies
+{
+    /// <param name="name">in the form of <see cref="Volume.Name"/></param>
+    public static IEnumerable<Volume> CopiesOf(this StateSnapshot state, string name) =>
+        state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value);
+
+    internal static IEnumerable<Volume> CopiesOn(this StateSnapshot state, string name, NodeId? node) =>
+        state.Volumes.StartingWith($"{name}/{node?.Value}/").Select(pair => pair.Value);
+
+    /// <summary>A stale copy keeps its data, but serves no replica.</summary>
+    internal static Volume AsStale(this Volume copy) => copy with { IsStale = true, Slots = [] };
+
+    internal static Volume WithLineageId(this Volume copy, string id) => copy with { StoredDataId = id };
+
+    internal static Volume WithGeneration(this Volume copy, long value) => copy with { StoredGeneration = value };
+
+    /// <summary>The command with which a user makes the tasks mount this copy.</summary>
+    internal static string ResetCommand(this Volume copy) =>
+        $"swarmnet volume reset --node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}";
+}

@@ -1,0 +1,109 @@
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Implements <c>volume reset</c>, which changes the copy that a volume's next task starts on. A copy is the
+/// Docker volume on one node. Replaced copies become stale, and no data is deleted. Pure; single use.</summary>
+/// <remarks>Tasks mount only active copies. A volume has either one bound copy, on whose node all its tasks run, or
+/// independent per-node copies, which each serve the replicas in their <c>Slots</c>.</remarks>
+/// <param name="name">the volume's name with its namespace prefix</param>
+internal sealed class VolumeReset(StateSnapshot state, string name, string requestId, DateTimeOffset now)
+{
+    private readonly string _displayName = EngineNames.DisplayName(name);
+    private readonly VolumeUsers _users = new(state);
+    private readonly VolumeChangeSet _changeSet = new(state, now);
+    private readonly Volume[] _active = [.. state.CopiesOf(name).Where(copy => copy.IsActive)];
+
+    /// <summary>Makes the next task start on a new, empty copy.</summary>
+    public IEnumerable<Change> ToEmptyCopy()
+    {
+        VolumeErrors.RequireUnlocked(state.CopiesOf(name));
+        if (!state.CopiesOf(name).Any())
+            RecordHandMadeCopiesAsStale();
+        var replaced = CopiesToGiveUp();
+        MarkStale(replaced);
+        return [.. _changeSet.Changes, .. Evictions(replaced)];
+    }
+
+    /// <summary>Makes the next task start on a copy that exists on this node.</summary>
+    /// <param name="chosen">the Docker name of the copy; empty for the default</param>
+    public IEnumerable<Change> ToCopyOn(Node node, string chosen)
+    {
+        VolumeErrors.RequireUnlocked(state.CopiesOf(name));
+        var target = new ResetTarget(state, node, _changeSet.New(name, node, requestId)).Require(chosen);
+        var hasCopyPerReplica = !_active.Any(copy => copy.IsBound) && _active.Any(copy => !copy.Slots.IsEmpty);
+        var replaced = CopiesReplacedBy(target, becomesBound: !hasCopyPerReplica);
+        MarkStale(replaced);
+        var activated = target with
+        {
+            IsStale = false, IsIncomplete = false, IsPerNode = hasCopyPerReplica, IsCreated = true, Warning = "",
+            IsLabelled = false, // a Docker volume that was created by hand lacks the label with the record's ID
+            Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))],
+        };
+        // A cluster that is restored from a backup uses the copy with the highest generation (a timestamp). Put would
+        // not raise it for a target that was already active, so it is set here.
+        _changeSet.PutKeepingGeneration(_changeSet.WithNextGeneration(activated));
+        return [.. _changeSet.Changes, .. Evictions(_users.IsMissing(target) ? [.. replaced, target] : replaced)];
+    }
+
+    private static bool PinsTasks(Volume copy) => copy.IsBound || !copy.Slots.IsEmpty;
+
+    /// <summary>A volume that was created by hand has no record yet, but tasks wait for it too.</summary>
+    private void RecordHandMadeCopiesAsStale()
+    {
+        var nodes = state.Nodes.Values.Where(host => host.Description.Volumes?.Find(name)?.IsLocal == true).ToList();
+        if (nodes.Count == 0)
+            throw VolumeErrors.NotFound(name);
+        foreach (var node in nodes)
+            _changeSet.Put(_changeSet.New(name, node, requestId + node.Key) with { IsStale = true, IsCreated = true });
+    }
+
+    private Volume[] CopiesReplacedBy(Volume target, bool becomesBound)
+    {
+        IEnumerable<Volume> replaced = [];
+        if (becomesBound) // the target takes over the tasks of all copies
+            replaced = _active.Where(PinsTasks);
+        else if (!target.IsActive) // the target takes over the replicas that a plain reset would start empty
+            replaced = CopiesToGiveUp();
+        var onSameNode = _active.Where(copy => copy.NodeId == target.NodeId); // a node has only one active copy
+        return [.. replaced.Union(onSameNode).Where(copy => copy.Key != target.Key)];
+    }
+
+    /// <summary>Normally all active copies. If some are missing or on a lost node, only those and the unused ones are
+    /// replaced, so that healthy replicas keep their data.</summary>
+    private Volume[] CopiesToGiveUp()
+    {
+        var unavailable = Array.FindAll(_active, copy => _users.IsMissing(copy)
+            || (PinsTasks(copy) && VolumeFailover.IsLost(state.Node(copy.NodeId))));
+        var unused = _active.Where(copy => copy.Slots.IsEmpty && !_users.UsersOf(copy).Any());
+        return unavailable.Length == 0 ? _active : [.. unavailable.Union(unused)];
+    }
+
+    private void MarkStale(Volume[] copies)
+    {
+        var running = copies.SelectMany(_users.UsersOf)
+            .Where(task => task.Status.State is TaskState.Starting or TaskState.Running
+                && state.Node(task.NodeId!.Value) is { IsDown: false })
+            .Select(state.NameOf).Distinct().Order(StringComparer.Ordinal).ToArray();
+        if (running.Length > 0)
+            throw StorageException.InUse($"volume {_displayName} is in use by task {running[0]}"
+                + (running.Length > 1 ? $" and {running.Length - 1} more" : "")
+                + ": remove the service or scale it to 0 first");
+        foreach (var copy in copies)
+            _changeSet.Put(copy.AsStale());
+    }
+
+    /// <summary>Evicts the tasks that use these copies, so that they stop even if their node is down and returns later.
+    /// The preconditions make the request retry if a down node returns before the commit.</summary>
+    private IEnumerable<Change> Evictions(Volume[] copies)
+    {
+        var users = copies.SelectMany(_users.UsersOf).Where(task => task.Status.State.HoldsResources()).ToList();
+        var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now); // ignores disruption budgets
+        var down = users.Select(task => task.NodeId).Distinct().Select(id => state.Node(id!.Value))
+            .OfType<Node>().Where(node => node.IsDown);
+        return users.Select(task => Change.Update(permit.Evict(task, $"volume {_displayName} was reset")))
+            .Concat(down.Select(Change.Precondition));
+    }
+}

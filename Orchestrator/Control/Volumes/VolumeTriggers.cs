@@ -1,0 +1,66 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Finds the IDs of the nodes that <see cref="VolumeController"/> must reconcile after a state change. A
+/// change without keys is a full resync, in which any object may have changed.</summary>
+internal static class VolumeTriggers
+{
+    public static IEnumerable<string> NodesOf(StateChange change, StateSnapshot before) =>
+        NodesWithVolumeRecords(change).Concat(NodesToRecover(change, before)).Concat(RejoinedNodes(change)).Distinct();
+
+    /// <summary>The nodes whose volume records the change may affect.</summary>
+    private static IEnumerable<string> NodesWithVolumeRecords(StateChange change)
+    {
+        var state = change.Snapshot;
+        if (state.Volumes.IsEmpty)
+            return [];
+        if (change.Keys is not { } keys)
+            return state.VolumesByNode.Keys;
+        var changed = keys.Select(key => key.Table switch
+        {
+            Table.Nodes => key.Key,
+            Table.Volumes => state.Volumes.GetValueOrDefault(key.Key)?.NodeId.Value,
+            _ => null,
+        }).OfType<string>();
+        // A move, backup or restore may have ended without releasing its locks.
+        if (keys.Any(key => key.Table is Table.VolumeMoves or Table.BackupRuns))
+            changed = changed.Concat(state.Volumes.Values.Where(volume => VolumeLocks.IsAbandoned(state, volume))
+                .Select(volume => volume.NodeId.Value));
+        // The changed node may now have the disk of a node that is down or removed, so those nodes are checked too.
+        return keys.Any(key => key.Table == Table.Nodes)
+            ? changed.Concat(state.VolumesByNode.Keys.Where(id => state.Node(new(id)) is not { IsDown: false }))
+            : changed;
+    }
+
+    /// <summary>Finds nodes that may report volumes that are missing from a restored cluster state.</summary>
+    private static IEnumerable<string> NodesToRecover(StateChange change, StateSnapshot before)
+    {
+        var state = change.Snapshot;
+        // All nodes are checked when a namespace changes, because the restored state may have lacked it. They are
+        // also checked after a node's first report, because that report may supersede a copy on another node.
+        if (change.Keys is not { } keys || keys.Any(key => key.Table == Table.Namespaces || IsFirstReport(key)))
+            return state.Nodes.Keys.Where(MayRecover);
+        return keys.Where(key => key.Table == Table.Nodes).Select(key => key.Key).Where(MayRecover);
+
+        bool MayRecover(string node) => VolumeRecovery.AppliesTo(state.Node(new(node)));
+
+        bool IsFirstReport(ChangedKey key) => key.Table == Table.Nodes
+            && VolumeRecovery.HasReportedVolumes(state.Node(new(key.Key)))
+            && !VolumeRecovery.HasReportedVolumes(before.Node(new(key.Key)));
+    }
+
+    /// <summary>Finds hosts that rejoined with a new ID. Their old node may be marked down before or after.</summary>
+    private static IEnumerable<string> RejoinedNodes(StateChange change)
+    {
+        if (change.Snapshot.Placements.IsEmpty) // these records pin services to node IDs; there are none to transfer
+            yield break;
+        var changed = change.Keys?.Where(key => key.Table == Table.Nodes).Select(key => key.Key).ToHashSet();
+        if (changed is { Count: 0 })
+            yield break;
+        foreach (var node in change.Snapshot.Nodes.Values)
+            if (node.Description.Volumes is { FormerNodeIds: { IsEmpty: false } formerIds }
+                && (changed is null || changed.Overlaps(formerIds.Add(node.Key))))
+                yield return node.Key;
+    }
+}
