@@ -179,7 +179,7 @@ public sealed class DeploymentOutcomeTests
         Plane.AddVersion("key");
         Run(30);
         Assert.That(RunningImages("migrate"), Is.Empty);
-        Plane.Apply([.. DeploymentLifecycle.RecordChanges(new ReconcileContext(State, Plane.Now, Plane.Ids), "shop")]);
+        Plane.Apply([.. StackHistorySync.RecordChanges(new ReconcileContext(State, Plane.Now, Plane.Ids), "shop")]);
         await _commands.SucceedAsync("stack rollback -d shop");
         Run(30);
         Plane.AddVersion("key");

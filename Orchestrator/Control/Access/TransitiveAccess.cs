@@ -22,12 +22,15 @@ public static class TransitiveAccess
         if (task.NodeId is not { } id || state.Node(id)?.Description is not { } node)
             yield break;
         if (node.Runtime == NodeDescription.ProcessRuntime)
+        {
             yield return new(
                 HostPermissions.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
+            yield break;
+        }
         var spec = state.SpecOf(task);
-        // A volume with driver options counts as host access, unless the NoHostVolumes restriction makes the agent deny
-        // such volumes. To require the permission in that case would only prevent the user from fixing the service.
-        if (node.Runtime == NodeDescription.ProcessRuntime || spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
+        // A volume with driver options is host access. With NoHostVolumes, the agent refuses to mount one, so the task
+        // has no such access. Requiring the permission would then only prevent the user from fixing the service.
+        if (spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
             yield break;
         var volumeMounts = VolumeMounts.Of(state, task);
         foreach (var mount in spec.Template.AllMounts())

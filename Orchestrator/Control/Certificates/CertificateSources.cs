@@ -10,7 +10,7 @@ public static class CertificateSources
         Of(state, service.Spec, host);
 
     public static CertificateSource Of(StateSnapshot state, ServiceSpec spec, string host) =>
-        Of(state, SettingsOf(state), spec, host);
+        Under(SettingsOf(state), state, spec, host);
 
     public static AcmeSettings SettingsOf(StateSnapshot state) =>
         state.All(StoredKinds.Acme).GetValueOrDefault(AcmeSettings.OnlyKey) ?? AcmeSettings.Default;
@@ -43,7 +43,8 @@ public static class CertificateSources
         where DnsRejection(next, host, service.Namespace) is not null
         let usesAcmeNow = Of(state.AllNamespaces, service, host) == CertificateSource.Acme
         let losesAcme = usesAcmeNow && DnsRejection(SettingsOf(state), host, service.Namespace) is null
-        let switchesToAcme = !usesAcmeNow && Of(state.AllNamespaces, next, service.Spec, host) == CertificateSource.Acme
+        let switchesToAcme = !usesAcmeNow
+            && Under(next, state.AllNamespaces, service.Spec, host) == CertificateSource.Acme
         where losesAcme || switchesToAcme
         select (service, host);
 
@@ -68,7 +69,7 @@ public static class CertificateSources
                 .Where(host => host != DomainName.Any).Distinct()
             : [];
 
-    private static CertificateSource Of(StateSnapshot state, AcmeSettings settings, ServiceSpec spec, string host) =>
+    private static CertificateSource Under(AcmeSettings settings, StateSnapshot state, ServiceSpec spec, string host) =>
         (host == DomainName.Any ? TlsMode.Off : GatewayOptions.Tls.Of(spec)) switch
         {
             TlsMode.Off => CertificateSource.None,
@@ -78,14 +79,15 @@ public static class CertificateSources
                 UserCertificates.Covers(state, spec, host) ? CertificateSource.Secret : DefaultOf(settings, host),
         };
 
-    /// <summary>DNS-01 can validate wildcards and private hosts. Without it, they need another source.</summary>
+    /// <summary>DNS-01 can validate wildcards and private hosts. Without it, they need another source. A private host
+    /// is not in public DNS. A reserved one is private or only for documentation, such as example.com.</summary>
     private static CertificateSource DefaultOf(AcmeSettings settings, string host)
     {
         if (IsRejectedByCa(settings, host))
             return CertificateSource.Internal;
         if (settings.DnsDomainOf(host) is not null)
             return CertificateSource.Acme;
-        if (DomainName.IsWildcard(host))
+        if (DomainName.IsWildcard(host)) // for a public wildcard, the user must still provide the secret
             return DomainName.IsReserved(host) ? CertificateSource.Internal : CertificateSource.Secret;
         return DomainName.IsPrivate(host) ? CertificateSource.Internal : CertificateSource.Acme;
     }

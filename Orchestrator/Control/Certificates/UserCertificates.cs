@@ -29,7 +29,7 @@ public static class UserCertificates
         if (mode != TlsMode.Off && HostsOfOtherServices(state, spec).Union(hosts).Count() > MaxHosts)
             return $"a namespace can have at most {MaxHosts} hosts with certificates: remove some, or use a wildcard";
         var (files, stored) = (FilesOf(state, spec), state.In(spec.Namespace).ServiceNamed(spec.Name)?.Spec);
-        return FilesProblem(files, files, hosts, now ?? state.Events.NewestAt, allowsNoKey: false)
+        return FilesProblem(toCheck: files, files, hosts, now ?? state.Events.NewestAt, allowsNoKey: false)
             ?? UnusedFileProblem(files, hosts)
             ?? ChainProblem(stored is null ? [] : FilesOf(state, stored), files, hosts)
             ?? FirstProblem(hosts.Select(HostProblem));
@@ -132,7 +132,7 @@ public static class UserCertificates
         if (leaves.Length == 0 && names.Length > 0)
             return $"the certificate in secret {file.Name} is for {string.Join(", ", names)}, which matches none "
                 + "of the service's domains";
-        var isTimeKnown = now > DateTimeOffset.UnixEpoch;
+        var isTimeKnown = now > DateTimeOffset.UnixEpoch; // a state without events gives no time
         foreach (var leaf in leaves)
         {
             if (leaf.NotAfter <= now)
@@ -166,7 +166,8 @@ public static class UserCertificates
         return ChainProblem(before, after, hosts) ?? (hasKey ? null : "the private key is missing");
     }
 
-    /// <summary>Checks only new certificates: a separate chain may change before its certificate does.</summary>
+    /// <summary>Finds a certificate in a changed file that lacks an intermediate which the files had before. Unchanged
+    /// files are not checked, because a separate chain may change before its certificate does.</summary>
     private static string? ChainProblem(PemFile[] before, PemFile[] after, string[] hosts) => after.Except(before)
         .SelectMany(file => hosts.SelectMany(host => LeavesOf(file, host)))
         .Any(leaf => IntermediatesOf(after, leaf).Count == 0 && IntermediatesOf(before, leaf).Count > 0)

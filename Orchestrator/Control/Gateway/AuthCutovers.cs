@@ -12,11 +12,9 @@ public static class AuthCutovers
     public static ServiceSpec? SpecToKeep(StateSnapshot state, Service service)
     {
         var current = GatewayOptions.AuthAddressesOf(service.Spec.Labels).ToList();
-        if (current.TrueForAll(IsReady) || StackObjects.StackOf(service) is not { } stack)
+        if (current.TrueForAll(IsReady) || DeployedVersions.SpecOf(state, service) is not { } deployed)
             return null;
-        var deployed = new StackRevisions(state.In(service.Namespace), stack).LastSucceeded?.Services
-            .FirstOrDefault(recorded => recorded.Spec.Name == service.Spec.Name)?.Spec;
-        var earlier = GatewayOptions.AuthAddressesOf(deployed?.Labels ?? service.Spec.Labels).ToList();
+        var earlier = GatewayOptions.AuthAddressesOf(deployed.Labels).ToList();
         var awaitsNewServer = !current.Except(earlier).All(IsReady);
         return awaitsNewServer && earlier.Count > 0 && earlier.TrueForAll(IsReady) ? deployed : null;
 

@@ -8,8 +8,10 @@ namespace Orchestrator.Control.Gateway;
 /// <summary>Forward authentication, as in Traefik: the gateway's proxy checks each request to a protected service (the
 /// backend) with an auth server. The proxy can reach every task, and passes a denial's body to the client, so namespace
 /// isolation and <c>--allow-from</c> are enforced here, when the server's address is resolved. Pure.</summary>
+/// <remarks>An address names a swarmnet service or a "service name", which is a Kubernetes Service.</remarks>
 public static class AuthServers
 {
+    /// <summary>Memoizes <see cref="ReferencesOf"/>: every resolved address of a snapshot, by its server.</summary>
     private static readonly ConditionalWeakTable<StateSnapshot, ILookup<ServiceId, AuthReference>> ReferenceCache = [];
 
     public static (AuthServer? Server, string? Problem) Resolve(
@@ -24,7 +26,7 @@ public static class AuthServers
             return (null, $"no service {address.Name} of namespace {address.Namespace} shares a network with this "
                 + "service: attach both to a shared network");
         if (service is null)
-            return (null, address.IsServiceName // the URL names a Kubernetes Service
+            return (null, address.IsServiceName
                 ? $"port {address.Port} of the name {address.Name} must lead to exactly one service"
                 : $"service {address.Name} not found: create it, or correct the name");
         if (state.NetworksOf(service.Spec).IsEmpty)
@@ -116,9 +118,9 @@ public static class AuthServers
         .ServicesWithPrefix(state, RouteIndexKeys.OnForwardAuth)
         .UnionBy(RouteIndexKeys.ServicesWithPrefix(state, RouteIndexKeys.OnEarlierRules), service => service.Id);
 
-    /// <summary>Earlier specs still apply during a rolling update, or while a removed route or an auth server awaits
-    /// its successor. The result must not depend on tasks: <see cref="Affected"/> keeps the cache if only they change.
-    /// </summary>
+    /// <summary>Earlier specs still apply during a rolling update, and until the new owner of a moved route or a new
+    /// auth server is ready. The result must not depend on tasks: <see cref="Affected"/> keeps the cache if only they
+    /// change.</summary>
     private static IEnumerable<AuthAddress> EarlierAddressesOf(StateSnapshot state, Service backend) =>
         state.RevisionsOf(backend.Id).Select(revision => revision.Spec.Labels)
             .Append(backend.FormerRoutes?.Labels ?? StringMap.Empty).SelectMany(GatewayOptions.AuthAddressesOf);
@@ -129,7 +131,7 @@ public static class AuthServers
     /// <summary>The address names a swarmnet service, or a Kubernetes Service that must select exactly one.</summary>
     private static (Service? Service, int Port) Find(StateSnapshot view, AuthAddress address)
     {
-        if (!address.IsServiceName) // not a Kubernetes Service
+        if (!address.IsServiceName)
             return (view.ServiceNamed(address.Name), address.Port);
         var matches = view.All(StoredKinds.ServiceNames).Values.Select(record => record.Spec)
             .Where(candidate => candidate.DnsName.Equals(address.Name, StringComparison.OrdinalIgnoreCase));

@@ -17,12 +17,14 @@ internal static class EarlierPaths
     {
         var currentRoutes = GatewayOptions.RoutesOf(spec); // includes redirects
         var restored = RoutesRemovedByTaskUpdate(state, service, earlier)
-            .ExceptBy(currentRoutes.Select(GatewayOptions.NameOf), GatewayOptions.NameOf)
+            .ExceptBy(RouteNames.Of(spec), GatewayOptions.NameOf)
             .Where(route => (includesHosts || IsHostStillRouted(route)) && IsUnowned(route))
             .Select(route => WithPortOfNewTasks(route, earlier, spec)).ToList();
-        return restored.Count == 0 ? spec : RouteCutovers.WithRoutes(spec, currentRoutes.Concat(restored));
+        return restored.Count == 0 ? spec : RouteLabels.WithRoutes(spec, currentRoutes.Concat(restored));
 
         bool IsHostStillRouted(HttpRoute route) => currentRoutes.Any(other => other.Host == route.Host);
+
+        // A route that another service has taken since must stay with that service.
         bool IsUnowned(HttpRoute route) => RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is null;
     }
 
@@ -31,21 +33,13 @@ internal static class EarlierPaths
         StateSnapshot state, Service service, ServiceSpec earlier)
     {
         var taskUpdate = state.Revision(service.Id, service.TemplateRevision)!.Spec;
-        var keptNames = GatewayOptions.RoutesOf(taskUpdate).Select(GatewayOptions.NameOf);
-        return ProxiedRoutesOf(earlier).ExceptBy(keptNames, GatewayOptions.NameOf);
+        return GatewayOptions.Domains.Of(earlier).ExceptBy(RouteNames.Of(taskUpdate), GatewayOptions.NameOf);
     }
 
     /// <summary>A restored route also reaches the new tasks, so it must name the port that they listen on. The old
-    /// tasks keep their old port through <see cref="TargetPorts.RouteOverridesOf"/>.</summary>
-    private static HttpRoute WithPortOfNewTasks(HttpRoute route, ServiceSpec earlier, ServiceSpec spec)
-    {
-        var (oldRoutes, newRoutes) = (ProxiedRoutesOf(earlier), ProxiedRoutesOf(spec));
-        // EarlierRouteOf maps a route of its first list to the second list. Here, it maps an old route to a new one.
-        var newCounterpart = TargetPorts.EarlierRouteOf(route, oldRoutes, newRoutes);
-        return route with { Port = newCounterpart?.Port ?? route.Port };
-    }
-
-    private static ImmutableArray<HttpRoute> ProxiedRoutesOf(ServiceSpec spec) => GatewayOptions.Domains.Of(spec);
+    /// tasks keep their old port through <see cref="EarlierPorts.TargetsOf"/>.</summary>
+    private static HttpRoute WithPortOfNewTasks(HttpRoute route, ServiceSpec earlier, ServiceSpec spec) =>
+        route with { Port = EarlierPorts.Counterpart(route, earlier, spec)?.Port ?? route.Port };
 
     /// <summary>Restores the earlier strip-prefix option: its service-wide value and per-route overrides.</summary>
     public static ServiceSpec WithStripPrefixOf(ServiceSpec spec, ServiceSpec earlier)
@@ -56,11 +50,10 @@ internal static class EarlierPaths
         var isUnchanged = option.Of(spec) == option.Of(earlier)
             && overrides.Where(item => item.Option == option).SequenceEqual(earlierOverrides);
         // If no earlier route had a path prefix to strip, the new value affects only new routes, so it is kept.
-        if (isUnchanged || ProxiedRoutesOf(earlier).All(route => route.Path.Length == 0))
+        if (isUnchanged || GatewayOptions.Domains.Of(earlier).All(route => route.Path.Length == 0))
             return spec;
-        var labels = spec.Labels.Remove(option.Label);
         return RouteOverrides.WithItems( // replaces the overrides, and omits those whose route is gone
-            spec with { Labels = option.TextIn(earlier) is { } text ? labels.Add(option.Label, text) : labels },
+            RouteLabels.WithOption(spec, option, option.TextIn(earlier)),
             overrides.Where(item => item.Option != option).Concat(earlierOverrides));
     }
 }

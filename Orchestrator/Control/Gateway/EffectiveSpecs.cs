@@ -5,38 +5,49 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>
-/// The spec that the gateway (the ingress proxy) enforces. During a rolling update, old tasks still get requests, so
-/// the paths and access rules that they rely on stay in effect, even if the current spec has dropped them. Pure.
-/// </summary>
+/// <summary>Computes the spec that the gateway (the ingress proxy) enforces. During a rolling update, old tasks still
+/// get requests, so the routing that they rely on stays in effect, even if the spec has dropped it. Pure.</summary>
+/// <remarks>Suppose that an update changes the image, and replaces the route a.com/v1 with a.com/v2 and drops its
+/// login. Then /v1 and the login stay until the old tasks have stopped. A dropped host, and the old headers and
+/// redirects, stay only until the first new task serves. New tasks are those of the template revision.</remarks>
 public static class EffectiveSpecs
 {
     public static Service Of(StateSnapshot state, Service service)
     {
         var spec = RouteCutovers.EffectiveSpec(state, service); // adjusted for routes that are moving between services
         if (GatewayOptions.Domains.IsSet(spec) && service.Revision > 1)
-            foreach (var revision in EarlierRevisions(state, service))
-            {
-                var earlier = NewestSpecOf(state, service.Id, revision);
-                spec = revision == service.UpdateStatus?.From && !HasServingCurrentTask(state, service)
-                    ? BeforeFirstNewTask(state, service, spec, earlier)
-                    : AccessRules.KeepRemoved(EarlierPaths.WithRoutes(state, service, spec, earlier), earlier);
-            }
+            foreach (var revision in ReachableOldRevisions(state, service))
+                spec = KeepRoutingOf(revision, state, service, spec);
+        // If a deployment replaces an auth server, the old one stays in use until the new one listens.
         if (GatewayOptions.Domains.IsSet(spec) && AuthCutovers.SpecToKeep(state, service) is { } deployed)
             spec = AccessRules.KeepAuthServers(spec, deployed);
         return ReferenceEquals(spec, service.Spec) ? service : service with { Spec = spec };
     }
 
-    /// <summary>Only old tasks serve, so they also keep their hosts, redirects, headers and path prefixes.</summary>
-    private static ServiceSpec BeforeFirstNewTask(
+    /// <summary>Adds the routing that the tasks of one old revision need. Routes come before their options, because the
+    /// options of a route that the spec lacks would be dropped.</summary>
+    private static ServiceSpec KeepRoutingOf(ulong revision, StateSnapshot state, Service service, ServiceSpec spec)
+    {
+        var earlier = NewestSpecOf(state, service.Id, revision);
+        var isRevisionBeforeUpdate = revision == service.UpdateStatus?.From;
+        if (isRevisionBeforeUpdate && !HasServingNewTask(state, service))
+            return KeepAllRouting(state, service, spec, earlier);
+        spec = EarlierPaths.WithRoutes(state, service, spec, earlier);
+        return AccessRules.KeepRemoved(spec, earlier);
+    }
+
+    /// <summary>While only old tasks serve, they also keep their headers, redirects, hosts and strip-prefix.</summary>
+    private static ServiceSpec KeepAllRouting(
         StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier)
     {
-        var release = state.Revision(service.Id, service.TemplateRevision)!.Spec;
-        spec = new ReleasedRouting(state, service, earlier, release).Undo(spec, dropsRoutes: false);
-        var withHosts = EarlierPaths.WithRoutes(state, service, spec, earlier, includesHosts: true);
-        if (CertificateSources.HostsOf(withHosts).Except(CertificateSources.HostsOf(spec)).Any())
-            withHosts = DomainRollback.WithCertificatesOf(state, withHosts, earlier);
-        return EarlierPaths.WithStripPrefixOf(AccessRules.KeepRemoved(withHosts, earlier), earlier);
+        var specOfUpdate = state.Revision(service.Id, service.TemplateRevision)!.Spec;
+        spec = new RoutingRevert(before: earlier, after: specOfUpdate).WhileOldTasksServe(spec);
+        var hosts = CertificateSources.HostsOf(spec);
+        spec = EarlierPaths.WithRoutes(state, service, spec, earlier, includesHosts: true);
+        if (CertificateSources.HostsOf(spec).Except(hosts).Any())
+            spec = RouteLabels.WithCertificatesOf(state, spec, earlier);
+        spec = AccessRules.KeepRemoved(spec, earlier);
+        return EarlierPaths.WithStripPrefixOf(spec, earlier);
     }
 
     /// <summary>The spec that applies to this revision's tasks: the newest one with the same task template, because an
@@ -50,21 +61,22 @@ public static class EffectiveSpecs
         return specs.FindLast(GatewayOptions.Domains.IsSet) ?? specs[^1];
     }
 
-    private static bool HasServingCurrentTask(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values
+    private static bool HasServingNewTask(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values
         .Any(task => task.Revision == service.TemplateRevision && task.Status.IsServing);
 
-    /// <summary>The revisions that requests may still reach, newest first.</summary>
-    private static IEnumerable<ulong> EarlierRevisions(StateSnapshot state, Service service)
+    /// <summary>The revisions whose tasks requests may still reach, newest first.</summary>
+    private static IEnumerable<ulong> ReachableOldRevisions(StateSnapshot state, Service service)
     {
         var tasks = state.TasksOf(service.Id).Values;
         var revisions = tasks.Where(task => task.Status.State.HoldsResources()).Select(task => task.Revision)
             .ToHashSet();
         // Requests that are queued during an unfinished update may still reach the version before it.
         if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } from }
-            && state.Revision(service.Id, from) is not null && !HasServingCurrentTask(state, service))
+            && state.Revision(service.Id, from) is not null && !HasServingNewTask(state, service))
             revisions.Add(from);
-        if (service.FormerRoutes is null) // no route is moving from this service to another one
-            revisions.Remove(service.TemplateRevision); // so the up-to-date tasks need only the current spec
+        // New tasks need only the stored spec, unless they still serve a route that is moving to another service.
+        if (service.FormerRoutes is null)
+            revisions.Remove(service.TemplateRevision);
         return revisions.OrderDescending();
     }
 }

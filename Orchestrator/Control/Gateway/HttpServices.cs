@@ -14,13 +14,13 @@ public static class HttpServices
     {
         var spec = service.Spec;
         var isAuthServer = AuthServers.IsServer(state, service.Id);
-        if (!GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec) && !isAuthServer)
+        if (!GatewayRules.UsesProxy(spec) && !isAuthServer)
             return null;
         var (rate, needsScopes) = (HttpOptions.RateLimit.Of(spec), RouteOptions.ExcludesOlderNodes(spec));
         return new HttpService
         {
             Routes = RoutesOf(state, service),
-            MeshPorts = MeshPortsOf(spec),
+            MeshPorts = [.. TargetPorts.MeshPortsOf(spec).Distinct()],
             Policy = new HttpPolicy
             {
                 Timeout = HttpOptions.Timeout.Of(spec),
@@ -105,7 +105,4 @@ public static class HttpServices
         ErrorPages = RouteOptions.ErrorPages.Of(spec),
         MaintenancePage = RouteOptions.MaintenancePage.Of(spec),
     };
-
-    private static ImmutableArray<int> MeshPortsOf(ServiceSpec spec) =>
-        [.. HttpOptions.Ports.Of(spec).Select(OptionTypes.ParsePort).Distinct()];
 }

@@ -6,8 +6,10 @@ namespace Orchestrator.Control.Gateway;
 /// for the whole service. A page that a user set manually survives stack deployments and rollbacks. Pure.</summary>
 public static class MaintenancePages
 {
+    private const string WholeService = "";
+
     public static IEnumerable<string> ScopesOf(ServiceSpec spec) => RouteOptions.Overrides.Of(spec).Where(IsPage)
-        .Select(item => item.Route).Concat(RouteOptions.MaintenancePage.IsSet(spec) ? [""] : []);
+        .Select(item => item.Route).Concat(RouteOptions.MaintenancePage.IsSet(spec) ? [WholeService] : []);
 
     /// <summary>The scopes whose page counts as manual after an update: it was so before, or a user adds it.</summary>
     /// <param name="isManual">false if a deployment or a rollback makes the update</param>
@@ -23,34 +25,32 @@ public static class MaintenancePages
         if (old is not { ManualMaintenance.IsEmpty: false } || !GatewayOptions.Domains.IsSet(spec))
             return spec;
         var option = RouteOptions.MaintenancePage;
-        if (old.ManualMaintenance.Contains("") && !option.IsSet(spec) && option.TextIn(old.Spec) is { } page)
-            spec = spec with { Labels = spec.Labels.SetItem(option.Label, page) };
+        if (old.ManualMaintenance.Contains(WholeService) && !option.IsSet(spec) && option.IsSet(old.Spec))
+            spec = RouteLabels.WithOption(spec, option, option.TextIn(old.Spec));
         var overrides = RouteOptions.Overrides.Of(spec);
-        var missing = RouteOptions.Overrides.Of(old.Spec).Where(item => IsManual(old, item)
+        var missing = RouteOptions.Overrides.Of(old.Spec).Where(item => IsPageIn(old.ManualMaintenance, item)
             && !overrides.Any(other => other.Option == option && other.Route == item.Route)).ToList();
         return missing.Count == 0 ? spec : RouteOverrides.WithItems(spec, [.. overrides, .. missing]);
     }
 
     /// <summary>An earlier spec with the service's manual pages, and without the pages that have ended since.</summary>
-    public static ServiceSpec ForRollback(Service service, ServiceSpec earlier)
-    {
-        var ended = ScopesOf(earlier).Except(ScopesOf(service.Spec));
-        return KeepManual(service, WithoutManual(service with { Spec = earlier, ManualMaintenance = [.. ended] }));
-    }
+    public static ServiceSpec ForRollback(Service service, ServiceSpec earlier) =>
+        KeepManual(service, WithoutPages(earlier, [.. ScopesOf(earlier).Except(ScopesOf(service.Spec))]));
 
-    public static ServiceSpec WithoutManual(Service service)
+    public static ServiceSpec WithoutManual(Service service) => WithoutPages(service.Spec, service.ManualMaintenance);
+
+    private static ServiceSpec WithoutPages(ServiceSpec spec, ImmutableArray<string> scopes)
     {
-        var spec = service.Spec;
-        if (service.ManualMaintenance.IsEmpty)
+        if (scopes.IsEmpty)
             return spec;
-        if (service.ManualMaintenance.Contains(""))
-            spec = spec with { Labels = spec.Labels.Remove(RouteOptions.MaintenancePage.Label) };
-        return RouteOverrides.WithItems(spec, RouteOptions.Overrides.Of(spec).Where(item => !IsManual(service, item)));
+        if (scopes.Contains(WholeService))
+            spec = RouteLabels.WithOption(spec, RouteOptions.MaintenancePage, null);
+        return RouteOverrides.WithItems(spec, RouteOptions.Overrides.Of(spec).Where(item => !IsPageIn(scopes, item)));
     }
 
     private static bool IsPage(RouteOverride item) =>
         item.Option == RouteOptions.MaintenancePage && item.Text is not null;
 
-    private static bool IsManual(Service service, RouteOverride item) =>
-        IsPage(item) && service.ManualMaintenance.Contains(item.Route);
+    private static bool IsPageIn(ImmutableArray<string> scopes, RouteOverride item) =>
+        IsPage(item) && scopes.Contains(item.Route);
 }

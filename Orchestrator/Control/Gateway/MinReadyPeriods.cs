@@ -41,7 +41,7 @@ public static class MinReadyPeriods
         && service.UpdateStatus!.Canary == 0 && DefaultOrder.Of(service.Spec) == UpdateOrder.StartFirst;
 
     private static bool ServesTraffic(ServiceTask task) =>
-        task.Desired <= TaskState.Complete && task.Status is { IsServing: true, AwaitsMinReady: false };
+        task.IsDesiredToRun() && task.Status is { IsServing: true, AwaitsMinReady: false };
 
     private static TimeSpan LengthOf(Service service)
     {

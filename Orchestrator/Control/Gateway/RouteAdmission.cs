@@ -54,6 +54,25 @@ public static class RouteAdmission
             + "the published port first, or choose another port";
     }
 
+    /// <summary>A domain without a port goes to the only published port, if there is one. So publishing another port
+    /// of the program, such as its admin port, would take the domain away from the detected port.</summary>
+    /// <returns>why the update is refused, or null</returns>
+    public static string? PortTakeoverProblem(StateSnapshot state, Service next)
+    {
+        if (next.UpdateStatus?.State == UpdateState.RollbackStarted || state.Service(next.Id) is not { } old)
+            return null;
+        var statesPort = GatewayOptions.Port.IsSet(next.Spec) || HttpOptions.Ports.IsSet(next.Spec);
+        if (statesPort || !TargetPorts.HasRouteWithoutPort(next.Spec) || !TargetPorts.NeedsDetection(old.Spec))
+            return null;
+        var published = TargetPorts.Declared(next.Spec);
+        var detected = state.TasksOf(old.Id).Values
+            .Where(task => task.Status.IsServing && task.Status.Detected?.Listening.Contains(published) == true)
+            .Select(task => TargetPorts.Of(state, old, task)).FirstOrDefault(port => port > 0 && port != published);
+        return detected == 0 ? null : $"the domains of {next.Spec.Name} would move from port {detected} to the "
+            + $"published port {published}: state their port with {GatewayOptions.Port.Flag} "
+            + $"(label {GatewayOptions.Port.Label})";
+    }
+
     private static string? DomainProblem(StateSnapshot state, Service service, Service? old) =>
         GatewayOptions.Domains.IsSet(service.Spec)
             ? DomainPages.Problem(state, service.Spec, old?.Spec) ?? AuthServers.Validate(state, service, old)
@@ -99,11 +118,11 @@ public static class RouteAdmission
             RouteConflictKind.OtherTlsMode => $"host {conflict.Subject} is shared with {owner}, which has --domain-tls "
                 + $"{GatewayOptions.Tls.TextIn(other!.Spec) ?? GatewayOptions.Tls.Default}: use the same mode, or "
                 + "remove the host from the other services before you change it",
-            RouteConflictKind.PortPublished => $"domains need ports {gateway.HttpPort} and {gateway.HttpsPort} of "
-                + $"{nodes}, but {owner} publishes port {GatewayPorts.CollisionOf(conflict.Other, gateway)}: give it a "
-                + $"domain or another port instead, or {alternative}",
-            RouteConflictKind.PortOfGateway => $"port '{GatewayPorts.CollisionOf(service, gateway)}' is already in use "
-                + $"by the gateway, because {owner} has a domain: use --domain instead, publish another port, or "
+            RouteConflictKind.OtherPublishesPort => $"domains need ports {gateway.HttpPort} and {gateway.HttpsPort} "
+                + $"of {nodes}, but {owner} publishes port {GatewayPorts.CollisionOf(conflict.Other, gateway)}: give "
+                + $"it a domain or another port instead, or {alternative}",
+            RouteConflictKind.OtherHasDomain => $"port '{GatewayPorts.CollisionOf(service, gateway)}' is already in "
+                + $"use by the gateway, because {owner} has a domain: use --domain instead, publish another port, or "
                 + alternative,
         }, IsConflict: true, name);
     }

@@ -111,9 +111,9 @@ public static class ImageCatalog
         return [.. copiesByTag.Select(copies => Latest(state, copies)?.Image.Reference).OfType<string>()];
     }
 
+    /// <summary>The pushed images in the current specs, without those that are kept only for a rollback.</summary>
     public static IEnumerable<(Service Service, string Image)> CurrentUses(StateSnapshot state) =>
-        FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
-            .Select(state.Service).OfType<Service>()
+        ServicesWithPushedImage(state).Select(state.Service).OfType<Service>()
             .SelectMany(service => service.Spec.Template.AllImages(), (service, image) => (service, image))
             .Where(use => PushedReference.IsPushed(use.image));
 
@@ -139,10 +139,9 @@ public static class ImageCatalog
 
     /// <summary>The pushed images that nodes lack for the tasks that they are preparing.</summary>
     public static IEnumerable<(NodeId Node, string Image)> AwaitedByTasks(StateSnapshot state) =>
-        FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
-            .SelectMany(service => state.TasksOf(service).Values)
+        ServicesWithPushedImage(state).SelectMany(service => state.TasksOf(service).Values)
             .Where(task => task.Status.State is >= TaskState.Assigned and <= TaskState.Preparing
-                && task.Desired <= TaskState.Complete && task.NodeId is not null)
+                && task.IsDesiredToRun() && task.NodeId is not null)
             .SelectMany(
                 task => state.SpecOf(task).Template.AllImages(),
                 (task, image) => (Node: task.NodeId!.Value, Image: image))
@@ -214,6 +213,9 @@ public static class ImageCatalog
             ? $"the node's disk is full: {full}"
             : null;
     }
+
+    private static IEnumerable<ServiceId> ServicesWithPushedImage(StateSnapshot state) =>
+        FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct();
 
     private static bool HasCopies(StateSnapshot state) =>
         HasCopiesCache.GetOrAdd(state.Nodes, static (_, snapshot) => new(Copies(snapshot).Any()), state).Value;

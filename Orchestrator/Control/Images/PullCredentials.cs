@@ -21,7 +21,7 @@ public static class PullCredentials
             ? ""
             : RegistryCredentials.HeaderForAny(images, service.RegistryAuth);
         var names = SpecReferences.Of(service.Spec, ReferenceKind.PullSecret);
-        if (stored is not ("" or RegistryCredentials.None) || !names.Any())
+        if (HasLogin(stored) || !names.Any())
             return stored;
         var secrets = names.Take(MaxSecrets).Select(state.In(service.Namespace).SecretNamed) // the current versions
             .OfType<Secret>().Where(secret => secret.Data.Length <= MaxSecretBytes).ToArray();
@@ -36,7 +36,7 @@ public static class PullCredentials
         where ImageName.TryParse(service.Spec.Template.Container.Image, out var used)
             && (used.Registry, used.Path) == (image.Registry, image.Path)
         let header = For(state, service, image.Text)
-        where header is not ("" or RegistryCredentials.None)
+        where HasLogin(header)
         orderby service.Meta.Version descending
         select RegistryCredentials.Read(header)).FirstOrDefault();
 
@@ -46,7 +46,7 @@ public static class PullCredentials
     {
         if (IsCopy(service.RegistryAuth))
             service = service with { RegistryAuth = "" };
-        if (state.Format >= Formats.DataSafety || service.RegistryAuth is not ("" or RegistryCredentials.None))
+        if (state.Format >= Formats.DataSafety || HasLogin(service.RegistryAuth))
             return service;
         var header = For(state, service, service.Spec.Template.AllImages());
         if (header.Length == 0 || RegistryCredentials.Read(header) is not { IsEmpty: false } credentials)
@@ -54,6 +54,9 @@ public static class PullCredentials
         credentials.IsCopy = true;
         return service with { RegistryAuth = credentials.ToHeader() };
     }
+
+    /// <summary>A client without credentials sends no header, or one with an empty JSON object.</summary>
+    private static bool HasLogin(string header) => header is not ("" or RegistryCredentials.None);
 
     private static bool IsCopy(string header) => header.Length > 0 && RegistryCredentials.Read(header)?.IsCopy == true;
 

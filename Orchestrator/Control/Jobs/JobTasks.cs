@@ -1,5 +1,5 @@
 using Orchestrator.Control.Services;
-using Orchestrator.Core.Options;
+using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Jobs;
 
@@ -27,12 +27,12 @@ internal static class JobTasks
     /// needs them, so that nodes that join later get a task.</summary>
     private static bool NeedsTasks(Service service, JobRun run) => run.IsActive
         || (service.Spec.Mode.Kind == ModeKind.GlobalJob && run.Outcome == JobOutcome.Complete
-            && run.Number == service.Job!.LastRun && ServiceOptions.Schedule.Of(service.Spec).Length == 0);
+            && run.Number == service.Job!.LastRun && !JobRuns.IsScheduled(service.Spec));
 
     /// <summary>The cause RunEnded ignores disruption budgets. TryEvict is a stop that records a reason.</summary>
     private static void StopIfObsolete(TaskPlan plan, Service service, JobRun run, ServiceTask task)
     {
-        if (task.Desired > TaskState.Complete || task.Status.State == TaskState.Complete)
+        if (!task.IsDesiredToRun() || task.Status.State == TaskState.Complete)
             return; // already stopping, or has succeeded
         if (plan.CompletedSlots.Contains(task.SlotKey))
             plan.TryStop(task, StopCause.RunEnded, TaskState.Remove); // its predecessor has completed the slot

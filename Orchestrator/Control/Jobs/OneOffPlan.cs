@@ -65,7 +65,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         var shared = (
             from mount in data
             from task in WriterGate.WritersOf(state, spec.Namespace, mount)
-            where IsOutOfCrashLoop(task, now)
+            where IsOutOfCrashLoop(task, now) // the command may be meant to repair the data of a crashing service
             select (Mount: mount, Writer: state.SpecOf(task))).ToList();
         if (shared.Count == 0)
             return AsSoleWriter(spec, source.Spec, TargetsOf(data));
@@ -154,6 +154,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         if (VolumeMounts.Of(source, service.Id, sourceTask?.Slot ?? 1)
             .Any(mount => CurrentCopies.Of(state, mount.Name) is [{ IsBound: true }]))
             return placement;
+        // An active task's node is followed for any mount, and a stopped task's node only for bind mounts.
         var isTaskActive = sourceTask is { Desired: <= TaskState.Complete };
         var mayHaveDataOnTaskNode = isTaskActive ? source.Template.HasMounts() : HostPathPins.HostPathsOf(source).Any();
         var pinnedNode = HostPathPins.Of(state, source)?.NodeId; // has the files of the service's bind mounts

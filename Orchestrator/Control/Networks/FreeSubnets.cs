@@ -44,9 +44,10 @@ public sealed class FreeSubnets
         if (Find(_pools, prefix, []) is not { } fallback) // disregards all routes
             return null;
         var pools = _spec.AddressPools.IsEmpty ? _pools.AddRange(SparePools) : _pools;
-        var subnet = _routes.Select(route => route.Prefix).Distinct().Order()
-            .Select(minPrefix => Find(pools, prefix, _routes.Where(route => route.Prefix >= minPrefix)))
-            .FirstOrDefault(found => found is not null) ?? fallback;
+        // Each attempt avoids only the routes with at least this prefix length, and so fewer than the one before.
+        var attempts = _routes.Select(route => route.Prefix).Distinct().Order()
+            .Select(minPrefix => Find(pools, prefix, _routes.Where(route => route.Prefix >= minPrefix)));
+        var subnet = attempts.FirstOrDefault(found => found is not null) ?? fallback;
         _taken.Add(subnet);
         return subnet;
     }
@@ -55,13 +56,13 @@ public sealed class FreeSubnets
     private AddressBlock? Find(ImmutableArray<AddressBlock> pools, int prefix, IEnumerable<AddressBlock> routes)
     {
         var avoided = _taken.Concat(routes).OrderBy(block => block.First).ToArray();
-        for (var size = Math.Min(prefix, _spec.SubnetSize); size <= _spec.SubnetSize; size++)
+        for (var length = Math.Min(prefix, _spec.SubnetSize); length <= _spec.SubnetSize; length++)
             foreach (var pool in pools)
             {
-                var next = AddressBlock.Of(pool.First, size, isIpv6: false);
+                var next = AddressBlock.Of(pool.First, length, isIpv6: false);
                 foreach (var other in avoided)
                     if (other.Overlaps(next))
-                        next = AddressBlock.Of(UInt128.Max(other.Last, next.Last) + 1, size, isIpv6: false);
+                        next = AddressBlock.Of(UInt128.Max(other.Last, next.Last) + 1, length, isIpv6: false);
                 if (pool.Contains(next))
                     return next;
             }

@@ -1,4 +1,3 @@
-using System.Collections;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Networks;
@@ -7,15 +6,6 @@ namespace Orchestrator.Control.Networks;
 public static class NodeNumbers
 {
     /// <returns>the lowest unused number; 0 if all are taken</returns>
-    public static int Free(StateSnapshot state)
-    {
-        var taken = new BitArray(Defaults.MaxNodeNumber + 1);
-        foreach (var node in state.Nodes.Values)
-            if (node.Number is > 0 and <= Defaults.MaxNodeNumber)
-                taken[node.Number] = true;
-        for (var number = 1; number <= Defaults.MaxNodeNumber; number++)
-            if (!taken[number])
-                return number;
-        return 0;
-    }
+    public static int Free(StateSnapshot state) => Enumerable.Range(1, Defaults.MaxNodeNumber)
+        .Except(state.Nodes.Values.Select(node => node.Number)).FirstOrDefault();
 }

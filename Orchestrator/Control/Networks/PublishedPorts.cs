@@ -25,16 +25,18 @@ public static class PublishedPorts
             return true;
         var publishes = endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress);
         var hostPorts = publishes ? HostPortsOf(state, desired.Id) : [];
-        foreach (var port in endpoint.Ports)
-            if ((problem = ConflictOf(state, desired, port, hostPorts)?.Message) is not null)
-                return false;
+        problem = FirstConflict(state, desired, hostPorts)?.Message;
+        if (problem is not null)
+            return false;
         var taken = new HashSet<PortKey>(hostPorts.Keys);
         taken.UnionWith(endpoint.Ports.Select(PortKey.Of));
-        var previous = (state.Service(desired.Id)?.IngressPorts ?? []).ToList();
+        var previous = state.Service(desired.Id)?.IngressPorts ?? [];
         foreach (var port in endpoint.Ports.Where(port => port.Mode == PublishMode.Ingress))
         {
-            var number = port.Published;
-            if (number == 0 && (number = NumberFor(state, desired.Id, port, previous, taken)) == 0)
+            var number = port.Published != 0
+                ? port.Published
+                : TakePrevious(port, previous, taken) ?? TakeFree(state, desired.Id, port, taken);
+            if (number == 0)
             {
                 problem = $"all ports from {FirstDynamic} to {LastDynamic} are in use: specify the published port";
                 return false;
@@ -44,29 +46,32 @@ public static class PublishedPorts
         return true;
     }
 
-    public static PortConflict? FindConflict(StateSnapshot state, Service desired)
-    {
-        state = state.AllNamespaces;
-        var hostPorts = HostPortsOf(state, desired.Id);
-        return desired.Spec.Endpoint?.Ports.Select(port => ConflictOf(state, desired, port, hostPorts))
+    public static PortConflict? FindConflict(StateSnapshot state, Service desired) =>
+        FirstConflict(state.AllNamespaces, desired, HostPortsOf(state.AllNamespaces, desired.Id));
+
+    private static PortConflict? FirstConflict(
+        StateSnapshot state, Service desired, Dictionary<PortKey, Service> hostPorts) =>
+        desired.Spec.Endpoint?.Ports.Select(port => ConflictOf(state, desired, port, hostPorts))
             .FirstOrDefault(conflict => conflict is not null);
+
+    /// <summary>Adds the number that this port had before to the taken ones; null if it had none.</summary>
+    private static uint? TakePrevious(PortConfig port, ImmutableArray<PortConfig> previous, HashSet<PortKey> taken)
+    {
+        foreach (var old in previous.Where(old => old.Protocol == port.Protocol && old.Target == port.Target))
+        {
+            // A port that leads to a single replica (slot) keeps its number only under the same name.
+            var needsSameName = SlotTargets.IsSlotPort(old.Name) || SlotTargets.IsSlotPort(port.Name);
+            if (needsSameName && old.Name != port.Name)
+                continue;
+            if (taken.Add(PortKey.Of(old)))
+                return old.Published;
+        }
+        return null;
     }
 
-    /// <summary>The number previously assigned to this port, otherwise a free one; 0 if none is free.</summary>
-    private static uint NumberFor(
-        StateSnapshot state, ServiceId service, PortConfig port, List<PortConfig> previous, HashSet<PortKey> taken)
+    /// <summary>Adds a free number of the dynamic range to the taken ones; 0 if none is free.</summary>
+    private static uint TakeFree(StateSnapshot state, ServiceId service, PortConfig port, HashSet<PortKey> taken)
     {
-        // A port that leads to a single replica (slot) keeps its number only under the same name.
-        var index = previous.FindIndex(old => old.Protocol == port.Protocol && old.Target == port.Target
-            && (old.Name == port.Name || !(SlotTargets.IsSlotPort(old.Name) || SlotTargets.IsSlotPort(port.Name)))
-            && !taken.Contains(PortKey.Of(old)));
-        if (index >= 0)
-        {
-            var number = previous[index].Published;
-            taken.Add(PortKey.Of(previous[index]));
-            previous.RemoveAt(index);
-            return number;
-        }
         const uint Count = LastDynamic - FirstDynamic + 1;
         // Start at a hash, so that concurrently created services rarely collide.
         var start = StableHash.Of(service.Value) % Count;

@@ -19,14 +19,16 @@ public static class ServiceAllocator
         var view = state.In(desired.Namespace);
         problem = NetworkProblem(view, desired.Spec) ?? ServiceFiles.ProblemOf(view, desired.Spec)
             ?? RouteAdmission.Check(view, desired)?.Message;
-        var ports = state.Service(desired.Id)?.IngressPorts ?? [];
         if (problem is not null)
             return false;
+        var ports = state.Service(desired.Id)?.IngressPorts ?? [];
         if (!KeepsMovedPorts(view, desired)
             && !PublishedPorts.TryChoose(state.AllNamespaces, desired, out ports, out problem))
             return false;
-        if (!TryFindAddresses(state, desired, out var addresses, out problem)
-            || !TryFindPrimaryAddresses(state, desired, addresses, out var primary, out problem))
+        ImmutableArray<NetworkAddress> primary = [];
+        problem = FindAddresses(state, desired, out var addresses)
+            ?? FindPrimaryAddresses(state, desired, addresses, out primary);
+        if (problem is not null)
             return false;
         if (!ports.IsEmpty && !addresses.IsEmpty && IngressAddress(state, desired.Id, addresses) is { } ingress)
             addresses = addresses.Add(ingress);
@@ -48,9 +50,9 @@ public static class ServiceAllocator
             && TryAllocate(grown, desired, out service, out problem);
     }
 
-    /// <summary>Whether to leave the ingress ports as they are. When a Kubernetes Service selects another workload, its
-    /// ports move there before either spec changes, and are named after the Service. An update that changes no port
-    /// must not undo that move or fail on it.</summary>
+    /// <summary>Whether to leave the ingress ports as they are. A Kubernetes Service's ports carry its name. If it
+    /// selects another workload, they move to that one at once, while both specs still describe the old state. An
+    /// update that changes no port must not undo that move or fail on it.</summary>
     private static bool KeepsMovedPorts(StateSnapshot state, Service desired)
     {
         if (!WorkloadUpdates.AppliesTo(desired.Spec) || state.Service(desired.Id) is not { } stored)
@@ -80,7 +82,8 @@ public static class ServiceAllocator
             if (network.Spec.Ingress)
                 return $"Service cannot be explicitly attached to the ingress network \"{network.Spec.Name}\"";
         }
-        // A service without networks may still need the ingress network, unless it shares another task's network.
+        // A service without networks joins the ingress network for a domain, or to be isolated from other namespaces,
+        // unless it shares another task's network.
         var joinsIngress = spec.Template.Networks.IsEmpty
             && (spec.Namespace.Length > 0 || GatewayOptions.Domains.IsSet(spec))
             && !Dependencies.Of(spec).Any(dependency => dependency.Network);
@@ -96,56 +99,54 @@ public static class ServiceAllocator
     {
         if (state.IngressNetwork is not { } ingress || others.Any(address => address.Network == ingress.Id))
             return null;
-        return state.Service(service)?.VirtualAddresses.FirstOrDefault(address => address.Network == ingress.Id)
-            ?? (FreeAddress.TryFind(state, ingress, service.Value, out var free) ? free : null);
+        return KeptOrFree(state, ingress, service, state.Service(service)?.VirtualAddresses ?? []);
     }
 
     /// <summary>Allocates the VIPs of a database's primary replica. A dnsrr service gets them too, because an address
     /// in a client's DNS cache must still reach the primary after a failover.</summary>
-    private static bool TryFindPrimaryAddresses(
+    /// <returns>the problem, or null</returns>
+    private static string? FindPrimaryAddresses(
         StateSnapshot state, Service desired, ImmutableArray<NetworkAddress> serviceVips,
-        out ImmutableArray<NetworkAddress> addresses, [NotNullWhen(false)] out string? problem)
+        out ImmutableArray<NetworkAddress> addresses)
     {
-        (addresses, problem) = ([], null);
+        addresses = [];
         if (state.Format < Formats.DataSafety || ServiceOptions.Primary.Read(desired.Spec.Labels) is null)
-            return true;
+            return null;
         var kept = state.Service(desired.Id)?.PrimaryAddresses ?? [];
         foreach (var network in state.NetworksOf(desired.Spec).Where(network => !network.Spec.Ingress))
         {
-            var address = kept.FirstOrDefault(ip => ip.Network == network.Id);
-            var other = serviceVips.FirstOrDefault(ip => ip.Network == network.Id);
-            if (address is null && !FreeAddress.TryFind(state, network, desired.Id.Value, out address, other))
-            {
-                problem = $"network {network.Spec.Name} ({network.Subnet}) has no address left for "
+            var serviceVip = serviceVips.FirstOrDefault(ip => ip.Network == network.Id);
+            if (KeptOrFree(state, network, desired.Id, kept, serviceVip) is not { } address)
+                return $"network {network.Spec.Name} ({network.Subnet}) has no address left for "
                     + $"primary.{desired.Spec.Name}: stop workloads that do not need the network, or "
                     + NetworkGrowth.RemedyFor(state, network);
-                return false;
-            }
             addresses = addresses.Add(address);
         }
-        return true;
+        return null;
     }
 
-    private static bool TryFindAddresses(
-        StateSnapshot state, Service desired, out ImmutableArray<NetworkAddress> addresses,
-        [NotNullWhen(false)] out string? problem)
+    /// <returns>the problem, or null</returns>
+    private static string? FindAddresses(
+        StateSnapshot state, Service desired, out ImmutableArray<NetworkAddress> addresses)
     {
-        (addresses, problem) = ([], null);
+        addresses = [];
         if (desired.Spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
-            return true;
+            return null;
         var kept = state.Service(desired.Id)?.VirtualAddresses ?? [];
         foreach (var network in state.NetworksOf(desired.Spec))
         {
-            var address = kept.FirstOrDefault(ip => ip.Network == network.Id);
-            if (address is null && !FreeAddress.TryFind(state, network, desired.Id.Value, out address))
-            {
-                problem = $"network {network.Spec.Name} ({network.Subnet}) has no address left for a service: stop "
+            if (KeptOrFree(state, network, desired.Id, kept) is not { } address)
+                return $"network {network.Spec.Name} ({network.Subnet}) has no address left for a service: stop "
                     + "workloads that do not need the network, use --endpoint-mode dnsrr, or "
                     + NetworkGrowth.RemedyFor(state, network);
-                return false;
-            }
             addresses = addresses.Add(address);
         }
-        return true;
+        return null;
     }
+
+    private static NetworkAddress? KeptOrFree(
+        StateSnapshot state, SwarmNetwork network, ServiceId service, ImmutableArray<NetworkAddress> kept,
+        NetworkAddress? taken = null) =>
+        kept.FirstOrDefault(address => address.Network == network.Id)
+        ?? (FreeAddress.TryFind(state, network, service.Value, out var free, taken) ? free : null);
 }

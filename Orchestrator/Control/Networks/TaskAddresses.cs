@@ -20,7 +20,7 @@ public sealed class TaskAddresses
     public void Begin(StateSnapshot state)
     {
         (_state, _cycle) = (state, _cycle + 1);
-        if (_networks.Count <= state.Networks.Count)
+        if (_networks.Count <= state.Networks.Count) // removed networks are forgotten only once they pile up
             return;
         foreach (var removed in _networks.Keys.Where(id => state.Network(id) is null).ToArray())
             _networks.Remove(removed);
@@ -35,6 +35,7 @@ public sealed class TaskAddresses
     /// <summary>Allocates the next free address for the rest of this cycle.</summary>
     public NetworkAddress Take(SwarmNetwork network)
     {
+        // HasFree also moves the cursors to free addresses.
         Invariant.Require(HasFree(network), "the caller has checked that an address is free");
         var cursors = CursorsOf(network);
         return new() { Network = network.Id, Address = cursors.Ipv4.Take(), Address6 = cursors.Ipv6?.Take() ?? "" };
@@ -93,6 +94,7 @@ public sealed class TaskAddresses
 
         public void Begin() => (_remaining, _isFree) = (addresses.Count, false);
 
+        /// <summary>Skips the used addresses, so that <see cref="Take"/> returns a free one.</summary>
         public bool HasFree(StateSnapshot state)
         {
             while (!_isFree && _remaining > 0)

@@ -1,8 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Secrets;
 
@@ -27,45 +25,24 @@ public static class FileVersions
     public static ImmutableArray<Change> RotationChanges(
         StateSnapshot state, SecretOrConfig current, SecretOrConfig next, DateTimeOffset now)
     {
-        SecretOrConfig[] older = [.. Of(state, current)];
+        SecretOrConfig[] existing = [.. Of(state, current)];
         return
         [
             // Service updates come first: they may require the current version before it is marked as replaced.
-            .. older.SelectMany(file => ServiceFiles.UsersOf(state, file)).DistinctBy(service => service.Id)
-                .SelectMany(service => UpdateService(state, service, older, next.Id, now)),
+            .. existing.SelectMany(file => ServiceFiles.UsersOf(state, file)).DistinctBy(service => service.Id)
+                .SelectMany(service => ServiceRotation.Changes(state, service, existing, next.Id, now)),
             Change.Update(current with { IsReplaced = true, Meta = current.Meta.Touched(now) }),
             Change.Create(next with { Meta = ObjectMeta.New(now), Number = current.Number + 1 }),
-            .. DeleteUnused(state, older.Skip(KeptVersions - 1), deleted: []),
+            .. DeleteUnused(state, existing.Skip(KeptVersions - 1), deleted: []),
         ];
-    }
-
-    private static IEnumerable<Change> UpdateService(
-        StateSnapshot state, Service service, SecretOrConfig[] older, FileId next, DateTimeOffset now)
-    {
-        if (!SpecReferences.FilesOf(service.Spec).Any(IsRotated) || OneShots.HasCompleted(state, service)
-            || OneShots.IsAbandoned(state, service))
-            return [];
-        // Rotation does not affect addresses or ports, so it needs no allocation and cannot be rejected.
-        var changes = Revisions.AddNext(state, service, service with
-        {
-            Spec = ServiceFiles.MapReferences(service.Spec, use => IsRotated(use) ? use with { Id = next } : use),
-        }, UpdateState.Updating, Revisions.InProgress, now);
-        if (state.Format < Formats.Version05 || service.Spec.Mode.IsJob)
-            return changes;
-        var awaited = OneShots.MigrationsUsing(state, service).Select(task => task.Id).ToImmutableArray();
-        return changes.Select(change => change.Value is Service rotated && !awaited.IsEmpty
-            ? change with { Value = rotated with { AwaitedTasks = awaited } }
-            : change);
-
-        bool IsRotated(FileReference use) => !use.IsPinned && older.Any(file => file.Id == use.Id);
     }
 
     /// <summary>Strips the versions, so that specs that differ only in versions compare equal.</summary>
     public static ServiceSpec WithoutVersions(ServiceSpec spec) =>
         ServiceFiles.MapReferences(spec, use => use with { Id = new FileId(use.Name) });
 
-    /// <summary>Whether the specs start the same tasks, apart from rotated secrets and configs.</summary>
-    public static bool AreSameRelease(ServiceSpec one, ServiceSpec other) =>
+    /// <summary>Whether the specs start the same tasks, apart from the versions of secrets and configs.</summary>
+    public static bool AreSameExceptRotations(ServiceSpec one, ServiceSpec other) =>
         TemplateIdentity.AreSameVersion(WithoutVersions(one), WithoutVersions(other));
 
     /// <summary>Deletes the old versions that only these revisions referenced.</summary>

@@ -27,7 +27,7 @@ public sealed class BlockedStops(StateSnapshot state)
     private string? BudgetReasonOf(ServiceTask task, Service service)
     {
         var budgets = BudgetCheckOf(service);
-        // A drain has the strictest rules. If they allow the stop, the task's actual cause need not be determined.
+        // Finding the task's actual cause is costly, so a drain, which has the strictest rules, is tried first.
         if (budgets.ReasonToWait([task], StopCause.Drain) is not { } reason)
             return null;
         if (NodeEviction.IsDrained(state, task) && NodeEviction.IsProtectedFromDrain(state, task))
@@ -38,31 +38,31 @@ public sealed class BlockedStops(StateSnapshot state)
     /// <returns>why the task must stop now; null if it need not, or if its replacement starts first</returns>
     private StopCause? CauseToStopNow(ServiceTask task, Service service)
     {
-        if (task.PinnedNode is not null && GlobalTasks.ExclusionOf(state, task, service.Spec) is not null)
+        if (ExcludedTasks.IsExcluded(state, task, service.Spec))
             return StopCause.Update; // the spec of a global service now excludes the task's node
         var (progress, replacements) = RolloutOf(service);
         var replacement = replacements.GetValueOrDefault(progress.SlotOf(task));
         // An unschedulable replacement may need the task's resources, so even start-first must stop the task.
         var needsRoom = replacement is not null && UpdateDeadlocks.IsUnschedulable(replacement);
-        return progress.StopsFirst(task) || needsRoom ? progress.CauseOf(task) : null;
+        return progress.Order.StopsFirst(task) || needsRoom ? progress.CauseOf(task) : null;
     }
 
     /// <returns>why the update is blocked; null if any outdated task can still be replaced</returns>
     public string? ReasonUpdateIsBlocked(Service service)
     {
-        if (GlobalTasks.ReasonToBlockUpdate(state, service) is { } missingNode)
+        if (ExcludedTasks.ReasonToBlockUpdate(state, service) is { } missingNode)
             return missingNode;
         string? reason = null;
         var upToDate = new UpToDate(state, service);
         foreach (var task in state.TasksOf(service.Id).Values)
         {
-            if (task.Desired > TaskState.Complete || upToDate.Includes(task) || NodeEviction.IsNodeLost(state, task))
+            if (!task.IsDesiredToRun() || upToDate.Includes(task) || NodeEviction.IsNodeLost(state, task))
                 continue;
             reason = task.Suspension?.Reason ?? ReasonOf(task);
             if (reason is null)
-                break;
+                return null; // this task can be replaced
         }
-        return reason;
+        return reason; // all outdated tasks are blocked, and the last one serves as the example
     }
 
     /// <summary>This class has no clock. Only a member of a database cluster needs one, to time out its wait for

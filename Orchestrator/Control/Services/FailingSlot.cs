@@ -23,7 +23,7 @@ public sealed record FailingSlot(ServiceTask Newest, ServiceTask? Failed, int Fa
             return Restarts.IsFinal(state, task)
                 ? new FailingSlot(task, task, earlierFailures + 1, RetryAt: null)
                 : null;
-        var hasEnded = task.Desired > TaskState.Complete || task.Status.State.IsTerminal();
+        var hasEnded = !task.IsDesiredToRun() || task.Status.State.IsTerminal();
         if (earlierFailures == 0 || hasEnded
             || (task.Status.State == TaskState.Running && now - task.Restart!.NotBefore >= Defaults.StableRun))
             return null;

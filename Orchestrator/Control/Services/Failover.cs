@@ -23,13 +23,13 @@ internal static class Failover
             var isTakenOver = survivors[slot.Key].Any(other => HasTakenOver(progress, other));
             foreach (var task in slot)
                 if (!isTakenOver && MayKeepUntilReplaced(plan, task))
-                    plan.Exclude(task); // hides it from the other reconciliation steps
+                    plan.Hide(task); // from the other reconciliation steps
                 else
                     plan.TryStop(task, StopCause.NodeLost);
             if (survivors.Contains(slot.Key))
                 continue; // the slot already has a replacement
             var newest = slot.MaxBy(task => task.Meta.CreatedAt)!;
-            plan.BumpVersion(newest); // so that the store accepts only one replacement
+            plan.BumpVersion(newest); // the lost task may be unchanged, but must get only one replacement
             var restartHistory = Replacement.RecordWithoutFailure(newest, plan.Now); // a lost node adds no backoff
             Replacement.CreateFor(plan, progress, newest, restartHistory);
         }
@@ -42,13 +42,16 @@ internal static class Failover
     /// <summary>A volume's single writer takes over when it starts, because it may write before it is ready.</summary>
     private static bool HasTakenOver(UpdateProgress progress, ServiceTask task) =>
         task.Status.State is TaskState.Running or TaskState.Complete
-        || (task.Status.State == TaskState.Starting && progress.IsSingleWriter(task));
+        || (task.Status.State == TaskState.Starting && progress.Update.IsSingleWriter(task));
 
-    /// <summary>The task has started, no eviction or drain requires it to stop now, and its node is still in the
-    /// cluster. False for an exclusive task: at most one may run, so it must stop before it is replaced.</summary>
-    private static bool MayKeepUntilReplaced(TaskPlan plan, ServiceTask task) =>
-        task is { Status.State: TaskState.Starting or TaskState.Running, Eviction: null or { IsGraceful: true } }
-        && plan.State.Node(task.NodeId!.Value) is { Status.HasLeft: false }
-        && (!NodeEviction.IsDrained(plan.State, task) || NodeEviction.WaitsForBudget(plan, task)) // disruption budget
-        && !ServiceOptions.Exclusive.Of(plan.State.SpecOf(task));
+    private static bool MayKeepUntilReplaced(TaskPlan plan, ServiceTask task)
+    {
+        var hasStarted = task.Status.State is TaskState.Starting or TaskState.Running;
+        var isNodeInCluster = plan.State.Node(task.NodeId!.Value) is { Status.HasLeft: false };
+        if (!hasStarted || !isNodeInCluster || task.Eviction is { IsGraceful: false })
+            return false;
+        if (NodeEviction.IsDrained(plan.State, task) && !NodeEviction.WaitsForBudget(plan, task))
+            return false;
+        return !ServiceOptions.Exclusive.Of(plan.State.SpecOf(task)); // at most one such task may run
+    }
 }

@@ -35,7 +35,7 @@ public static class FailureCauses
     private static IEnumerable<ServiceTask> OfFailingSlots(StateSnapshot state, Service service, DateTimeOffset now)
     {
         var (upToDate, currentRun) = (new UpToDate(state, service), service.Job?.Newest?.Number ?? 0);
-        return state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete) // not shutting down
+        return state.ActiveTasksOf(service.Id)
             .Select(task => FailedTaskOrPredecessor(state, task, now)).OfType<ServiceTask>()
             .Where(cause => upToDate.Includes(cause) && cause.Run == currentRun);
     }
@@ -61,6 +61,7 @@ public static class FailureCauses
         if (service.UpdateStatus is not { State: not UpdateState.Completed } update)
             return [];
         // Report only automatic rollbacks. Unlike manual ones, they leave the service without a previous revision.
+        // During a rollback, From is the revision that has failed.
         if (update.State is UpdateState.RollbackStarted or UpdateState.RollbackCompleted)
             return failed.Where(task => service.PreviousRevision is null && task.Revision == update.From);
         return failed.Where(
@@ -75,7 +76,7 @@ public static class FailureCauses
     /// <summary>The dependencies if the service cannot start yet; otherwise the jobs that its update awaits.</summary>
     private static IEnumerable<Service> AwaitedServices(StateSnapshot state, Service service) =>
         StartGate.ReasonToWait(state, service) is null
-            ? UpdateGate.AwaitedJobs(state, service)
+            ? JobDependencies.AwaitedBy(state, service)
             : ServiceOptions.DependsOn.Of(service.Spec)
                 .Select(dependency => state.In(service.Namespace).ResolveService(dependency.Service)).OfType<Service>();
 }

@@ -5,13 +5,9 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>Keeps an update's old tasks running until a new task has stayed ready for its min-ready period (Kubernetes'
 /// minReadySeconds). If the new version fails before that, these fallbacks take over. Pure.</summary>
-public sealed class FallbackTasks
+/// <param name="doneSlots">the slots that the update treats as done, although their old task is still running</param>
+public sealed class FallbackTasks(HashSet<TaskSlot> doneSlots)
 {
-    /// <summary>The slots that the update treats as done, although their old task is still running.</summary>
-    private readonly HashSet<TaskSlot> _doneSlots;
-
-    private FallbackTasks(HashSet<TaskSlot> doneSlots) => _doneSlots = doneSlots;
-
     /// <returns>null unless a min-ready period is in progress</returns>
     internal static FallbackTasks? Of(TaskPlan plan, Service service, int parallelism)
     {
@@ -46,7 +42,7 @@ public sealed class FallbackTasks
 
     /// <summary>Whether the update may start another slot while this one runs both its old and its new task.</summary>
     /// <remarks>True for one batch of <c>parallelism</c> slots, so at most two batches run both tasks.</remarks>
-    public bool AllowsNextSlot(TaskSlot slot) => _doneSlots.Contains(slot);
+    public bool AllowsNextSlot(TaskSlot slot) => doneSlots.Contains(slot);
 
     private static bool IsAwaitingMinReady(IEnumerable<ServiceTask> oldTasks, IEnumerable<ServiceTask> newTasks) =>
         oldTasks.Any() && newTasks.All(task => task.Status.AwaitsMinReady);
@@ -54,7 +50,7 @@ public sealed class FallbackTasks
     private static (IEnumerable<ServiceTask> Old, IEnumerable<ServiceTask> New) ServingTasks(
         IEnumerable<ServiceTask> tasks, Service service)
     {
-        var byIsNew = tasks.Where(task => task is { Status.IsServing: true, Desired: <= TaskState.Complete })
+        var byIsNew = tasks.Where(task => task.Status.IsServing && task.IsDesiredToRun())
             .ToLookup(task => task.Revision == service.TemplateRevision);
         return (Old: byIsNew[false], New: byIsNew[true]);
     }

@@ -25,8 +25,7 @@ public static class OrderedStart
     {
         if (!IdentityOptions.Ordered.Of(service.Spec) || !AwaitsTurn(task))
             return null;
-        var firstUnready = FirstUnreadySlot(
-            state, state.TasksOf(service.Id).Values.Where(t => t.Desired <= TaskState.Complete));
+        var firstUnready = FirstUnreadySlot(state, state.ActiveTasksOf(service.Id));
         return firstUnready < task.Slot ? $"waiting for {service.Spec.Name}.{firstUnready} to be ready" : null;
     }
 }

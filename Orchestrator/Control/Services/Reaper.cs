@@ -1,6 +1,7 @@
 using Orchestrator.Control.Pods;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
@@ -30,22 +31,24 @@ internal static class Reaper
     private static void TrimHistory(TaskPlan plan, IEnumerable<ServiceTask> slot, int limit)
     {
         var newestFirst = slot.OrderByDescending(task => task.Meta.CreatedAt)
-            .ThenBy(task => task.Id.Value, StringComparer.Ordinal).ToLookup(task => task.Desired <= TaskState.Complete);
-        var (active, past) = (newestFirst[true], newestFirst[false]);
+            .ThenBy(task => task.Id.Value, StringComparer.Ordinal).ToList();
+        var active = newestFirst.FindAll(task => task.IsDesiredToRun());
+        var past = newestFirst.FindAll(task => !task.IsDesiredToRun());
         // Keep the newest past task, then failed ones: they are more informative than tasks that were only replaced.
         var mostUsefulFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
-        // The only evidence for the out-of-memory problem, which a small limit must not hide.
-        var lastOutOfMemory = past.FirstOrDefault(task =>
+        // The out-of-memory alert is derived from this task, so a small limit must not delete it while it is recent.
+        var lastOutOfMemory = past.Find(task =>
             task.Status.Details.IsOutOfMemory && !plan.IsDue(task.Meta.UpdatedAt + Defaults.FailureWindow));
-        foreach (var old in mostUsefulFirst.Skip(limit - active.Count()))
+        foreach (var old in mostUsefulFirst.Skip(limit - active.Count))
             if (IsHistory(old) && !IsStillNeeded(plan, old, active) && old != lastOutOfMemory
                 && !PeerOutages.IsLastHealthyTask(plan.State, old, slot))
                 plan.Delete(old);
     }
 
-    /// <summary>Whether an unscheduled replacement needs the old task: to inherit its reserved resources, or to return
-    /// to its node despite a drain (<see cref="VolumeDrains.MayPlaceOn"/>) or memory pressure.</summary>
-    private static bool IsStillNeeded(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> active) =>
+    /// <summary>Whether an unscheduled replacement needs the old task: to inherit its reserved resources, which
+    /// also lets it return to a drained node (<see cref="VolumeDrains.MayPlaceOn"/>), or to return to a node that has
+    /// memory pressure.</summary>
+    private static bool IsStillNeeded(TaskPlan plan, ServiceTask old, List<ServiceTask> active) =>
         active.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
         && (active.Any(task => RetainedResources.PredecessorOf(plan.State, task)?.Id == old.Id)
             || (old.NodeId is { } id && plan.State.Node(id) is { } node && MemoryPressure.Of(node) is not null));
@@ -53,7 +56,7 @@ internal static class Reaper
     private static bool HasFailed(ServiceTask task) => task.Status.State is TaskState.Failed or TaskState.Rejected;
 
     private static bool IsHistory(ServiceTask task) =>
-        task.Desired > TaskState.Complete && task.Status.State.IsTerminal();
+        !task.IsDesiredToRun() && task.Status.State.IsTerminal();
 
     private static bool IsOnRemovedNode(TaskPlan plan, ServiceTask task) =>
         !task.Status.State.IsTerminal() && task.NodeId is { } id && plan.State.Node(id) is null;
@@ -62,13 +65,13 @@ internal static class Reaper
     /// takes over, and StatefulSet pods that wait for their node to return.</summary>
     private static bool IsOrphan(TaskPlan plan, ServiceTask task)
     {
-        if (task.Status.State.IsTerminal() || task.NodeId is not { } id || plan.IsExcluded(task))
+        if (task.Status.State.IsTerminal() || task.NodeId is not { } id || plan.IsHidden(task))
             return false;
         if (plan.State.Node(id) is not { Status: { State: NodeState.Down } status }
             || PodIdentity.AwaitsNode(plan.State, task))
             return false;
         var timeout = Defaults.OrphanAfter;
-        if (task.Desired <= TaskState.Complete && plan.State.Service(task.ServiceId) is { } service)
+        if (task.IsDesiredToRun() && plan.State.Service(task.ServiceId) is { } service)
         {
             if (Rescheduling.Of(service.Spec, plan.State.Cluster?.Spec) is not { } wait)
                 return false; // the service never reschedules its tasks

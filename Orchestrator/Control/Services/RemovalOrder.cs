@@ -74,11 +74,13 @@ public static class RemovalOrder
 
     /// <summary>Whether the removed service must wait for this dependent to be removed or to stop its tasks.</summary>
     private static bool WaitsFor(
-        StateSnapshot state, ServiceRevision last, ServiceRevision dependent, DateTimeOffset since, DateTimeOffset now)
+        StateSnapshot state, ServiceRevision last, ServiceRevision dependent, DateTimeOffset removedAt,
+        DateTimeOffset now)
     {
+        // A dependent that still exists counts only briefly, and only in the same stack: its removal may follow.
         if (state.Service(dependent.ServiceId) is not null)
             return StackOf(last) is { } stack && StackOf(dependent) == stack
-                && (now - since).Duration() < RequestWindow;
+                && (now - removedAt).Duration() < RequestWindow;
         // Keep the order along a chain: a deferred dependent counts even without tasks, such as a finished migration.
         if (dependent.DeferredStop is not null)
             return true;
@@ -89,7 +91,7 @@ public static class RemovalOrder
             task.Status.State is TaskState.Starting or TaskState.Running && !NodeEviction.IsNodeLost(state, task);
 
         bool IsHung(ServiceTask task) =>
-            task.Desired > TaskState.Complete && now - task.Meta.UpdatedAt - StopMargin >= grace;
+            !task.IsDesiredToRun() && now - task.Meta.UpdatedAt - StopMargin >= grace;
     }
 
     private static string? StackOf(ServiceRevision last) => last.Spec.Labels.GetValueOrDefault(StackLabels.Namespace);

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
@@ -10,11 +11,7 @@ internal static class Replacement
         var replacements = progress.Replacements();
         foreach (var task in plan.Active)
         {
-            // An update or a move may have created the replacement already. A replacement that the update is still
-            // retrying does not count: the retries can take minutes, so the old task must be restarted meanwhile.
-            var hasReplacement = progress.MustBeReplaced(task)
-                && replacements.TryGetValue(progress.SlotOf(task), out var next)
-                && !progress.RestartsDuringRetry(task, next);
+            var hasReplacement = HasReplacement(progress, task, replacements);
             if (task.Status.State.IsTerminal())
             {
                 if (hasReplacement)
@@ -22,7 +19,7 @@ internal static class Replacement
                 else
                     ReplaceEnded(plan, progress, task);
             }
-            else if (progress.IsAbandonedTask(task)) // a new task that had not run yet when its update failed
+            else if (progress.Revision.IsAbandoned(task)) // a new task that had not run yet when its update failed
             {
                 // The slot returns to the previous revision with no delay.
                 if (plan.TryStop(task, StopCause.Update)) // a disruption budget may reject the stop
@@ -39,6 +36,17 @@ internal static class Replacement
         }
     }
 
+    /// <summary>Whether an update or a move has created the task's replacement already.</summary>
+    private static bool HasReplacement(
+        UpdateProgress progress, ServiceTask task, Dictionary<TaskSlot, ServiceTask> replacements)
+    {
+        if (!progress.MustBeReplaced(task) || !replacements.TryGetValue(progress.SlotOf(task), out var next))
+            return false;
+        // Retrying a replacement can take minutes, so the old task must be restarted meanwhile.
+        var isBeingRetried = progress.Update.IsRetrying && progress.Order.AwaitsStability(task, next);
+        return !isBeingRetried;
+    }
+
     /// <summary>Only the restart policy restarts a finished task, regardless of its node's state.</summary>
     private static void ReplaceEnded(TaskPlan plan, UpdateProgress progress, ServiceTask task)
     {
@@ -51,7 +59,7 @@ internal static class Replacement
     private static void Restart(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart)
     {
         // The restart delay is skipped if the replacement gets another node or another revision.
-        if (NodeEviction.MustLeave(plan, task) || progress.RevisionFor(task) != task.Revision)
+        if (NodeEviction.MustLeave(plan, task) || progress.Revision.OfSuccessor(task) != task.Revision)
             Replace(plan, progress, task, RecordWithoutFailure(task, plan.Now));
         else if (task.Status.State == TaskState.Rejected && restart.NotBefore > plan.Now)
             // A replacement would be prepared and rejected immediately, so its creation is delayed instead.
@@ -63,7 +71,7 @@ internal static class Replacement
     /// <summary>Creates tasks for empty slots. Each starts once its predecessor has freed ports and volumes.</summary>
     public static void FillSlots(TaskPlan plan, IEnumerable<TaskSlot> slots, ulong revision)
     {
-        var stopping = plan.Tasks.Where(task => task.Desired > TaskState.Complete && task.Status.State.HoldsResources())
+        var stopping = plan.Tasks.Where(task => !task.IsDesiredToRun() && task.Status.State.HoldsResources())
             .ToLookup(task => task.SlotKey);
         foreach (var slot in slots)
             plan.Create(slot, revision,
@@ -89,6 +97,6 @@ internal static class Replacement
 
     /// <summary>Creates the replacement. It inherits the time at which an update failed in this slot, if any.</summary>
     internal static void CreateFor(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart) =>
-        plan.Create(
-            task.SlotKey, progress.RevisionFor(task), restart with { UpdateFailedAt = progress.FailureToRecord(task) });
+        plan.Create(task.SlotKey, progress.Revision.OfSuccessor(task),
+            restart with { UpdateFailedAt = progress.Failures.FailureToRecord(task) });
 }

@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Services;
 /// <summary>Applies the restart policy to finished tasks.</summary>
 public static class Restarts
 {
-    /// <summary>The number of consecutive failures that counts as a crash loop.</summary>
+    /// <summary>From this many consecutive failures on, a slot is in a crash loop.</summary>
     public const int CrashLoop = 3;
 
     /// <summary>The base of the exponential backoff if the policy's restart delay is zero.</summary>
@@ -15,7 +15,7 @@ public static class Restarts
 
     /// <summary>The task has finished and will not be restarted.</summary>
     public static bool IsFinal(StateSnapshot state, ServiceTask task) =>
-        task.Desired <= TaskState.Complete && task.Status.State.IsTerminal() && task.Status.State != TaskState.Orphaned
+        task.IsDesiredToRun() && task.Status.State.IsTerminal() && task.Status.State != TaskState.Orphaned
         && Next(task, PolicyFor(state, task)) is null;
 
     /// <summary>The service's current policy, not the one in the task's revision.</summary>

@@ -25,7 +25,7 @@ public static class Revisions
         service = service with { Spec = AutoscaledReplicas.ToStore(state, old: null, service.Spec) };
         return
         [
-            Change.Create(service with { Job = JobRuns.InitialStatus(service) }),
+            Change.Create(service with { Job = JobUpdates.InitialStatus(service) }),
             Change.Create(NewRevision(service.Id, service.Revision, service.Spec, service.Meta)),
             .. PreconditionsOnReferences(state, service.Spec),
         ];
@@ -62,28 +62,28 @@ public static class Revisions
             return status;
         return status with
         {
-            From = AutomaticRollbackTarget(service, templateRevision, isUpdate: updateState == UpdateState.Updating),
+            From = OriginOf(service, templateRevision, isUpdate: updateState == UpdateState.Updating),
             Slots = CountOutdatedSlots(state, service, templateRevision),
         };
     }
 
-    /// <summary>Normally the current template revision. An update that supersedes an unfinished one inherits its
-    /// target, because the current template is unproven. A repeated rollback also keeps its target.</summary>
-    private static ulong AutomaticRollbackTarget(Service service, ulong templateRevision, bool isUpdate)
+    /// <summary>The revision that a new update or rollback leaves: normally the current template revision. An update
+    /// that supersedes an unfinished one inherits its origin, because a failed update is rolled back to it, and the
+    /// current template is unproven. A repeated rollback also keeps its origin.</summary>
+    private static ulong OriginOf(Service service, ulong templateRevision, bool isUpdate)
     {
-        if (service.UpdateStatus is not { From: { } existingTarget } existing)
+        if (service.UpdateStatus is not { From: { } existingOrigin } existing)
             return service.TemplateRevision;
         var supersedesUpdate = isUpdate && existing.State is UpdateState.Updating or UpdateState.Paused;
         var repeatsRollback = !isUpdate && templateRevision == service.TemplateRevision
             && existing.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
-        return supersedesUpdate || repeatsRollback ? existingTarget : service.TemplateRevision;
+        return supersedesUpdate || repeatsRollback ? existingOrigin : service.TemplateRevision;
     }
 
     /// <summary>Also counts replicas with no task yet: a concurrent write may give them the old template.</summary>
     private static int CountOutdatedSlots(StateSnapshot state, Service service, ulong templateRevision)
     {
-        var slots = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete)
-            .ToLookup(task => task.SlotKey);
+        var slots = state.ActiveTasksOf(service.Id).ToLookup(task => task.SlotKey);
         var outdated = slots.Count(slot => slot.Any(task => task.Revision != templateRevision));
         if (service.Spec.Mode.Kind != ModeKind.Replicated || templateRevision == service.TemplateRevision)
             return outdated;
@@ -157,15 +157,18 @@ public static class Revisions
     }
 
     /// <summary>Restores a revision's task settings, and adjusts the ingress (domain) options to suit them.</summary>
-    private static ServiceSpec WithTaskSettingsOf(StateSnapshot state, ServiceRevision earlier, ServiceSpec current) =>
-        DomainRollback.Adjust(state, earlier, current with
+    private static ServiceSpec WithTaskSettingsOf(StateSnapshot state, ServiceRevision earlier, ServiceSpec current)
+    {
+        var labels = current.Labels.Where(label => !TemplateIdentity.IsTaskLabel(label.Key))
+            .Concat(earlier.Spec.Labels.Where(label => TemplateIdentity.IsTaskLabel(label.Key)))
+            .ToImmutableSortedDictionary(StringComparer.Ordinal);
+        return DomainRollback.Adjust(state, earlier, current with
         {
             Template = earlier.Spec.Template,
             Endpoint = earlier.Spec.Endpoint,
-            Labels = current.Labels.Where(label => !TemplateIdentity.IsTaskLabel(label.Key))
-                .Concat(earlier.Spec.Labels.Where(label => TemplateIdentity.IsTaskLabel(label.Key)))
-                .ToImmutableSortedDictionary(StringComparer.Ordinal).SetItems(PullSecretsOf(current, earlier.Spec)),
+            Labels = labels.SetItems(PullSecretsOf(current, earlier.Spec)),
         });
+    }
 
     /// <summary>Merges both specs' pull secrets, newer first: the earlier images may need the earlier ones.</summary>
     private static KeyValuePair<string, string>[] PullSecretsOf(ServiceSpec newer, ServiceSpec earlier)
@@ -174,6 +177,12 @@ public static class Revisions
             .Union(SpecReferences.Of(earlier, ReferenceKind.PullSecret)));
         return names.Length == 0 ? [] : [new(WorkloadLabels.PullSecrets, names)];
     }
+
+    public static Change SetStatus(StateSnapshot state, Service service, UpdateStatus status, DateTimeOffset now) =>
+        Change.Update(service with
+        {
+            Meta = service.Meta.Touched(now), UpdateStatus = FormatRules.ToStore(status, state.Format),
+        });
 
     public static Change Promoted(Service service, DateTimeOffset now) =>
         Change.Update(service with
@@ -187,15 +196,9 @@ public static class Revisions
     private static ServiceRevision NewRevision(ServiceId service, ulong number, ServiceSpec spec, ObjectMeta meta) =>
         new() { ServiceId = service, Meta = meta, Number = number, Spec = spec };
 
-    private static IEnumerable<Change> PreconditionsOnReferences(StateSnapshot state, ServiceSpec spec)
-    {
-        foreach (var attachment in spec.Template.Networks)
-            if (state.Network(NetworkId.From(attachment.Network)) is { } network)
-                yield return Change.Precondition(network);
-        if (spec.Template.UsesFiles())
-            foreach (var file in ServiceFiles.Of(state, spec))
-                yield return Change.Precondition(file);
-    }
+    private static IEnumerable<Change> PreconditionsOnReferences(StateSnapshot state, ServiceSpec spec) =>
+        spec.Template.Networks.Select(attachment => state.Network(NetworkId.From(attachment.Network)))
+            .OfType<IStoreObject>().Concat(ServiceFiles.Of(state, spec)).Select(Change.Precondition);
 
     /// <summary>Selects the credentials for the spec's registries. Prefers the newest, as older ones expire.</summary>
     public static string RegistryAuthFor(ServiceSpec spec, Service service) =>

@@ -21,7 +21,7 @@ internal static class Scaling
             return;
         var slots = plan.Active.GroupBy(task => task.Slot).ToDictionary(slot => slot.Key, slot => slot.ToArray());
         if (slots.Count < replicas)
-            Grow(plan, progress.RevisionFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MaxNewTasks));
+            Grow(plan, progress.Revision.OfNewSlot(), [.. slots.Keys], Math.Min(replicas - slots.Count, MaxNewTasks));
         else if (plan.IsOrdered) // like a StatefulSet
             ShrinkInOrder(plan, slots, replicas);
         else if (NeedsContiguousSlots(plan, service))
@@ -74,7 +74,7 @@ internal static class Scaling
             .OrderByDescending(task => task.Status.State == task.TargetState) // Running, or Complete for a job
             .ThenByDescending(task => task.Status.State == TaskState.Running)
             .ThenByDescending(task => task.Status.IsServing)
-            .ThenByDescending(progress.IsKnownGood) // has the spec from before an unfinished update
+            .ThenByDescending(progress.Revision.IsKnownGood) // has the spec from before an unfinished update
             .ThenByDescending(task => task.Revision)
             .ThenBy(task => task.Meta.CreatedAt)
             .ThenBy(task => task.Id.Value, StringComparer.Ordinal);
@@ -85,10 +85,10 @@ internal static class Scaling
                 plan.TryStop(duplicate, StopCause.Duplicate, TaskState.Remove);
     }
 
-    private static void Grow(TaskPlan plan, ulong template, int[] taken, int count)
+    private static void Grow(TaskPlan plan, ulong revision, int[] taken, int count)
     {
         var free = Enumerable.Range(1, taken.Length + count).Except(taken).Take(count);
-        Replacement.FillSlots(plan, free.Select(slot => new TaskSlot(0, slot, null)), template);
+        Replacement.FillSlots(plan, free.Select(slot => new TaskSlot(Run: 0, slot, Node: null)), revision);
     }
 
     /// <summary>Removes the slots with their history, which nothing else would delete.</summary>
@@ -101,8 +101,8 @@ internal static class Scaling
             plan.TryStop([.. plan.Tasks.Where(t => slots.Contains(t.Slot))], StopCause.ScaleDown, TaskState.Remove);
     }
 
-    /// <summary>The database primary whose removal must wait, or null. Its stop promotes another replica. The other
-    /// removed replicas must end first, so that none is promoted, and a remaining replica must be ready.</summary>
+    /// <summary>The database primary whose removal must wait, or null. When it stops, the database elects a new one. So
+    /// the other removed replicas must end first, and a remaining replica must be ready to take over.</summary>
     private static ServiceTask? PrimaryAwaitingSwitchover(TaskPlan plan, HashSet<int> slots)
     {
         var primary = plan.Active.FirstOrDefault(task => slots.Contains(task.Slot) && task.Status.IsPrimary
@@ -111,7 +111,8 @@ internal static class Scaling
             return null;
         var hasReplacement = plan.Active.Any(task =>
             !slots.Contains(task.Slot) && task.Status.IsServing && !NodeEviction.IsNodeLost(plan.State, task));
-        return slots.Count > 1 || IsRemoving(plan) || !hasReplacement ? primary : null;
+        var areOthersBeingRemoved = slots.Count > 1 || IsRemoving(plan);
+        return areOthersBeingRemoved || !hasReplacement ? primary : null;
     }
 
     /// <summary>
@@ -120,10 +121,12 @@ internal static class Scaling
     /// </summary>
     private static IEnumerable<ServiceTask> TasksToRemove(Dictionary<int, ServiceTask[]> slots, int count)
     {
-        var perNode = new Dictionary<NodeId, int>();
-        // Numbers the running slots on each node from 1, the primary first. A slot that is not running gets MaxValue.
-        var rankOnNode = slots.OrderByDescending(slot => HasPrimary(slot.Value)).ThenBy(slot => slot.Key).ToDictionary(
-            slot => slot.Key, slot => RunningOn(slot.Value) is { } node ? IncrementCount(perNode, node) : int.MaxValue);
+        // Numbers the running slots on each node, the primary first. A slot that is not running gets MaxValue.
+        var rankOnNode = new Dictionary<int, int>();
+        var ordered = slots.OrderByDescending(slot => HasPrimary(slot.Value)).ThenBy(slot => slot.Key);
+        foreach (var onNode in ordered.GroupBy(slot => RunningOn(slot.Value)))
+            foreach (var (rank, slot) in onNode.Index())
+                rankOnNode[slot.Key] = onNode.Key is null ? int.MaxValue : rank;
         return slots
             .OrderByDescending(slot => rankOnNode[slot.Key])
             .ThenBy(slot => HasPrimary(slot.Value))
@@ -135,7 +138,4 @@ internal static class Scaling
 
     private static NodeId? RunningOn(ServiceTask[] slot) =>
         slot.FirstOrDefault(task => task.Status.State == TaskState.Running && task.NodeId is not null)?.NodeId;
-
-    private static int IncrementCount(Dictionary<NodeId, int> perNode, NodeId node) =>
-        perNode[node] = perNode.GetValueOrDefault(node) + 1;
 }

@@ -64,7 +64,7 @@ public sealed class ServiceController : IController
     private static bool IsStillRunning(ServiceTask task, ServiceTask old) =>
         task.Status.State == TaskState.Running && old.Status.State == TaskState.Running
         && task.Status.Error == old.Status.Error && task.Status.AwaitsMinReady == old.Status.AwaitsMinReady
-        // Ignores the allocation, addresses and restart record, which are fixed once assigned.
+        // All other fields are equal. The allocation, addresses and restart record are fixed once assigned.
         && task == old with
         {
             Meta = task.Meta, Status = task.Status, Allocation = task.Allocation, Addresses = task.Addresses,
@@ -74,12 +74,11 @@ public sealed class ServiceController : IController
     /// <summary>If the task ended on a draining node, returns the global services, whose tasks stop last.</summary>
     private IReadOnlyCollection<string> GlobalsToDrain(string key, StateSnapshot now, StateSnapshot before)
     {
-        if (_index.Global.Count == 0 || (now.Tasks.TryGetValue(key, out var task) && !task.Status.State.IsTerminal()))
+        if (_index.Global.Count == 0 || now.Tasks.GetValueOrDefault(key)?.Status.State.IsTerminal() == false)
             return [];
-        // A task that had to stay for its volume counts too: it ends before the volume has left the node.
-        return (task ?? before.Tasks[key]).NodeId is { } id && now.Node(id)?.Spec.Availability == Availability.Drain
-            ? _index.Global
-            : [];
+        // This tests the node, not NodeEviction.IsDrained, which is false for a task that stayed for its volume.
+        var ended = now.Tasks.GetValueOrDefault(key) ?? before.Tasks[key];
+        return ended.NodeId is { } id && now.Node(id)?.Spec.Availability == Availability.Drain ? _index.Global : [];
     }
 
     private IEnumerable<string> DependentsOf(ServiceId id, StateSnapshot now, StateSnapshot before) =>

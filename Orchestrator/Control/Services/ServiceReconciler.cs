@@ -27,10 +27,10 @@ public static class ServiceReconciler
         // Changes to the service itself are committed alone; its tasks are reconciled afterwards.
         var serviceChanges = service.Spec.Mode.IsJob
             ? JobRuns.Advance(plan, service, historyLimit)
-            : progress.FailureChanges(); // pauses or rolls back a failed update
+            : new UpdateFailures(plan, service, progress.Update, progress.Failures).Changes();
         if (!serviceChanges.IsEmpty)
             return new Decision(serviceChanges, null);
-        var updateWaitsForJob = OneShots.AwaitedBy(context.State, service) is not null;
+        var updateWaitsForJob = OneShotWaits.DescribeAwaited(context.State, service) is not null;
         if (updateWaitsForJob)
             plan.RequeueAt(plan.Now + OneShots.PollInterval);
         ReconcileTasks(plan, service, progress);
@@ -38,7 +38,9 @@ public static class ServiceReconciler
         var decision = plan.ToDecision();
         // Checking for the update's end may request a requeue, so the decision is built again.
         if (decision.Changes.IsEmpty)
-            return progress.CompletionChange() is { } end ? decision with { Changes = [end] } : plan.ToDecision();
+            return new UpdateCompletion(plan, service, progress).Decide() is { } end
+                ? decision with { Changes = [end] }
+                : plan.ToDecision();
         // A concurrent change to the service or its autoscaled count must reject these changes.
         Change[] preconditions = context.State.AutoscalerOf(id) is { } count
             ? [Change.Precondition(service), Change.Precondition(count)]
@@ -63,17 +65,17 @@ public static class ServiceReconciler
                 break;
             case ModeKind.Global:
                 Scaling.StopDuplicates(plan, progress);
-                GlobalTasks.Apply(plan, service.Id, run: 0, progress.RevisionFor(replaced: null)); // 0: not a job
+                GlobalTasks.Apply(plan, service.Id, run: 0, progress.Revision.OfNewSlot()); // 0: not a job
                 Replacement.Apply(plan, progress);
                 break;
             case ModeKind.ReplicatedJob or ModeKind.GlobalJob:
                 JobTasks.Apply(plan, service, progress);
                 break;
         }
-        RollingUpdate.Apply(plan, progress);
+        new RollingUpdate(plan, service, progress).Apply();
         if (service.Spec.Mode.Kind == ModeKind.Global)
-            GlobalTasks.StopExcluded(plan, service, progress);
-        RollingUpdate.StartPrepared(plan, progress); // starts the Ready tasks whose delay has passed
+            ExcludedTasks.Stop(plan, service, progress);
+        new PreparedTasks(plan, progress).Start();
     }
 
     private static int HistoryLimitOf(StateSnapshot state) =>

@@ -15,7 +15,7 @@ internal static class SteadyService
     {
         if (service.Spec.Mode.Kind != ModeKind.Replicated
             || service.UpdateStatus is { IsInProgress: true } or { IsPaused: true }
-            || OneShots.AwaitedBy(state, service) is not null) // waits for a run-once task to complete
+            || OneShotWaits.DescribeAwaited(state, service) is not null) // waits for a run-once task to complete
             return false;
         var tasks = state.TasksOf(service.Id);
         var replicas = state.ReplicasOf(service);

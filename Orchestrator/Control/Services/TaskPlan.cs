@@ -20,29 +20,22 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     private readonly SortedSet<string> _changedKeys = new(StringComparer.Ordinal);
 
-    private readonly HashSet<TaskId> _excluded = [];
+    private readonly HashSet<TaskId> _hidden = [];
     private ImmutableArray<ServiceTask>? _snapshot;
     private ImmutableArray<ServiceTask>? _active;
     private HashSet<TaskSlot>? _completedSlots;
     private DateTimeOffset? _requeueAt;
     private DisruptionCheck? _budgets;
 
-    private string? _waitReason;
-    private bool _isWaitKnown;
+    private readonly Lazy<string?> _waitReason = new(() =>
+        context.State.Format >= Formats.Lifecycle && context.State.Service(service) is { } owner
+            ? StartGate.ReasonToWait(context.State, owner)
+            : null);
 
     public StateSnapshot State => context.State;
 
     /// <summary>Why prepared tasks may not start yet, as with Compose's depends_on; null if they may.</summary>
-    public string? WaitReason
-    {
-        get
-        {
-            if (!_isWaitKnown && State.Format >= Formats.Lifecycle && State.Service(service) is { } owner)
-                _waitReason = StartGate.ReasonToWait(State, owner);
-            _isWaitKnown = true;
-            return _waitReason;
-        }
-    }
+    public string? WaitReason => _waitReason.Value;
 
     /// <summary>New slots start in ascending order, as in a StatefulSet; see <see cref="OrderedStart"/>.</summary>
     public bool IsOrdered { get; } =
@@ -55,7 +48,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     /// <summary>Tasks desired to run, except those on a down node that <see cref="Failover"/> is replacing.</summary>
     public ImmutableArray<ServiceTask> Active =>
-        _active ??= [.. Tasks.Where(task => task.Desired <= TaskState.Complete && !IsExcluded(task))];
+        _active ??= [.. Tasks.Where(task => task.IsDesiredToRun() && !IsHidden(task))];
 
     /// <summary>A job's completed slots, including those whose task completed after a stop request.</summary>
     public IReadOnlySet<TaskSlot> CompletedSlots => _completedSlots ??= Tasks
@@ -65,15 +58,16 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     public ServiceTask? Find(TaskId id) => _tasks.GetValueOrDefault(id.Value);
 
     /// <summary>Hides the task from <see cref="Active"/> without changing it, so its slot counts as empty.</summary>
-    public void Exclude(ServiceTask task)
+    public void Hide(ServiceTask task)
     {
-        _excluded.Add(task.Id);
+        _hidden.Add(task.Id);
         _active = null;
     }
 
-    public bool IsExcluded(ServiceTask task) => _excluded.Contains(task.Id);
+    public bool IsHidden(ServiceTask task) => _hidden.Contains(task.Id);
 
-    /// <summary>Raises the task's version, so that the store accepts the decision only once.</summary>
+    /// <summary>Writes the task even if it is unchanged. That raises its version, so the store rejects a second
+    /// transaction that was decided on the same state.</summary>
     public void BumpVersion(ServiceTask task) => MarkChanged(task.Key);
 
     /// <summary>The tasks that must be unchanged at commit time for the admitted stops to be safe.</summary>
@@ -84,7 +78,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     {
         var budgets = new DisruptionCheck(State, Now);
         budgets.CountAsStopped(_changedKeys.Select(key => _tasks.GetValueOrDefault(key)).OfType<ServiceTask>()
-            .Where(task => task.Desired > TaskState.Complete));
+            .Where(task => !task.IsDesiredToRun()));
         return budgets;
     }
 
@@ -166,7 +160,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             Status = new TaskStatus { State = TaskState.Pending, Timestamp = Now, Message = "pending task scheduling" },
             Restart = restart,
         };
-        // Otherwise the task is only prepared, and RollingUpdate.StartPrepared starts it later.
+        // Otherwise the task is only prepared, and PreparedTasks starts it later.
         var startsAtOnce = restart is null && WaitReason is null && !IsOrdered && !MustRunAlone(revision);
         Put(startsAtOnce ? StopPermit.Start(task) : StopPermit.HoldAtReady(task));
     }
@@ -206,6 +200,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     {
         if (State.Task(restart.Replaces) is not { } replaced)
             return restart;
+        // The slot must wait for the lower ones if it has never started, or if a scale-down has removed it.
         if (IsOrdered)
             restart = restart with
             {
@@ -242,7 +237,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private void Put(ServiceTask task)
     {
         _tasks[task.Key] = task;
-        if (task.Desired > TaskState.Complete)
+        if (!task.IsDesiredToRun())
             _budgets?.CountAsStopped([task]);
         MarkChanged(task.Key);
     }

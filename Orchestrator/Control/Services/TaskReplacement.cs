@@ -8,10 +8,10 @@ namespace Orchestrator.Control.Services;
 internal enum ReplacementPhase
 {
     /// <summary>The update does nothing, because the task has ended, or is a global task on a drained node.</summary>
-    Elsewhere,
+    NothingToDo,
 
     /// <summary>The task must leave its node, but no other node can run it. It is stopped anyway, if allowed.</summary>
-    Stranded,
+    CannotMove,
 
     /// <summary>The task is a database's primary. It is replaced only after all standbys have been.</summary>
     AwaitsStandbys,
@@ -21,16 +21,16 @@ internal enum ReplacementPhase
 
     /// <summary>The replacement exists. With start-first, the old task stops once the replacement is running. With
     /// stop-first, it stops once the replacement is prepared to start.</summary>
-    HandsOver,
+    HasReplacement,
 
     /// <summary>A volume backup, restore or move has stopped the task. A replacement would time out pending.</summary>
     Suspended,
 
     /// <summary>The task is outdated and does not run, so it is replaced at once, whatever the parallelism.</summary>
-    Idle,
+    NotRunning,
 
     /// <summary>The task is running but not ready for traffic, and has no replacement yet.</summary>
-    NeedsRepair,
+    Unready,
 
     NeedsNewTask,
 }
@@ -49,9 +49,6 @@ internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause 
         if (toReplace.Length == 0)
             return [];
         var newTasks = progress.Replacements();
-        var blocking = plan.WaitReason is null
-            ? UpdateDeadlocks.BlockingTasks(plan, progress, toReplace, newTasks).Select(task => task.Id).ToHashSet()
-            : [];
         TaskReplacement[] pairs =
         [
             .. from old in toReplace
@@ -59,19 +56,21 @@ internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause 
                let slot = progress.SlotOf(old)
                select new TaskReplacement(slot, old, progress.CauseOf(old)!.Value, newTasks.GetValueOrDefault(slot)),
         ];
+        var blocking = plan.WaitReason is null ? UpdateDeadlocks.BlockingTasks(plan, progress, pairs) : [];
         var primaryOrdering = new Lazy<PrimaryLast>(() => OrderPrimaryLast(plan, progress, pairs));
-        var hasCanaryLimit = progress.CanariesLeft != long.MaxValue;
+        var hasCanaryLimit = progress.Canaries.Remaining != long.MaxValue;
         return Array.ConvertAll(
             pairs, pair => pair with { Phase = pair.FindPhase(plan, primaryOrdering, blocking, hasCanaryLimit) });
     }
 
+    /// <summary>The first phase that applies wins.</summary>
     private ReplacementPhase FindPhase(
         TaskPlan plan, Lazy<PrimaryLast> primaryOrdering, HashSet<TaskId> blocking, bool hasCanaryLimit)
     {
         if (Old is { PinnedNode: not null, Eviction.IsDrain: true })
-            return ReplacementPhase.Elsewhere;
+            return ReplacementPhase.NothingToDo;
         if (IsDrainedWithData(plan) || (Cause == StopCause.Constraints && !TasksToEvict.HasOtherNode(plan.State, Old)))
-            return ReplacementPhase.Stranded;
+            return ReplacementPhase.CannotMove;
         // The old task may have become the primary after its replacement was created. It then waits for the standbys,
         // unless the replacement already has permission to start, which cannot be revoked.
         var goesLast = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Replacement is not { MayStart: true };
@@ -79,19 +78,19 @@ internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause 
             return ReplacementPhase.AwaitsStandbys;
         if (Replacement is null)
             return PhaseWithoutReplacement(hasCanaryLimit);
-        return blocking.Contains(Old.Id) ? ReplacementPhase.BlocksReplacement : ReplacementPhase.HandsOver;
+        return blocking.Contains(Old.Id) ? ReplacementPhase.BlocksReplacement : ReplacementPhase.HasReplacement;
     }
 
     private ReplacementPhase PhaseWithoutReplacement(bool hasCanaryLimit)
     {
-        if (Old.Suspension is not null) // first, because a suspended task may look idle or unready
+        if (Old.Suspension is not null) // first, because a suspended task may look stopped or unready
             return ReplacementPhase.Suspended;
         if (Old.Status.State != TaskState.Running && Cause == StopCause.Update && !hasCanaryLimit)
-            return ReplacementPhase.Idle; // replacing it at once would bypass a canary limit
+            return ReplacementPhase.NotRunning; // replacing it at once would bypass a canary limit
         if (Old.Status.State.IsTerminal())
-            return ReplacementPhase.Elsewhere;
+            return ReplacementPhase.NothingToDo;
         return Old.Status is { State: TaskState.Running, IsServing: false }
-            ? ReplacementPhase.NeedsRepair
+            ? ReplacementPhase.Unready
             : ReplacementPhase.NeedsNewTask;
     }
 
@@ -103,13 +102,14 @@ internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause 
     /// standbys are ready, so that one of them can take over.</summary>
     private static PrimaryLast OrderPrimaryLast(TaskPlan plan, UpdateProgress progress, TaskReplacement[] pairs)
     {
+        // The slots that the primary waits for. One that has ended or failed would keep it waiting forever.
         var pendingSlots = pairs.Where(pair => !pair.Old.Status.State.IsTerminal() && !HasFailedReplacement(pair))
             .Select(pair => pair.Old.SlotKey).ToHashSet();
         if (Array.Exists(pairs, pair => pair.Cause == StopCause.Update))
-            pendingSlots.UnionWith(plan.Active.Where(progress.IsUpdating).Select(task => task.SlotKey));
+            pendingSlots.UnionWith(plan.Active.Where(progress.Pace.IsUpdating).Select(task => task.SlotKey));
         return new(plan.State, standby => pendingSlots.Contains(standby.SlotKey));
 
         bool HasFailedReplacement(TaskReplacement pair) => pair.Replacement is { } next
-            && (progress.FailureAt(next) is not null || Restarts.IsFinal(plan.State, next));
+            && (progress.Failures.FailureAt(next) is not null || Restarts.IsFinal(plan.State, next));
     }
 }

@@ -32,11 +32,13 @@ public static class TemplateIdentity
     /// <summary>Removing the last --domain does not replace the tasks. They stay on the ingress network.</summary>
     private static ServiceRevision? CurrentIfOnlyDomainsRemoved(StateSnapshot state, ServiceId id, byte[] desired)
     {
-        if (state.Service(id) is not { UpdateStatus: not { State: UpdateState.Updating or UpdateState.Paused } } stored
-            || state.Revision(id, stored.TemplateRevision) is not { Spec: var spec } current
-            || !GatewayOptions.JoinsIngressOnlyForDomain(spec))
+        var stored = state.Service(id);
+        if (stored is null || stored.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused })
             return null;
-        var withoutDomains = spec with { Labels = spec.Labels.Remove(GatewayOptions.Domains.Label) };
+        var current = state.Revision(id, stored.TemplateRevision);
+        if (current is null || !GatewayOptions.JoinsIngressOnlyForDomain(current.Spec))
+            return null;
+        var withoutDomains = current.Spec with { Labels = current.Spec.Labels.Remove(GatewayOptions.Domains.Label) };
         return Canonical(withoutDomains).AsSpan().SequenceEqual(desired) ? current : null;
     }
 
@@ -98,7 +100,8 @@ public static class TemplateIdentity
     {
         Container = podContainer.Container with
         {
-            StopGracePeriod = podContainer.Container.StopGracePeriod ?? Defaults.StopGracePeriod, Dns = null,
+            StopGracePeriod = podContainer.Container.StopGracePeriod ?? Defaults.StopGracePeriod,
+            Dns = null, // only the main container may have DNS settings, so these are null or empty
         },
         Resources = Normalize(podContainer.Resources),
         Options = StringMap.Empty.AddRange(podContainer.Options.Where(pair =>

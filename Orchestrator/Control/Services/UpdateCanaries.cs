@@ -20,13 +20,16 @@ internal sealed class UpdateCanaries
         if (!CanaryAnalysis.Applies(service))
             return;
         _analyzedCanaries = plan.Active.Where(_update.HasNewRevision).ToLookup(task => task.SlotKey);
-        _hasAllCanaries = CanariesLeft <= 0;
+        _hasAllCanaries = Remaining <= 0;
     }
 
-    /// <summary>Every slot gets a canary, but a traffic split or an analysis still needs old tasks.</summary>
+    /// <summary>A traffic split or an analysis needs old tasks, but every old slot gets a canary.</summary>
     public bool NeedsBaselineTasks => _needsBaselineTasks ??= CanarySplit.IsCanaryStage(_service)
         && CanarySplit.IsRequested(_service.Spec) && !ExclusiveServices.IsOnePerSlot(_service.Spec)
-        && Math.Min(_update.Status!.Slots, SlotCount) <= CanaryLimit;
+        && SlotsToUpdate <= CanaryLimit;
+
+    /// <summary>The slots that were outdated when the update began, or fewer after a scale-down.</summary>
+    private int SlotsToUpdate => Math.Min(_update.Status!.Slots, SlotCount);
 
     /// <summary>The task differs from the new template, and may run at the same time as its slot's canary.</summary>
     public bool CanBeBaseline(ServiceTask task) => NeedsBaselineTasks && !_update.RunsNewTemplate(task)
@@ -41,11 +44,12 @@ internal sealed class UpdateCanaries
         if (!_analyzedCanaries.Contains(task.SlotKey))
             return _hasAllCanaries; // until all canaries exist, this slot may still get one
         // A baseline stays, unless its canary is unschedulable and so may need the baseline's resources.
-        return CanBeBaseline(task) && !_analyzedCanaries[task.SlotKey].All(UpdateDeadlocks.IsUnschedulable);
+        var isCanaryUnschedulable = _analyzedCanaries[task.SlotKey].All(UpdateDeadlocks.IsUnschedulable);
+        return CanBeBaseline(task) && !isCanaryUnschedulable;
     }
 
     /// <summary>How many more slots may be updated before the canaries are promoted.</summary>
-    public long CanariesLeft => HasCanaryLimit ? CanaryLimit - _update.UpdatedSlots().Count : long.MaxValue;
+    public long Remaining => HasCanaryLimit ? CanaryLimit - _update.UpdatedSlots().Count : long.MaxValue;
 
     private bool HasCanaryLimit => _update.Status is { IsInProgress: true, Canary: > 0 };
 
@@ -57,11 +61,12 @@ internal sealed class UpdateCanaries
         if (!HasCanaryLimit)
             return false;
         var canaries = _update.UpdatedSlots();
-        return canaries.Count >= Count && canaries.All(
+        return canaries.Count >= TargetCount && canaries.All(
             task => task.Status.IsServing && task.RunningSince + _update.MonitorPeriod is { } end && _plan.IsDue(end));
     }
 
-    public int Count => NeedsBaselineTasks ? Math.Min(SlotCount, CanaryLimit) : CanaryLimit;
+    /// <summary>The number of canaries once all of them exist.</summary>
+    public int TargetCount => NeedsBaselineTasks ? Math.Min(SlotCount, CanaryLimit) : CanaryLimit;
 
     private int SlotCount => _plan.Active.DistinctBy(task => task.SlotKey).Count();
 }

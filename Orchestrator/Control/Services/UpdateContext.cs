@@ -7,6 +7,7 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>The facts about a service's rolling update or rollback that the parts of <see cref="UpdateProgress"/>
 /// share during one reconciliation. As in Swarm, a slot is one replica's position.</summary>
+/// <remarks>A task that lacks the new revision is not always outdated: an older revision may run identically.</remarks>
 internal sealed class UpdateContext
 {
     private readonly TaskPlan _plan;
@@ -17,14 +18,13 @@ internal sealed class UpdateContext
     {
         (_plan, _service) = (plan, service);
         _upToDate = new UpToDate(plan.State, service);
-        StartedAt = Status is { IsInProgress: true, From: { } from } && from != service.TemplateRevision
-            ? Status.StartedAt
-            : null;
+        StartedAt = Status is { IsInProgress: true } && service.UpdateChangesTemplate() ? Status.StartedAt : null;
         var isRollback = Status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
         Policy = (isRollback ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
+        // The rest depends on the policy.
         if (Policy.FailureAction != FailureAction.Continue)
-            NoNodeReason = GlobalTasks.ReasonToBlockUpdate(plan.State, service);
-        AwaitsJobOrNode = NoNodeReason is not null || UpdateGate.IsBlocked(plan.State, service);
+            NoNodeReason = ExcludedTasks.ReasonToBlockUpdate(plan.State, service);
+        IsBlocked = NoNodeReason is not null || UpdateGate.IsBlocked(plan.State, service);
         Fallbacks = FallbackTasks.Of(plan, service, Parallelism);
         if (StartedAt is { } startedAt && RolloutRetries.AppliesTo(service))
             Retries = new RolloutRetries(plan, service, startedAt, MonitorPeriod);
@@ -35,7 +35,7 @@ internal sealed class UpdateContext
     /// <summary>Null if no update is in progress, the template is unchanged, or version 0.1 began the update.</summary>
     public DateTimeOffset? StartedAt { get; }
 
-    public bool AwaitsJobOrNode { get; } // no task is replaced until a job has ended, or until a node is eligible
+    public bool IsBlocked { get; } // no task is replaced until a job has ended, or until a node is eligible
 
     public string? NoNodeReason { get; } // null unless no node meets a global service's new constraints
 
@@ -53,12 +53,13 @@ internal sealed class UpdateContext
 
     public bool HasNewRevision(ServiceTask task) => task.Revision == _service.TemplateRevision;
 
-    /// <summary>An old task needs no update if it would run identically, or Kubernetes' OnDelete keeps it.</summary>
-    public bool NeedsUpdate(ServiceTask task) => !_upToDate.Includes(task);
+    /// <summary>False for an old task that runs like a new one, or that Kubernetes' OnDelete keeps.</summary>
+    public bool IsOutdated(ServiceTask task) => !_upToDate.Includes(task);
+
+    /// <summary>Also true for an old task that runs identically, but not for one that OnDelete keeps.</summary>
+    public bool RunsNewTemplate(ServiceTask task) => _upToDate.RunsTemplate(task);
 
     public bool IsCreatedSinceStart(ServiceTask task) => StartedAt is { } start && task.Meta.CreatedAt >= start;
-
-    public bool RunsNewTemplate(ServiceTask task) => _upToDate.RunsTemplate(task);
 
     /// <summary>The task is pinned to a node that accepts no task of the new template.</summary>
     public bool IsNodeBlocked(ServiceTask task) => NodeEviction.IsNodeBlocked(_plan.State, task)
@@ -77,8 +78,5 @@ internal sealed class UpdateContext
     public List<ServiceTask> UpdatedSlots() =>
         StartedAt is null ? [] : [.. _plan.Active.Where(HasNewRevision).DistinctBy(task => task.SlotKey)];
 
-    public Change SetStatus(UpdateStatus status) => Change.Update(_service with
-    {
-        Meta = _service.Meta.Touched(_plan.Now), UpdateStatus = FormatRules.ToStore(status, _plan.State.Format),
-    });
+    public Change SetStatus(UpdateStatus status) => Revisions.SetStatus(_plan.State, _service, status, _plan.Now);
 }

@@ -13,62 +13,61 @@ namespace Orchestrator.Control.Services;
 internal static class UpdateDeadlocks
 {
     /// <summary>The old tasks to stop early, because their replacements can be placed once they have stopped.</summary>
-    public static IReadOnlyList<ServiceTask> BlockingTasks(
-        TaskPlan plan, UpdateProgress progress, ServiceTask[] toReplace, Dictionary<TaskSlot, ServiceTask> replacements)
+    public static HashSet<TaskId> BlockingTasks(TaskPlan plan, UpdateProgress progress, TaskReplacement[] replicas)
     {
-        var blocking = toReplace.Where(old => MayStopEarly(plan, progress, old) && IsReplacementUnschedulable(old))
-            .ToList();
+        var blocked = replicas.Where(replica => MayStopEarly(plan, progress, replica)
+            && replica.Replacement is { } replacement && IsUnschedulable(replacement)).ToList();
         // A start-first update stops an old task early only as a last resort.
-        if (blocking.Exists(old => !progress.StopsFirst(old)) && MayResolveByItself())
-            blocking.RemoveAll(old => !progress.StopsFirst(old));
-        // Keep only the tasks whose stop lets their replacement be placed. Simulate until the set is stable.
-        while (blocking.Count > 0)
+        if (blocked.Exists(StartsFirst) && MayResolveByItself(plan, replicas, blocked))
+            blocked.RemoveAll(StartsFirst);
+        // Drop the tasks whose stop would not help. The others then free less, so repeat until none is dropped.
+        while (blocked.Count > 0)
         {
-            var placeable = Placeable(plan.State, plan.Now, BlockedReplacements(), stopped: blocking);
-            if (blocking.RemoveAll(old => !placeable.Contains(old.SlotKey)) == 0)
+            var stopped = blocked.Select(replica => replica.Old);
+            var placeable = Placeable(plan.State, plan.Now, ReplacementsOf(blocked), stopped);
+            if (blocked.RemoveAll(replica => !placeable.Contains(replica.Old.SlotKey)) == 0)
                 break;
         }
-        return blocking;
+        return [.. blocked.Select(replica => replica.Old.Id)];
 
-        // progress.SlotOf is the task's SlotKey, except that a canary beside an old task gets a slot of its own.
-        ServiceTask? ReplacementOf(ServiceTask old) => replacements.GetValueOrDefault(progress.SlotOf(old));
-
-        bool IsReplacementUnschedulable(ServiceTask old) =>
-            ReplacementOf(old) is { } replacement && IsUnschedulable(replacement);
-
-        ServiceTask[] BlockedReplacements() => [.. blocking.Select(old => replacements[progress.SlotOf(old)])];
-
-        // Another replica's replacement may be about to free enough resources, or a blocked one already fits.
-        bool MayResolveByItself() => IsAnyStopping(plan) || toReplace.Any(old => IsPlaced(ReplacementOf(old)))
-            || Placeable(plan.State, plan.Now, BlockedReplacements(), stopped: []).Count > 0;
+        bool StartsFirst(TaskReplacement replica) => !progress.Order.StopsFirst(replica.Old);
     }
 
-    /// <summary>Finds slots (replicas) that are unschedulable because the service's own tasks use the capacity, such as
-    /// a third replica with a host port on two nodes. These slots had no running task before the update, so they must
-    /// not count against the update's parallelism limit.</summary>
-    public static IEnumerable<TaskSlot> UnschedulableSlots(
-        TaskPlan plan, UpdateProgress progress, ServiceTask[] toReplace)
+    /// <summary>Finds the slots (replicas) that have no old task, and whose new task finds no node only because of the
+    /// service's own tasks. An example is a third replica with a host port on two nodes. The update takes nothing away
+    /// from such a slot, so the slot must not count against its parallelism.</summary>
+    public static IEnumerable<TaskSlot> SurplusSlots(TaskPlan plan, UpdateProgress progress, TaskReplacement[] replicas)
     {
-        var occupied = toReplace.Select(task => task.SlotKey).ToHashSet();
+        var slotsWithOldTask = replicas.Select(replica => replica.Old.SlotKey).ToHashSet();
         ServiceTask[] pending =
-            [.. plan.Active.Where(task => IsUnschedulable(task) && !occupied.Contains(task.SlotKey))];
-        if (pending.Length == 0 || IsAnyStopping(plan) || AnyFitsAfterStopping([]))
+            [.. plan.Active.Where(task => IsUnschedulable(task) && !slotsWithOldTask.Contains(task.SlotKey))];
+        if (pending.Length == 0 || IsAnyStopping(plan) || AnyFitsNow(plan, pending))
             return [];
-        return AnyFitsAfterStopping(toReplace.Where(progress.IsOutdated)) ? pending.Select(task => task.SlotKey) : [];
-
-        bool AnyFitsAfterStopping(IEnumerable<ServiceTask> tasks) =>
-            Placeable(plan.State, plan.Now, pending, tasks).Count > 0;
+        var outdated = replicas.Select(replica => replica.Old).Where(progress.IsDueForUpdate);
+        var anyFitsWithoutOutdated = Placeable(plan.State, plan.Now, pending, stopped: outdated).Count > 0;
+        return anyFitsWithoutOutdated ? pending.Select(task => task.SlotKey) : [];
     }
 
     public static bool IsUnschedulable(ServiceTask task) =>
         task is { NodeId: null, Status: { State: TaskState.Pending, Error.Length: > 0 } };
 
-    private static bool MayStopEarly(TaskPlan plan, UpdateProgress progress, ServiceTask old) =>
-        old.Status.State.HoldsResources()
-        && (progress.CauseOf(old) is StopCause.Update or StopCause.Constraints
-            || progress.StopsFirst(old) || NodeEviction.IsDrained(plan.State, old));
+    /// <summary>True if the task must go in any case, or stops first anyway. A start-first move that only rebalances
+    /// the nodes is cancelled instead if its replacement finds no node.</summary>
+    private static bool MayStopEarly(TaskPlan plan, UpdateProgress progress, TaskReplacement replica) =>
+        replica.Old.Status.State.HoldsResources()
+        && (replica.Cause is StopCause.Update or StopCause.Constraints
+            || progress.Order.StopsFirst(replica.Old) || NodeEviction.IsDrained(plan.State, replica.Old));
 
-    private static bool IsPlaced(ServiceTask? task) => task is not null && task.Status.State.HoldsResources();
+    /// <summary>A task is stopping, or a replacement has a node or already fits one.</summary>
+    private static bool MayResolveByItself(TaskPlan plan, TaskReplacement[] replicas, List<TaskReplacement> blocked) =>
+        IsAnyStopping(plan) || replicas.Any(replica => replica.Replacement?.Status.State.HoldsResources() == true)
+        || AnyFitsNow(plan, ReplacementsOf(blocked));
+
+    private static ServiceTask[] ReplacementsOf(List<TaskReplacement> blocked) =>
+        [.. blocked.Select(replica => replica.Replacement!)];
+
+    private static bool AnyFitsNow(TaskPlan plan, ServiceTask[] pending) =>
+        Placeable(plan.State, plan.Now, pending, stopped: []).Count > 0;
 
     private static bool IsAnyStopping(TaskPlan plan) =>
         plan.Tasks.Any(task => RollingUpdate.IsStopping(plan.State, task));

@@ -18,7 +18,7 @@ internal sealed class CrashLoops(
     public RolloutStatus? StatusOf(ServiceRollout rollout)
     {
         var spec = rollout.Service.Spec;
-        if (rollout.Tasks.Where(rollout.IsRecovering).MaxBy(CrashesOf) is not { } task || HasRetryLimit(spec))
+        if (rollout.UpToDateTasks.Where(rollout.IsRecovering).MaxBy(CrashesOf) is not { } task || HasRetryLimit(spec))
             return null;
         var restartsInPlace = task.Status.Restarts > 0; // otherwise, this task is the crashed task's replacement
         var crashedTask = restartsInPlace ? task : context.State.Task(task.Restart!.Replaces);
@@ -32,9 +32,14 @@ internal sealed class CrashLoops(
         // The crashed run began when its restart delay ended. If that is unknown, the replacement's creation is used.
         var lastRunStart = crashedTask?.Restart?.NotBefore ?? task.Meta.CreatedAt;
         var isLoop = CrashesOf(task) >= Restarts.CrashLoop && lastRunStart >= deploymentStart
-            && !services.Any(other => other != rollout && ReadyAt(other, spec) > lastRunStart);
+            && WereOthersReady(rollout, lastRunStart);
         return new(isLoop ? RolloutStage.Failed : RolloutStage.Pending, reason);
     }
+
+    /// <summary>A service without a <see cref="ReadyAt"/> time is ignored.</summary>
+    private bool WereOthersReady(ServiceRollout crashing, DateTimeOffset time) => services
+        .Where(other => other != crashing)
+        .All(other => ReadyAt(other, crashing.Service.Spec) is not { } readyAt || readyAt <= time);
 
     /// <summary>Kubernetes workloads and containers that restart in place fail only at the progress deadline.</summary>
     private RolloutStatus StatusByDeadline(ServiceTask task, DateTimeOffset deadline, string reason) =>
@@ -59,7 +64,8 @@ internal sealed class CrashLoops(
         var isDependency = ServiceOptions.DependsOn.Of(crashing)
             .Contains(new(other.Service.Spec.Name, StartCondition.Started));
         var warmUp = isDependency ? DependencyWarmUp : WarmUp;
-        var tasks = other.Tasks.Where(t => t is { MayStart: true, NodeId: not null } && !other.IsRecovering(t));
+        var tasks = other.UpToDateTasks
+            .Where(task => task is { MayStart: true, NodeId: not null } && !other.IsRecovering(task));
         return tasks.Max(task => task.Status switch
         {
             _ when task.Status.State.IsTerminal() => task.Meta.UpdatedAt,

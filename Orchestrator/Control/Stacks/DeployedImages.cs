@@ -15,7 +15,8 @@ public static class DeployedImages
     {
         var rollbackTarget = history.FirstOrDefault(item => item.Number == current.RollbackTo);
         var redeployed = current.RollbackTo is null ? current.Deployment?.Services ?? [] : [];
-        var earlierByName =
+        // A rollback is compared with its target, and any other revision with the last one.
+        var baseByName =
             (rollbackTarget ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
         ImmutableArray<RecordedService> services =
             [.. current.Services.Select(service => service with { RolledBackImage = RolledBackImageOf(service) })];
@@ -33,13 +34,12 @@ public static class DeployedImages
         string? RolledBackImageOf(RecordedService service)
         {
             var (name, image) = (service.Spec.Name, service.Spec.Template.Container.Image);
-            if (redeployed.Contains(name) || !earlierByName.TryGetValue(name, out var earlier))
+            if (redeployed.Contains(name) || !baseByName.TryGetValue(name, out var recorded))
                 return null;
-            // In a rollback, "earlier" is from the target revision. Its image is saved if the spec did not get it.
-            if (rollbackTarget is not null)
-                return Of(earlier) == image ? null : Of(earlier);
-            // Otherwise it is from the previous revision, whose saved image is kept while the spec's image is the same.
-            return earlier.Spec.Template.Container.Image == image ? earlier.RolledBackImage : null;
+            if (rollbackTarget is not null) // saves the target's image, unless the spec has got it
+                return Of(recorded) == image ? null : Of(recorded);
+            // The last revision's saved image carries over while the spec's image stays the same.
+            return recorded.Spec.Template.Container.Image == image ? recorded.RolledBackImage : null;
         }
     }
 }

@@ -5,20 +5,23 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>The version of a service that keeps working while a newer one waits for its migration. Pure.</summary>
+/// <summary>Finds the version of a service that its stack last deployed successfully. That version keeps working while
+/// a newer one waits for its migration, which is a job whose completion the service depends on. Pure.</summary>
 public static class DeployedVersions
 {
-    /// <returns>the newest revision with the tasks of the stack's last successful deployment, or null</returns>
-    public static ServiceRevision? Of(StateSnapshot state, Service service)
-    {
-        if (StackObjects.StackOf(service) is not { } stack)
-            return null;
-        var deployed = new StackRevisions(state.In(service.Namespace), stack).LastSucceeded?.Services
-            .FirstOrDefault(recorded => recorded.Spec.Name == service.Spec.Name)?.Spec;
-        return deployed is null
-            ? null
-            : state.RevisionsOf(service.Id).LastOrDefault(old => FileVersions.AreSameRelease(old.Spec, deployed));
-    }
+    /// <returns>null if no successful deployment has the service</returns>
+    public static ServiceSpec? SpecOf(StateSnapshot state, Service service) =>
+        StackObjects.StackOf(service) is { } stack
+            ? SpecIn(new StackRevisions(state.In(service.Namespace), stack).LastSucceeded, service)
+            : null;
+
+    public static ServiceSpec? SpecIn(StackRevision? revision, Service service) =>
+        revision?.Services.FirstOrDefault(recorded => recorded.Spec.Name == service.Spec.Name)?.Spec;
+
+    /// <returns>the service's newest revision that starts the same tasks as <see cref="SpecOf"/>, or null</returns>
+    public static ServiceRevision? Of(StateSnapshot state, Service service) => SpecOf(state, service) is { } deployed
+        ? state.RevisionsOf(service.Id).LastOrDefault(old => FileVersions.AreSameExceptRotations(old.Spec, deployed))
+        : null;
 
     /// <returns>the earlier revision that a scheduled job runs because its migration has failed, or null</returns>
     public static ulong? FallbackOfJob(StateSnapshot state, Service job)
@@ -26,7 +29,7 @@ public static class DeployedVersions
         var hasFailedMigration = ServiceOptions.DependsOn.Of(job.Spec).Any(dependency =>
             dependency.Condition == StartCondition.Completed
             && state.In(job.Namespace).ResolveService(dependency.Service) is { } migration
-            && UpdateGate.HasFailed(state, migration));
+            && JobDependencies.HasFailed(state, migration));
         return hasFailedMigration && Of(state, job) is { } deployed && deployed.Number < job.TemplateRevision
             ? deployed.Number
             : null;

@@ -32,7 +32,7 @@ public sealed class DeploymentController : IController
             all.ForEach(key => _driftTimers.TryAdd(key, new(DueAt: null, Deadline: null)));
             return all;
         }
-        return StacksChangedBy(change.Keys.Value, state, before);
+        return OnChanges(change.Keys.Value, state, before);
     }
 
     public ControllerDecision Decide(ReconcileContext context, string key)
@@ -40,21 +40,16 @@ public sealed class DeploymentController : IController
         var parts = key.Split('/', 2);
         var stack = parts[1];
         context = context with { State = context.State.In(parts[0]) };
-        if (_driftTimers.TryGetValue(key, out var timer) && timer.DueAt is null) // a new change restarts the timer
-        {
-            var deadline = timer.Deadline ?? context.Now + MaxDelay;
-            _driftTimers[key] = timer = new(new[] { context.Now + DebounceDelay, deadline }.Min(), deadline);
-        }
-        var saveDriftAt = timer.DueAt;
+        var saveDriftAt = DriftDueAt(key, context.Now);
         if (saveDriftAt <= context.Now)
         {
-            _driftTimers[key] = timer with { Deadline = null }; // a later change gets the full MaxDelay again
-            if (DeploymentLifecycle.RecordChanges(context, stack) is { IsEmpty: false } changes)
+            _driftTimers[key] = new(saveDriftAt, Deadline: null); // a later change gets the full MaxDelay again
+            if (StackHistorySync.RecordChanges(context, stack) is { IsEmpty: false } changes)
                 return new([new Transaction { Changes = changes }], context.Now); // decide again after the commit
             _driftTimers.Remove(key); // no drift is left to save
             saveDriftAt = null;
         }
-        var routes = RouteCutovers.Decide(context, stack); // moves a domain's traffic once its new service is ready
+        var routes = CutoverCompletion.Decide(context, stack); // moves a domain's traffic once its new service is ready
         var decision = routes.Changes.IsEmpty ? DeploymentLifecycle.Advance(context, stack) : routes;
         return new(
             decision.Changes.IsEmpty ? [] : [new Transaction { Changes = decision.Changes }],
@@ -68,27 +63,41 @@ public sealed class DeploymentController : IController
         _ => null,
     };
 
-    private HashSet<string> StacksChangedBy(
-        ImmutableArray<ChangedKey> changes, StateSnapshot state, StateSnapshot before)
+    /// <summary>When to save the stack's drift; null if there is none. Restarts the timer after a change.</summary>
+    private DateTimeOffset? DriftDueAt(string key, DateTimeOffset now)
+    {
+        if (!_driftTimers.TryGetValue(key, out var timer) || timer.DueAt is not null)
+            return timer.DueAt;
+        var deadline = timer.Deadline ?? now + MaxDelay;
+        var dueAt = new[] { now + DebounceDelay, deadline }.Min();
+        _driftTimers[key] = new(dueAt, deadline);
+        return dueAt;
+    }
+
+    private HashSet<string> OnChanges(ImmutableArray<ChangedKey> changes, StateSnapshot state, StateSnapshot before)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal);
         var services = new HashSet<ServiceId>();
         foreach (var changed in changes)
-            if (changed.Table == Table.StackRevisions)
-                keys.Add(KeyOf(state.All(StoredKinds.StackRevisions).GetValueOrDefault(changed.Key)
-                    ?? before.All(StoredKinds.StackRevisions).GetValueOrDefault(changed.Key)) ?? "");
-            else if (changed.Table != Table.Tasks)
-                services.Add(new(changed.Key)); // autoscaler rows have the key of their service
-            else if ((state.Task(new(changed.Key)) ?? before.Task(new(changed.Key))) is { } task)
+        {
+            var kind = StoredKinds.Of(changed.Table);
+            if (changed.Table is Table.Services or Table.Autoscalers) // an autoscaler has the key of its service
+                services.Add(new(changed.Key));
+            else if (changed.Table == Table.Tasks && Find() is ServiceTask task)
                 services.Add(task.ServiceId);
+            else if (changed.Table == Table.StackRevisions && KeyOf(Find()) is { } key)
+                keys.Add(key);
+
+            IStoreObject? Find() => kind.Find(state, changed.Key) ?? kind.Find(before, changed.Key);
+        }
         foreach (var id in services)
-            keys.UnionWith(StacksToReconcile(before.Service(id), state.Service(id), state));
-        keys.Remove(""); // stands for a revision that is in neither state
+            keys.UnionWith(OnServiceChange(before.Service(id), state.Service(id), state));
         return keys;
     }
 
-    /// <summary>A new service revision may be drift. Other changes matter only during a deployment.</summary>
-    private List<string> StacksToReconcile(Service? old, Service? service, StateSnapshot state)
+    /// <summary>Returns the stacks to reconcile. A new service revision may be drift, so it resets their timers. Other
+    /// changes matter only during a deployment.</summary>
+    private List<string> OnServiceChange(Service? old, Service? service, StateSnapshot state)
     {
         List<string> keys = [.. new[] { KeyOf(old), KeyOf(service) }.OfType<string>()];
         if (keys.Count == 0)
@@ -103,7 +112,7 @@ public sealed class DeploymentController : IController
         return isActive ? keys : [];
     }
 
-    /// <param name="DueAt">when to save the drift; null after each change, until <see cref="Decide"/> sets it</param>
+    /// <param name="DueAt">when to save the drift; null after each change, until it is computed again</param>
     /// <param name="Deadline">the limit for <c>DueAt</c>, counted from the first unsaved change; null until set</param>
     private readonly record struct DebounceTimer(DateTimeOffset? DueAt, DateTimeOffset? Deadline);
 }

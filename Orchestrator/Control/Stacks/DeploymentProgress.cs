@@ -19,13 +19,14 @@ public static class DeploymentProgress
         foreach (var recorded in revision.Services.Where(item => names.Contains(item.Spec.Name)))
         {
             var service = context.State.ServiceNamed(recorded.Spec.Name);
-            if (service is not null && RunsRelease(service, recorded.Spec))
+            if (service is not null && HasDeployedSpec(service, recorded.Spec))
                 rollouts.Add(new(context, service, deployment.StartedAt) { IsMonitored = prunes });
             else
                 statuses.Add((recorded.Spec.Name, OfSupersededSpec(service)));
         }
         var crashLoops = new CrashLoops(context, rollouts, deployment.StartedAt);
-        statuses.AddRange(rollouts.Select(rollout => (rollout.Service.Spec.Name, Of(context, rollout, crashLoops))));
+        foreach (var rollout in rollouts)
+            statuses.Add((rollout.Service.Spec.Name, OfService(context, rollout, crashLoops)));
         if (statuses.Count == 0)
             return RolloutStatus.Ready;
         // Within the worst stage, prefer a status that has a reason.
@@ -34,19 +35,21 @@ public static class DeploymentProgress
         // wait: it records changes made outside of stack deploy, such as by service update.
         if (worst.Stage == RolloutStage.Ready && !revision.IsExternal
             && OneShots.EarlierMigration(context.State, revision) is { } migration)
-            return new(RolloutStage.Pending, $"waiting for {OneShots.Describe(context.State, migration)}");
+            return new(RolloutStage.Pending, $"waiting for {OneShotWaits.Describe(context.State, migration)}");
         return new(
             worst.Stage, worst.Reason.Length > 0 ? $"service {name}: {worst.Reason}" : "",
             statuses.Min(item => item.Status.RequeueAt));
     }
 
-    /// <summary>A secret that is rotated during a deployment does not replace the release.</summary>
-    private static bool RunsRelease(Service service, ServiceSpec deployed)
+    private static bool HasDeployedSpec(Service service, ServiceSpec deployed)
     {
         if (TemplateIdentity.AreSameVersion(service.Spec, deployed))
             return true;
-        return service.UpdateStatus?.State is UpdateState.Updating or UpdateState.Paused or UpdateState.Completed
-            && FileVersions.AreSameRelease(service.Spec, deployed);
+        // A secret that is rotated meanwhile does not supersede the deployment. After a rollback, however, the other
+        // version of the secret is the one from before the deployment.
+        var isUpdate =
+            service.UpdateStatus?.State is UpdateState.Updating or UpdateState.Paused or UpdateState.Completed;
+        return isUpdate && FileVersions.AreSameExceptRotations(service.Spec, deployed);
     }
 
     /// <summary>The service no longer has the deployed spec. If it was rolled back, the deployment fails.</summary>
@@ -58,14 +61,14 @@ public static class DeploymentProgress
         return new(status.IsInProgress ? RolloutStage.Pending : RolloutStage.Failed, status.Message);
     }
 
-    private static RolloutStatus Of(ReconcileContext context, ServiceRollout rollout, CrashLoops crashLoops)
+    private static RolloutStatus OfService(ReconcileContext context, ServiceRollout rollout, CrashLoops crashLoops)
     {
         var status = rollout.Decide();
         if (status.Stage == RolloutStage.Pending && crashLoops.StatusOf(rollout) is { } crashes)
             return crashes with { RequeueAt = status.RequeueAt ?? crashes.RequeueAt };
         // HTTP routes that move here from another service must be cut over before this service counts as ready.
         return status.Stage == RolloutStage.Ready && !rollout.Service.PendingRoutes.IsEmpty
-            ? RouteCutovers.StatusOf(rollout, context.Now)
+            ? CutoverCompletion.StatusOf(rollout, context.Now)
             : status;
     }
 }

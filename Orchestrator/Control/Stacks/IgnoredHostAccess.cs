@@ -14,8 +14,8 @@ public static class IgnoredHostAccess
     {
         if (state.Format >= Formats.DataSafety) // this is the state format of version 0.4, which stores the cutoff
             return state.Cluster?.HostAccessIgnoredUntil;
-        // Only a label that the upgrade from 0.2 adds, for another purpose, shows that a cluster started before 0.3.
-        // Any service of such a cluster may be that old, so the cutoff is the creation of the newest one.
+        // Without a stored cutoff, the cluster's age must be inferred. An upgrade from 0.2 leaves one trace: it sets
+        // the cluster's volume failover label. Any service of such a cluster may be old, so the newest is the cutoff.
         var wasUpgraded = state.Cluster?.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label) == true;
         return !IsVersion03OrLater(state) || wasUpgraded
             ? state.AllNamespaces.Services.Values.Max(service => (DateTimeOffset?)service.Meta.CreatedAt)

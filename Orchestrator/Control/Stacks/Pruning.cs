@@ -10,7 +10,8 @@ namespace Orchestrator.Control.Stacks;
 
 /// <summary>Removes the objects that a stack no longer defines, like <c>docker stack deploy --prune</c>.</summary>
 /// <remarks>Old tasks may need these objects during an update or after a failed one, so pruning waits until the
-/// deployed services are ready. Every state parameter is scoped to the stack's namespace. Pure.</remarks>
+/// deployed services are ready. Every state parameter is scoped to the stack's namespace. <c>before</c> and
+/// <c>after</c> are the states without and with the deployment's changes. Pure.</remarks>
 public static class Pruning
 {
     /// <summary>Pruning waits if the last deployment did not succeed, a job runs, or a kept service changes.</summary>
@@ -53,8 +54,7 @@ public static class Pruning
             return [];
         foreach (var service in deployment.Services.Select(state.ServiceNamed).OfType<Service>())
         {
-            ServiceTask[] unscheduled = [.. state.TasksOf(service.Id).Values
-                .Where(task => task.Desired <= TaskState.Complete && UpdateDeadlocks.IsUnschedulable(task))];
+            ServiceTask[] unscheduled = [.. state.ActiveTasksOf(service.Id).Where(UpdateDeadlocks.IsUnschedulable)];
             if (unscheduled.Length == 0 || BlockersOf(context, unscheduled, pruned) is not { } blockers)
                 continue;
             return WouldInterruptJobOrRestore(state, revision)
@@ -64,13 +64,12 @@ public static class Pruning
         return [];
     }
 
-    /// <returns>a minimal set of services whose removal lets a task fit; null if no task would fit even without all
-    /// pruned services, or if a task fits without any removal</returns>
+    /// <returns>a minimal set of services whose removal lets a task fit; null if no removal would help</returns>
     private static List<Service>? BlockersOf(ReconcileContext context, ServiceTask[] unscheduled, List<Service> pruned)
     {
         var state = context.State;
         if (!FitsWithout(pruned) || FitsWithout([]))
-            return null;
+            return null; // no task fits in any case, or one fits already
         var blockers = pruned.ToList();
         foreach (var candidate in pruned)
             if (FitsWithout(blockers.FindAll(other => other != candidate)))
@@ -103,7 +102,7 @@ public static class Pruning
         return [Change.Update(revision with { Deployment = deployment })];
     }
 
-    /// <summary>A service counts as unused if all services that use it are pruned too.</summary>
+    /// <summary>A service is in use only as the auth server of another service that is not pruned.</summary>
     private static List<IStoreObject> UnusedAmong(StateSnapshot state, List<IStoreObject> pruned)
     {
         var inUse = new InUse(state);

@@ -16,6 +16,7 @@ internal static class Redeployments
             .Select(removal => state.Services.GetValueOrDefault(removal.Key)?.Spec.Name);
         if (incoming.Deployment!.Services.Intersect(prunedServices).Any())
             return false;
+        // The newest revision omits the objects that it is about to prune, so the comparison must omit them too.
         var snapshotAfterPruning = new StackObjects(state, incoming.Stack)
             .RecordIn(incoming, omitted: ongoing.Removals.Union(incoming.Deployment.Removals));
         return StackRevisions.HaveSameObjects(newest, snapshotAfterPruning);
@@ -24,6 +25,7 @@ internal static class Redeployments
     /// <summary>Gives the newest revision the incoming deployment, which inherits any unfinished work.</summary>
     public static StackRevision MergeIntoNewest(StackRevision newest, StackRevision incoming)
     {
+        // The revision stays successful even if this deployment fails.
         var deployment = incoming.Deployment! with { WasReady = newest.HasSucceeded };
         if (newest.Deployment is { IsActive: true } ongoing)
             deployment = deployment with
@@ -32,6 +34,7 @@ internal static class Redeployments
                 Services = [.. ongoing.Services.Union(deployment.Services)],
                 Removals = [.. ongoing.Removals.Union(deployment.Removals)],
             };
+        // The incoming snapshot may still have services that the newest revision is pruning.
         var keptNames = newest.Services.Select(item => item.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return newest with
         {
@@ -40,6 +43,7 @@ internal static class Redeployments
         };
     }
 
+    /// <summary>Whether the merged revision need not be stored.</summary>
     public static bool ChangesNothing(ReconcileContext context, StackRevision newest, StackRevision merged)
     {
         // After a success, there must be nothing to prune, no new image, and no service to wait for.

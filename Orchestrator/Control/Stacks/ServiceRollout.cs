@@ -28,6 +28,8 @@ public sealed record RolloutStatus(RolloutStage Stage, string Reason = "", DateT
 }
 
 /// <summary>Decides whether a service's current version is ready, like <c>kubectl rollout status</c>. Pure.</summary>
+/// <remarks>A task is ready once it has served for <see cref="RequiredUptime"/>. After a crash, it must instead outlast
+/// its crashed predecessors. A migration, which is a service whose completion others await, must complete.</remarks>
 /// <param name="since">the start of the deployment; a single crash before that time is ignored</param>
 internal sealed class ServiceRollout(ReconcileContext context, Service service, DateTimeOffset since)
 {
@@ -41,13 +43,12 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     /// <summary>Set if services are pruned next. Pruning waits until new tasks outlast the monitor period.</summary>
     public bool IsMonitored { get; init; }
 
-    public List<ServiceTask> Tasks => field ??= Active.FindAll(new UpToDate(_state, service).Includes);
+    public List<ServiceTask> UpToDateTasks => field ??= Active.FindAll(new UpToDate(_state, service).Includes);
 
     /// <summary>The tasks of any version that should run, except those of a global service on down nodes.</summary>
     private List<ServiceTask> Active => field ??=
     [
-        .. _state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
-            && task.Run == (service.Job?.LastRun ?? 0)
+        .. _state.ActiveTasksOf(service.Id).Where(task => task.Run == (service.Job?.LastRun ?? 0)
             && !(service.Spec.Mode.IsGlobal && NodeEviction.IsNodeLost(_state, task))),
     ];
 
@@ -79,7 +80,8 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     private TimeSpan RequiredUptime =>
         NeedsMonitoring && service.UpdateStatus is null && MonitorPeriod > StableTime ? MonitorPeriod : StableTime;
 
-    private string? AwaitedJobReason => OneShots.AwaitedBy(_state, service) is { } name ? $"waiting for {name}" : null;
+    private string? AwaitedJobReason =>
+        OneShotWaits.DescribeAwaited(_state, service) is { } name ? $"waiting for {name}" : null;
 
     /// <summary>A deployment does not wait for the runs of a scheduled job.</summary>
     private RolloutStatus StatusOfJob()
@@ -96,25 +98,27 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     private RolloutStatus StatusOfTasks()
     {
-        var failed = Tasks.Find(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(_state, task));
+        var failed = UpToDateTasks.Find(
+            task => task.Status.State != TaskState.Complete && Restarts.IsFinal(_state, task));
         if (failed is not null)
             return new(RolloutStage.Failed, $"task {failed.Id} has failed and is not restarted: {failed.Status.Error}");
         if (!AreAllTasksReplacedAndReady())
             return new(RolloutStage.Pending, AwaitedJobReason ?? "");
-        var stableAt = Tasks.Where(task => task.Status.IsServing)
+        var stableAt = UpToDateTasks.Where(task => task.Status.IsServing)
             .Max(task => HasCrashed(task) ? RecoveredAt(task) : task.RunningSince + RequiredUptime);
         if (stableAt > context.Now)
             return new(RolloutStage.Pending, "waiting to confirm that the tasks are stable", stableAt);
         return HasAllTasks() ? RolloutStatus.Ready : RolloutStatus.Pending;
     }
 
-    private bool AreAllTasksReplacedAndReady() => Tasks.Count >= Active.Count && Tasks.TrueForAll(IsReadyOrDone)
+    private bool AreAllTasksReplacedAndReady() =>
+        UpToDateTasks.Count >= Active.Count && UpToDateTasks.TrueForAll(IsReadyOrDone)
         && !_state.TasksOf(service.Id).Values.Any(task => RollingUpdate.IsStopping(_state, task));
 
     /// <summary>A global service has no replica count. It has all tasks if its reconciler plans no change.</summary>
     private bool HasAllTasks() => service.Spec.Mode.IsGlobal
         ? ServiceReconciler.Decide(context with { State = _state.AllNamespaces }, service.Id).Changes.IsEmpty
-        : (ulong)Tasks.DistinctBy(task => task.Slot).Count() == _state.ReplicasOf(service);
+        : (ulong)UpToDateTasks.DistinctBy(task => task.Slot).Count() == _state.ReplicasOf(service);
 
     /// <summary>A task must be serving, or complete with no restart due. A migration task must be complete.</summary>
     private bool IsReadyOrDone(ServiceTask task) => task.Status.State == TaskState.Complete

@@ -44,7 +44,7 @@ public static class StackRetention
     public static PrunedFile? FindRetained(StateSnapshot state, string stack, FileId id) =>
         state.All(StoredKinds.PrunedFiles).GetValueOrDefault(StackRevision.PrefixOf(state.Scope!, stack) + id.Value);
 
-    /// <summary>References to the files that existed after the revision's deployment had finished pruning.</summary>
+    /// <summary>The revision's files, except those that its own deployment pruned after the snapshot.</summary>
     public static IEnumerable<RecordedFile> FilesOf(StateSnapshot state, StackRevision revision) =>
         revision.Files.Where(file => FindRetained(state, revision.Stack, file.Id)?.PrunedIn != revision.Number);
 
@@ -79,8 +79,9 @@ public static class StackRetention
             if (isEmptyOrDeploying || changes.Any(change => change.Value is PrunedFile)) // a rollback needs that file
                 continue;
             if (new StackObjects(state, stack).All.All(value => deletedKeys.Contains(value.Key)))
-                changes = changes.AddRange(
-                    Delete(state, stack, history.All).Where(change => deletedKeys.Add(change.Key)).ToList());
+                foreach (var deletion in Delete(state, stack, history.All))
+                    if (deletedKeys.Add(deletion.Key)) // the changes may delete the object already
+                        changes = changes.Add(deletion);
         }
         return changes;
     }

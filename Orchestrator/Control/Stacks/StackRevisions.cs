@@ -1,4 +1,3 @@
-using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -8,11 +7,10 @@ namespace Orchestrator.Control.Stacks;
 
 /// <summary>The revision history of one stack, like that of a Helm release. A revision is a snapshot of the stack's
 /// objects. Each service also has its own, separate revision number. Pure; one instance per decision.</summary>
-/// <remarks>A revision is unfinished while a client sends its changes, from <see cref="Begin"/> to
-/// <see cref="Finish"/>. Its outcome is then determined in one of two ways:
-/// 1. Normally, its <c>Deployment</c> record tracks the rollout, which has succeeded once all services were ready.
-/// 2. A legacy revision, from version 0.4, has no such record. It has succeeded unless it is marked as failed. The
-///    newest one may have failed without being marked yet, so its services are inspected too.</remarks>
+/// <remarks>Normally a revision has a <c>Deployment</c>, which tracks its rollout and outcome. Three kinds are special:
+/// - An external revision records changes that were made outside a deployment, as by <c>service update</c>.
+/// - An unfinished revision has no snapshot yet, because a client is still sending its changes one by one.
+/// - A legacy revision, from version 0.4, has no <c>Deployment</c>. See <see cref="LegacyRevisions"/>.</remarks>
 /// <param name="state">the view of the stack's namespace</param>
 public sealed class StackRevisions(StateSnapshot state, string stack)
 {
@@ -30,33 +28,20 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     /// <summary>Revisions with a rollout in progress. Concurrent rollouts share no service and prune nothing.</summary>
     public IEnumerable<StackRevision> Active => All.Where(revision => revision.Deployment is { IsActive: true });
 
-    public StackRevision? LastSucceeded =>
-        All.LastOrDefault(rev => rev.HasSucceeded && !rev.HasFailed && !HasUnmarkedFailure(rev));
+    public StackRevision? LastSucceeded => All.LastOrDefault(revision => revision.HasSucceeded && !HasFailed(revision));
 
-    public bool HasFailed(StackRevision revision) => revision.HasFailed || HasUnmarkedFailure(revision);
-
-    /// <summary>The number of the revision to which a rollback returns by default; null if there is none.</summary>
-    public ulong? DefaultRollbackTarget
-    {
-        get
-        {
-            // Repeating the command continues an incomplete rollback, instead of undoing it.
-            var isIncomplete = Newest is { IsUnfinished: true } or { Deployment.WasReady: false };
-            if (isIncomplete && Newest?.RollbackTo is { } target)
-                return target;
-            var earlier = BeforeLastRotations().SkipLast(1).ToList();
-            return (earlier.FindLast(IsSafeRollbackTarget) ?? earlier.FindLast(rev => !rev.HasFailed))?.Number;
-        }
-    }
+    public ulong? DefaultRollbackTarget => new RollbackTargets(All).Default();
 
     /// <summary>Whether commands such as <c>service update</c> changed the stack after its newest revision.</summary>
-    public bool HasExternalChanges => Unfinished is null && DiffersFromCurrent(LastFinished);
+    public bool HasExternalChanges => Unfinished is null && HasUnrecordedChanges();
 
-    private IEnumerable<StackRevision> Finished => All.Where(revision => !revision.IsUnfinished);
+    internal IEnumerable<StackRevision> Finished => All.Where(revision => !revision.IsUnfinished);
 
-    private StackRevision? LastFinished => All.LastOrDefault(revision => !revision.IsUnfinished);
+    internal LegacyRevisions Legacy => new(state, All);
 
-    private UntrackedRevisions ServiceInspector => new(state, All); // reads outcomes from the current services
+    /// <summary>Unlike the revision's own flag, this includes a legacy failure that is not stored yet.</summary>
+    public bool HasFailed(StackRevision revision) =>
+        revision.HasFailed || (Legacy.HasOpenOutcome(revision) && Legacy.HasFailedUpdate(revision));
 
     public static ulong NumberAfter(IReadOnlyList<StackRevision> all) => all.Count == 0 ? 1 : all[^1].Number + 1;
 
@@ -75,73 +60,47 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             left.Length == right.Length && left.Zip(right).All(pair => equals(pair.First, pair.Second));
     }
 
-    /// <summary>Returns a copy of the revision that holds a snapshot of the stack's objects and images.</summary>
-    public StackRevision Record(StackRevision revision)
+    /// <summary>Returns a copy of the revision that holds the stack's current objects and images.</summary>
+    public StackRevision Snapshot(StackRevision revision)
     {
         var snapshot = WithCurrentObjects(revision);
-        return state.Format < Formats.Version05 ? snapshot : DeployedImages.Record(snapshot, LastFinished, All);
+        var last = Finished.LastOrDefault();
+        return state.Format < Formats.Version05 ? snapshot : DeployedImages.Record(snapshot, last, All);
     }
 
-    /// <summary>The finished revisions with failures marked, plus a new one if the stack has changed since.</summary>
-    public List<StackRevision> WithCurrentState(DateTimeOffset now)
+    /// <summary>A new external revision with the stack's current objects.</summary>
+    internal StackRevision ExternalSnapshot(DateTimeOffset now) => Snapshot(new()
     {
-        var history = Finished.Select(rev => NeedsFailureMark(rev) ? AsFailed(rev) : rev).ToList();
-        if (!DiffersFromCurrent(LastFinished))
-            return history;
-        var current = Record(Unfinished ?? new StackRevision
-        {
-            Stack = stack, Namespace = state.Scope!, Meta = ObjectMeta.New(now), Number = NumberAfter(history),
-            IsExternal = true, // a command such as "service update" made the changes
-        });
-        var wasInterrupted = Unfinished is { RollbackTo: null }; // a deployment that its client never finished
-        history.Add(wasInterrupted || ServiceInspector.HasFailedUpdate(current) ? AsFailed(current) : current);
-        return history;
+        Stack = stack, Namespace = state.Scope!, Meta = ObjectMeta.New(now), Number = NumberAfter(All),
+        IsExternal = true,
+    });
 
-        bool NeedsFailureMark(StackRevision rev) => !rev.HasFailed && IsNewestAndLegacy(rev)
-            && (ServiceInspector.HasFailedUpdate(rev) || ServiceInspector.HasStuckUpdate(rev, now));
+    /// <summary>The finished revisions, for a caller that adds another one. A legacy revision's failure must be stored
+    /// now, because the services will no longer show it.</summary>
+    internal List<StackRevision> FinishedWithFailureMarked(DateTimeOffset now) =>
+        [.. Finished.Select(revision => Legacy.WithFailureMarked(revision, now))];
 
-        static StackRevision AsFailed(StackRevision rev) => rev.HasFailed ? rev : rev with { HasFailed = true };
-    }
-
-    /// <summary>Starts a revision for a client that sends changes one by one. A repeated command resumes it.</summary>
-    /// <param name="request">the new revision, without its number and objects</param>
-    public IEnumerable<Change> Begin(StackRevision request)
+    /// <summary>Whether the stack differs from its last finished revision. Objects that are about to be pruned,
+    /// automatic rollbacks and the removal of expired jobs do not count.</summary>
+    internal bool HasUnrecordedChanges()
     {
-        if (Unfinished is not null && Unfinished.RollbackTo == request.RollbackTo)
-            return [];
-        var history = WithCurrentState(request.Meta.CreatedAt);
-        return Store([.. history, request with { Number = NumberAfter(history), IsUnfinished = true }]);
-    }
+        var last = Finished.LastOrDefault() ?? new() { Stack = stack };
+        var ignored = last.Services.Where(IsExpiredOrRolledBack).Select(service => service.Spec.Name)
+            .ToHashSet(StringComparer.Ordinal);
+        return !HaveSameObjects(WithoutIgnored(last), WithoutIgnored(WithCurrentObjects(last)));
 
-    /// <summary>Finishes the revision after the client's last change. Without changes, no revision is stored.</summary>
-    public IEnumerable<Change> Finish(StackRevision request)
-    {
-        var isSupersededRollback = request.RollbackTo is not null && Unfinished?.RollbackTo != request.RollbackTo;
-        if (isSupersededRollback) // another command has begun, and has already ended this rollback's revision
-            return [];
-        var history = Finished.ToList();
-        var snapshot = Record(Unfinished ?? request with { Number = NumberAfter(history) });
-        if (!HaveSameObjects(LastFinished ?? new() { Stack = stack }, snapshot))
-            history.Add(WithRolloutTracking(snapshot));
-        else if (history is [.., var last] && IsRetryOf(last)) // a retry reuses the stack revision
-            history[^1] = WithRolloutTracking(last with { HasFailed = false, Services = snapshot.Services });
-        return Store(history);
+        StackRevision WithoutIgnored(StackRevision revision) =>
+            revision with { Services = revision.Services.RemoveAll(service => ignored.Contains(service.Spec.Name)) };
 
-        // A retry follows an unsuccessful rollout, and updates at least one service again with the same spec.
-        bool IsRetryOf(StackRevision attempt) => attempt.Deployment is not { WasReady: true }
-            && attempt.Services.Zip(snapshot.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
-
-        // Adds the Deployment, which managers of version 0.4 cannot store.
-        StackRevision WithRolloutTracking(StackRevision revision) => state.Format < Formats.Version05
-            ? revision
-            : DeploymentLifecycle.WithDeployment(
-                revision, history.FindAll(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
+        bool IsExpiredOrRolledBack(RecordedService service) => state.ServiceNamed(service.Spec.Name) is null
+            ? ServiceOptions.TimeToLive.IsSet(service.Spec)
+            : Legacy.WasRolledBack(service);
     }
 
     /// <summary>Returns the writes that replace the stored history with these revisions, minus expired ones.</summary>
-    public IEnumerable<Change> Store(List<StackRevision> history)
+    internal IEnumerable<Change> ChangesToStore(List<StackRevision> history)
     {
-        var kept = new RevisionRetention(All).WithoutExpired(history);
+        var kept = RevisionRetention.WithoutExpired(history, new RollbackTargets(All));
         List<Change> changes = [];
         foreach (var revision in kept)
             if (All.FirstOrDefault(rev => rev.Number == revision.Number) is not { } stored)
@@ -152,53 +111,14 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         return changes.Concat(StackRetention.Delete(state, stack, [.. removed]));
     }
 
-    private List<StackRevision> BeforeLastRotations()
-    {
-        var history = All.ToList();
-        while (history is [.., var before, var last] && OnlyRotatesKeptFiles(before, last))
-            history.RemoveAt(history.Count - 1);
-        return history;
-    }
-
-    /// <summary>A rollback keeps external files and those of the gateway, so it has nothing to undo here.</summary>
-    private static bool OnlyRotatesKeptFiles(StackRevision before, StackRevision revision)
-    {
-        // Without a change of a service, no task mounts the rotated file: it is a certificate or a password file.
-        return revision.IsExternal && (HaveSameObjects(WithoutVersions(before), WithoutVersions(revision))
-            || HaveSameObjects(before, revision with { Files = [] }));
-
-        static StackRevision WithoutVersions(StackRevision source) => source with
-        {
-            Services = [.. source.Services.Select(one => one with { Spec = FileVersions.WithoutVersions(one.Spec) })],
-        };
-    }
-
     /// <summary>The snapshot omits the objects that the revision's deployment is about to prune.</summary>
     private StackRevision WithCurrentObjects(StackRevision revision) =>
         new StackObjects(state, stack).RecordIn(revision, revision.Deployment?.Removals);
 
-    private bool HasUnmarkedFailure(StackRevision rev) =>
-        IsNewestAndLegacy(rev) && ServiceInspector.HasFailedUpdate(rev);
+    // FWD
+    public StackRevision Record(StackRevision revision) => Snapshot(revision);
 
-    private bool IsNewestAndLegacy(StackRevision rev) => rev.Deployment is null && rev.Number == Newest?.Number;
+    public IEnumerable<Change> Begin(StackRevision request) => new StepwiseRevisions(state, stack).Begin(request);
 
-    private bool IsSafeRollbackTarget(StackRevision rev) => new RevisionRetention(All).IsSafeRollbackTarget(rev);
-
-    /// <summary>Whether the stack has changed since the revision's snapshot. Pending prunes, automatic rollbacks and
-    /// the removal of expired jobs do not count.</summary>
-    private bool DiffersFromCurrent(StackRevision? earlier)
-    {
-        earlier ??= new() { Stack = stack };
-        var current = WithCurrentObjects(earlier);
-        var ignored = earlier.Services.Where(IsExpiredOrRolledBack).Select(service => service.Spec.Name)
-            .ToHashSet(StringComparer.Ordinal);
-        return !HaveSameObjects(WithoutIgnored(earlier), WithoutIgnored(current));
-
-        StackRevision WithoutIgnored(StackRevision revision) =>
-            revision with { Services = revision.Services.RemoveAll(service => ignored.Contains(service.Spec.Name)) };
-
-        bool IsExpiredOrRolledBack(RecordedService service) => state.ServiceNamed(service.Spec.Name) is null
-            ? ServiceOptions.TimeToLive.IsSet(service.Spec)
-            : ServiceInspector.WasRolledBack(service);
-    }
+    public IEnumerable<Change> Finish(StackRevision request) => new StepwiseRevisions(state, stack).Finish(request);
 }

@@ -44,5 +44,5 @@ internal static class BackupEvents
     }
 
     private static Attributes AttributesOf(string ns, string volume) =>
-        StringMap.Empty.Add("name", volume.Length == 0 ? "cluster state" : volume).WithNamespace(ns);
+        EventRules.Named(volume.Length == 0 ? "cluster state" : volume, ns);
 }

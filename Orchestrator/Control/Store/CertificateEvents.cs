@@ -12,7 +12,7 @@ internal static class CertificateEvents
         if (change.Value is not DomainCertificate next)
             return;
         var old = batch.Before.All(StoredKinds.Certificates).GetValueOrDefault(change.Key);
-        var attributes = StringMap.Empty.Add("name", next.Host).WithNamespace(next.Namespace);
+        var attributes = EventRules.Named(next.Host, next.Namespace);
         if (next.Current is { } current && current.Chain != old?.Current?.Chain && next.Source == current.Source)
             batch.Add(Table.Certificates, old?.Current?.Source == current.Source ? "renew" : "issue", next.Host,
                 attributes.Add("issuer", current.Issuer).Add(

@@ -59,11 +59,7 @@ public sealed class EventLog
 
     public int CountAfter(EventCursor cursor) => _events.Count - IndexOfFirstAfter(cursor);
 
-    public ClusterEvent? FirstAfter(EventCursor cursor)
-    {
-        var at = IndexOfFirstAfter(cursor);
-        return at < _events.Count ? _events[at] : null;
-    }
+    public ClusterEvent? FirstAfter(EventCursor cursor) => After(cursor).FirstOrDefault();
 
     /// <summary>Null if the event was dropped or never existed.</summary>
     public ClusterEvent? Find(EventCursor cursor) =>

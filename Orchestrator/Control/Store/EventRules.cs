@@ -70,7 +70,7 @@ internal static class EventRules
         var (old, next) = (batch.Before.Volumes.GetValueOrDefault(change.Key), (Volume?)change.Value);
         var volume = (next ?? old)!;
         var name = volume.DisplayName;
-        var attributes = StringMap.Empty.Add("name", name).Add("node", volume.Hostname).WithNamespace(volume.Namespace);
+        var attributes = Named(name, volume.Namespace).Add("node", volume.Hostname);
         if (old is null || next is null)
             batch.Add(Table.Volumes, old is null ? "create" : "remove", name, attributes);
         else if (old.IsStale != next.IsStale)
@@ -79,14 +79,19 @@ internal static class EventRules
             batch.Add(Table.Volumes, "warning", name, attributes.Add("message", next.Warning));
     }
 
+    /// <summary>The attributes that name a task, its service, its namespace and a node.</summary>
+    public static Attributes IdentityOf(ServiceTask task, StateSnapshot state, NodeId? node)
+    {
+        var spec = state.SpecOf(task);
+        var attributes = Named(state.NameOf(task), spec.Namespace).Add("service", spec.Name);
+        return node is { } id ? attributes.Add("node", state.Node(id)?.Description.Hostname ?? id.Value) : attributes;
+    }
+
+    public static Attributes Named(string name, string ns) => StringMap.Empty.Add("name", name).WithNamespace(ns);
+
     private static Attributes TaskAttributes(ServiceTask task, StateSnapshot state)
     {
-        var attributes = StringMap.Empty
-            .Add("name", state.NameOf(task))
-            .Add("service", state.SpecOf(task).Name)
-            .WithNamespace(state.SpecOf(task).Namespace);
-        if (task.NodeId is { } id)
-            attributes = attributes.Add("node", state.Node(id)?.Description.Hostname ?? id.Value);
+        var attributes = IdentityOf(task, state, task.NodeId);
         if (MemoryPressure.HasEvicted(task))
             attributes = attributes.Add("reason", task.Eviction!.Reason);
         if (task.Status.Container?.ExitCode is { } code)

@@ -13,9 +13,9 @@ public static class GatewayPorts
     public static GatewaySettings? SettingsOf(StateSnapshot state) =>
         state.All(StoredKinds.Gateway).GetValueOrDefault(GatewaySettings.OnlyKey);
 
-    /// <summary>Indexes every fixed TCP port, because the gateway can be reconfigured to use any port.</summary>
+    /// <summary>Indexes every numbered TCP port, because the gateway can be reconfigured to use any port.</summary>
     public static IEnumerable<string> IndexKeysOf(IStoreObject value) =>
-        PortsOf(value).Where(IsFixedTcp).Select(port => PrefixOf(port) + value.Key);
+        PortsOf(value).Where(IsNumberedTcp).Select(port => PrefixOf(port) + value.Key);
 
     /// <summary>The index key prefixes to scan for objects that may collide with the gateway.</summary>
     public static string[] PrefixesOf(GatewayPlacement gateway) =>
@@ -32,7 +32,7 @@ public static class GatewayPorts
     {
         foreach (var port in ports)
         {
-            if (!IsFixedTcp(port) || (port.Mode == PublishMode.Host && !gateway.Constraints.IsEmpty))
+            if (!IsNumberedTcp(port) || (port.Mode == PublishMode.Host && !gateway.Constraints.IsEmpty))
                 continue;
             if (Includes(port, gateway.HttpPort))
                 return gateway.HttpPort;
@@ -45,21 +45,22 @@ public static class GatewayPorts
     private static IEnumerable<PortConfig> PortsOf(IStoreObject value) => value switch
     {
         Service { Spec.Endpoint.Ports: { IsEmpty: false } ports } service =>
-            ports.Concat(service.IngressPorts.Where(port => IsDynamic(port, ports))),
+            ports.Concat(service.IngressPorts.Where(port => IsDynamic(port, ports) && !IsDefaultPort(port))),
         StandaloneContainer { IsActive: true } container => container.Ports,
         _ => [],
     };
 
-    /// <summary>Whether the cluster chose the port number. A chosen 80 or 443 does not count, so that the result agrees
-    /// with version 0.3, which checks only the ports in the spec against these two.</summary>
+    /// <summary>Whether the cluster chose the port number.</summary>
     private static bool IsDynamic(PortConfig port, ImmutableArray<PortConfig> specified) =>
-        !GatewayPlacement.Default.Uses(port.Protocol, port.Published)
-        && specified.Any(entry => entry.Published == 0 && entry.Target == port.Target);
+        specified.Any(entry => entry.Published == 0 && entry.Target == port.Target);
+
+    /// <summary>80 and 443 count only if the spec has them, so that the result agrees with version 0.3.</summary>
+    private static bool IsDefaultPort(PortConfig port) => GatewayPlacement.Default.Uses(port.Protocol, port.Published);
 
     private static string PrefixOf(PortConfig port) =>
         port.PublishedEnd > port.Published ? RangeKeyPrefix : $"{PortKeyPrefix}{port.Published}/";
 
-    private static bool IsFixedTcp(PortConfig port) => port is { Protocol: PortProtocol.Tcp, Published: > 0 };
+    private static bool IsNumberedTcp(PortConfig port) => port is { Protocol: PortProtocol.Tcp, Published: > 0 };
 
     private static bool Includes(PortConfig port, uint number) =>
         port.Published <= number && number <= Math.Max(port.Published, port.PublishedEnd);

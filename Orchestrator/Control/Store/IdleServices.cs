@@ -11,6 +11,6 @@ public static class IdleServices
 
     /// <summary>An idle service has a new template, which one task must verify before the update completes.</summary>
     public static bool AwaitsVerification(this StateSnapshot state, Service service) =>
-        service.UpdateStatus is { State: UpdateState.Updating, From: { } from } && from != service.TemplateRevision
+        service.UpdateStatus is { State: UpdateState.Updating } && service.UpdateChangesTemplate()
         && state.IsIdle(service);
 }

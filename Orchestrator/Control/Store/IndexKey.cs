@@ -8,6 +8,7 @@ namespace Orchestrator.Control.Store;
 /// method returns the key prefix under which all references to one X are found.</remarks>
 public static class IndexKey
 {
+    /// <summary>The kinds that have a key prefix. Whether they do depends on neither namespace nor target.</summary>
     private static readonly ReferenceKind[] IndexedKinds =
         [.. SpecReferences.Kinds.Where(kind => PrefixOf("", kind, "") is not null)];
 
@@ -53,6 +54,7 @@ public static class IndexKey
         _ => null,
     };
 
+    /// <summary>All keys that the object owns.</summary>
     internal static IEnumerable<string> Of(IStoreObject value) =>
         value is INamespaced { Namespace.Length: > 0 } or IRoleHolder or SwarmNetwork { SharedWith.IsEmpty: false }
             ? OfResources(value).Concat(OfNamespacesAndRoles(value))
@@ -113,12 +115,8 @@ public static class IndexKey
         return FeatureIndex.IndexKeyOf(revision) is { } feature ? keys.Append(feature) : keys;
     }
 
-    private static IEnumerable<string> OfReferences(ServiceSpec spec, ReferenceKind kind, string owner)
-    {
-        foreach (var target in SpecReferences.Of(spec, kind))
-            if (PrefixOf(spec.Namespace, kind, target) is { } prefix)
-                yield return prefix + owner;
-    }
+    private static IEnumerable<string> OfReferences(ServiceSpec spec, ReferenceKind indexedKind, string owner) =>
+        SpecReferences.Of(spec, indexedKind).Select(target => PrefixOf(spec.Namespace, indexedKind, target) + owner);
 
     /// <returns>null for the kinds that need no index</returns>
     private static string? PrefixOf(string ns, ReferenceKind kind, string target) => kind switch

@@ -40,8 +40,6 @@ public sealed record NodeAllocation
     public NodeAllocation WithTask(ServiceSpec spec, ServiceTask task, int sign)
     {
         var next = With(spec, task.Allocation, sign);
-        if (task.Status.Ports.IsEmpty)
-            return next;
         foreach (var port in HostPort.DynamicOf(task, spec))
             next = next with { Ports = Add(next.Ports, port, sign) };
         return next;

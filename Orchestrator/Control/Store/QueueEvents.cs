@@ -1,7 +1,5 @@
 using Orchestrator.Core.Names;
 
-using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
-
 namespace Orchestrator.Control.Store;
 
 /// <summary>The events of fair-share scheduling queues. A "hold" event reports that a node's capacity is reserved for
@@ -21,27 +19,16 @@ internal static class QueueEvents
         if (task.Eviction is { Preemptor: not null } eviction && batch.After.Format >= Formats.Usage
             && batch.Before.Task(task.Id)?.Eviction?.Preemptor is null)
             batch.Add(Table.Tasks, Preempt, task.Key,
-                TaskAttributes(batch, task, task.NodeId).Add("reason", eviction.Reason));
+                EventRules.IdentityOf(task, batch.After, task.NodeId).Add("reason", eviction.Reason));
         if (task.Nomination is { IsHold: true } hold && batch.Before.Task(task.Id)?.Nomination != hold)
-            batch.Add(Table.Tasks, Hold, task.Key, TaskAttributes(batch, task, hold.Node));
+            batch.Add(Table.Tasks, Hold, task.Key, EventRules.IdentityOf(task, batch.After, hold.Node));
     }
 
     private static void EmitSettings(EventBatch batch, Change change)
     {
         var old = batch.Before.All(StoredKinds.Namespaces).GetValueOrDefault(change.Key);
         if (change.Value is ClusterNamespace row && !QueueSettings.AreEqual(old?.Queue, row.Queue))
-            batch.Add(Table.Namespaces, "update", row.Name, Named(row.Name, Namespaces.ToStored(row.Name))
+            batch.Add(Table.Namespaces, "update", row.Name, EventRules.Named(row.Name, Namespaces.ToStored(row.Name))
                 .Add("queue", row.Queue is null ? "none" : string.Join(' ', row.Queue.Describe())));
     }
-
-    private static Attributes TaskAttributes(EventBatch batch, ServiceTask task, NodeId? node)
-    {
-        var spec = batch.After.SpecOf(task);
-        var attributes = Named(batch.After.NameOf(task), spec.Namespace).Add("service", spec.Name);
-        return node is { } id
-            ? attributes.Add("node", batch.After.Node(id)?.Description.Hostname ?? id.Value)
-            : attributes;
-    }
-
-    private static Attributes Named(string name, string ns) => StringMap.Empty.Add("name", name).WithNamespace(ns);
 }

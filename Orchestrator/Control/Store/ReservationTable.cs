@@ -13,7 +13,7 @@ internal sealed class ReservationTable(SortedMap<ReservedAmount> stored)
     private Dictionary<(string Namespace, string Resource), ReservedAmount>? _changes;
 
     public static bool IsStopping(ServiceTask task) =>
-        task.Desired > TaskState.Complete || task.Eviction is { IsGraceful: false };
+        !task.IsDesiredToRun() || task.Eviction is { IsGraceful: false };
 
     /// <param name="old">null for a new task</param>
     /// <param name="task">null for a removed task</param>

@@ -12,10 +12,10 @@ internal enum RouteConflictKind
     OtherTlsMode,
 
     /// <summary>The service has a domain, and the other object publishes a port of the gateway.</summary>
-    PortPublished,
+    OtherPublishesPort,
 
     /// <summary>The service publishes a port of the gateway, and the other one has a domain.</summary>
-    PortOfGateway,
+    OtherHasDomain,
 }
 
 /// <param name="Subject">the service's own route or host; empty for a port</param>
@@ -39,16 +39,8 @@ public sealed class RouteIndex(SortedMap<string> index, Func<Table, string, ISto
 
     public static string OnSecret(string ns, string name) => $"route-secret/{ns}/{name.ToLowerInvariant()}/";
 
-    public static IEnumerable<string> IndexKeysOf(Service service)
-    {
-        if (service.Spec.Endpoint is not null)
-            foreach (var indexKey in GatewayPorts.IndexKeysOf(service))
-                yield return indexKey;
-        if (!GatewayOptions.Domains.IsSet(service.Spec))
-            yield break;
-        foreach (var route in GatewayOptions.RoutesOf(service.Spec))
-            yield return RoutePrefix(route.Host, route.Path) + service.Key;
-    }
+    public static IEnumerable<string> IndexKeysOf(Service service) => GatewayPorts.IndexKeysOf(service).Concat(
+        GatewayOptions.RoutesOf(service.Spec).Select(route => RoutePrefix(route.Host, route.Path) + service.Key));
 
     /// <summary>Only route and port changes are checked, so a stored conflict blocks no other update.</summary>
     public static bool NeedsConflictCheck(Service? old, Service service, GatewayPlacement gateway)
@@ -77,21 +69,22 @@ public sealed class RouteIndex(SortedMap<string> index, Func<Table, string, ISto
     /// <param name="service">as it is to be stored; its stored version is ignored</param>
     internal RouteConflict? ConflictOf(Service service, GatewayPlacement gateway)
     {
-        if (GatewayPorts.CollisionOf(service, gateway) > 0 && Owners(Routes, service).FirstOrDefault() is { } routed)
-            return new(RouteConflictKind.PortOfGateway, "", routed);
+        var publishesGatewayPort = GatewayPorts.CollisionOf(service, gateway) > 0;
+        if (publishesGatewayPort && Owners(Routes, service).FirstOrDefault() is { } routed)
+            return new(RouteConflictKind.OtherHasDomain, "", routed);
         HttpRoute[] routes = [.. GatewayOptions.RoutesOf(service.Spec)];
         if (routes.Length == 0)
             return null;
         // Namespace conflicts come first, because the other conflicts reveal the owner's name.
         var hostConflict = routes.Select(route => route.Host).Distinct().Select(host => ConflictOfHost(service, host))
-            .OfType<RouteConflict>().MinBy(conflict => conflict.Kind);
+            .OfType<RouteConflict>().MaxBy(conflict => conflict.Kind == RouteConflictKind.OtherNamespace);
         if (hostConflict is not null)
             return hostConflict;
         foreach (var ownRoute in routes)
             if (Owners(RoutePrefix(ownRoute.Host, ownRoute.Path), service).FirstOrDefault() is { } owner)
                 return new(RouteConflictKind.SameRoute, GatewayOptions.NameOf(ownRoute), owner);
         return PublishersOf(gateway).Where(other => other.Key != service.Key)
-            .Select(other => new RouteConflict(RouteConflictKind.PortPublished, "", other)).FirstOrDefault();
+            .Select(other => new RouteConflict(RouteConflictKind.OtherPublishesPort, "", other)).FirstOrDefault();
     }
 
     private RouteConflict? ConflictOfHost(Service service, string host)

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Collections;
@@ -36,13 +35,11 @@ internal sealed class StateBuilder
     /// <summary>The version of the state's format. <see cref="Formats"/> names the first one of each feature.</summary>
     public int Format { get; set; }
 
-    public bool TryFind(Table table, string key, [NotNullWhen(true)] out IStoreObject? value)
+    public IStoreObject? Find(Table table, string key)
     {
         if (table == Table.Tasks)
-            value = _tasks.Find(key);
-        else
-            value = _tables[(int)table] is { } written ? written.Find(key) : StoredKinds.Of(table).Find(_state, key);
-        return value is not null;
+            return _tasks.Find(key);
+        return _tables[(int)table] is { } written ? written.Find(key) : StoredKinds.Of(table).Find(_state, key);
     }
 
     /// <summary>Stores the object, unless another one has its name or one of its unique keys, such as a port.</summary>
@@ -59,9 +56,11 @@ internal sealed class StateBuilder
         if (meta is not null)
             value = value.WithMeta(meta);
         Writable(table).Put(value);
-        _tasks.AddAllocation(old as StandaloneContainer, -1);
-        _tasks.AddAllocation(value as StandaloneContainer, +1);
-        if (value is Volume volume)
+        if (old is StandaloneContainer oldContainer)
+            _tasks.AddToNodeTotals(oldContainer, -1);
+        if (value is StandaloneContainer container)
+            _tasks.AddToNodeTotals(container, +1);
+        else if (value is Volume volume)
             VolumesOnNodeOf(volume)[volume.Key] = volume;
         else if (value is ServiceRevision revision)
         {
@@ -82,8 +81,9 @@ internal sealed class StateBuilder
         {
             Service service => RouteIndex.NeedsConflictCheck((Service?)old, service, gateway)
                 && Routes().ConflictOf(service, gateway) is not null,
+            GatewaySettings { Placement: null } when stored is null => false, // the default placement stays
             // The gateway cannot use ports that are already published, unless no service has a domain.
-            GatewaySettings { Placement: var next } when (next ?? stored) is not null =>
+            GatewaySettings { Placement: var next } =>
                 Routes().AnyServiceWithDomain() is not null
                 && Routes().PublishersOf(next ?? GatewayPlacement.Default).Any(),
             _ => false,
@@ -91,8 +91,6 @@ internal sealed class StateBuilder
         return conflicts ? new(RefusalKind.Stale, $"the routes of {Change.TableOf(value)}/{value.Key}") : null;
 
         RouteIndex Routes() => new(_indexEntries.ToImmutable(), Find);
-
-        IStoreObject? Find(Table table, string key) => TryFind(table, key, out var found) ? found : null;
     }
 
     /// <summary>Loads objects that are ordered parents before children.</summary>
@@ -102,7 +100,7 @@ internal sealed class StateBuilder
         foreach (var value in objects)
         {
             var table = Change.TableOf(value);
-            if (TryFind(table, value.Key, out _))
+            if (Find(table, value.Key) is not null)
                 return new Rejection(RefusalKind.Exists, $"{table}/{value.Key}");
             if (Put(table, null, value) is { } rejection)
                 return rejection;
@@ -121,8 +119,9 @@ internal sealed class StateBuilder
             _tasks.Remove(task);
         else
             Writable(table).Remove(stored.Key);
-        _tasks.AddAllocation(stored as StandaloneContainer, -1);
-        if (stored is Volume volume)
+        if (stored is StandaloneContainer container)
+            _tasks.AddToNodeTotals(container, -1);
+        else if (stored is Volume volume)
             VolumesOnNodeOf(volume).Remove(volume.Key);
         else if (stored is ServiceRevision revision)
         {
@@ -144,7 +143,7 @@ internal sealed class StateBuilder
         ByNode = _tasks.ByNode,
         Unscheduled = _tasks.Unscheduled,
         DependentTasks = _tasks.DependentTasks,
-        Allocated = _tasks.Allocated, // reserved resources by node
+        AllocatedByNode = _tasks.Allocated,
         Reservations = _tasks.Reservations, // reserved resources by namespace
     };
 

@@ -18,7 +18,7 @@ public sealed class StateSnapshot
 
     public static StateSnapshot Empty { get; } = new();
 
-    /// <summary>The stored name of this view's namespace; null for the whole state.</summary>
+    /// <summary>This view's namespace in its stored form, which is empty for the default one; null for all.</summary>
     public string? Scope { get; private set; }
 
     /// <summary>The whole state, for decisions on resources that namespaces share: nodes, subnets and ports.</summary>
@@ -90,9 +90,10 @@ public sealed class StateSnapshot
 
     public SortedMap<TaskMap> DependentTasks { get; internal init; } = SortedMap<TaskMap>.Empty;
 
-    internal SortedMap<NodeAllocation> Allocated { get; init; } = SortedMap<NodeAllocation>.Empty;
+    /// <summary>The total reservations by node ID. Nodes without any are omitted.</summary>
+    public SortedMap<NodeAllocation> AllocatedByNode { get; internal init; } = SortedMap<NodeAllocation>.Empty;
 
-    /// <summary>By <c>NAMESPACE/RESOURCE</c>, with the stored name of the namespace. It has no zero amounts.</summary>
+    /// <summary>By <c>NAMESPACE/RESOURCE</c>, with the namespace in its stored form. It has no zero amounts.</summary>
     internal SortedMap<ReservedAmount> Reservations { get; init; } = SortedMap<ReservedAmount>.Empty;
 
     /// <summary>The cluster row; null before <c>init</c>.</summary>
@@ -214,10 +215,8 @@ public sealed class StateSnapshot
     /// <summary>Tasks of the service that failed on a node or were rejected there, as long as they are kept.</summary>
     public TaskMap FailuresOf(ServiceId service) => ObjectsOf(service).Failed;
 
-    /// <summary>The total reservations by node ID. Nodes without any are omitted.</summary>
-    public SortedMap<NodeAllocation> AllocatedByNode => Allocated;
-
-    public NodeAllocation AllocatedOn(NodeId node) => Allocated.GetValueOrDefault(node.Value, NodeAllocation.None);
+    public NodeAllocation AllocatedOn(NodeId node) =>
+        AllocatedByNode.GetValueOrDefault(node.Value, NodeAllocation.None);
 
     public bool IsUnscheduled(ServiceTask task) => Unscheduled.ContainsKey(UnscheduledKey(task));
 

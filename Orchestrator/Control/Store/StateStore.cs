@@ -135,16 +135,19 @@ public sealed class StateStore : IStateMachine
         var builder = new StateBuilder(state, transaction.Changes.Length);
         builder.Format = Math.Max(builder.Format, transaction.Format);
         foreach (var change in transaction.Changes)
-            if ((rejection = Check(builder, change, index, out var stored)) is not null
-                || (rejection = ApplyChange(builder, change, stored, index)) is not null)
+        {
+            var stored = builder.Find(change.Table, change.Key);
+            rejection = Check(change, stored, index) ?? ApplyChange(builder, change, stored, index);
+            if (rejection is not null)
                 return null;
+        }
         rejection = null;
         return builder.Build(index);
     }
 
-    private static Rejection? Check(StateBuilder builder, Change change, ulong index, out IStoreObject? stored)
+    private static Rejection? Check(Change change, IStoreObject? stored, ulong index)
     {
-        if (!builder.TryFind(change.Table, change.Key, out stored))
+        if (stored is null)
             return change is { Kind: ChangeKind.Put, BaseVersion: 0 } ? null : Reject(RefusalKind.Missing, change);
         if (change.BaseVersion == 0)
             return Reject(RefusalKind.Exists, change);

@@ -26,7 +26,7 @@ public sealed class TaskTable(StateSnapshot state, ServiceObjectIndex byService)
     {
         get
         {
-            var allocated = state.Allocated.ToBuilder();
+            var allocated = state.AllocatedByNode.ToBuilder();
             foreach (var (node, used) in _allocated)
                 if (used.Tasks == 0)
                     allocated.Remove(node);
@@ -40,17 +40,16 @@ public sealed class TaskTable(StateSnapshot state, ServiceObjectIndex byService)
 
     public ServiceTask? Find(string key) => _all.GetValueOrDefault(key);
 
+    /// <summary>Stores the task in the table, in each index that lists it, and in the totals.</summary>
     /// <param name="old">the stored task; null if it is new</param>
     internal void Put(ServiceTask? old, ServiceTask task, ServiceObjectsBuilder objects)
     {
         if (old?.NodeId is { } oldNode && oldNode != task.NodeId)
             _byNode.Open(oldNode.Value).Remove(old.Key);
-        if (old is null || AllocationInputsOf(old) != AllocationInputsOf(task)
-            || !ReferenceEquals(old.Allocation, task.Allocation)
-            || !old.Status.Ports.AsSpan().SequenceEqual(task.Status.Ports.AsSpan()))
+        if (old is null || !ReservesSame(old, task))
         {
-            AddAllocation(old, objects, -1);
-            AddAllocation(task, objects, +1);
+            AddToNodeTotals(old, objects, -1);
+            AddToNodeTotals(task, objects, +1);
         }
         _reservations.Replace(old, task, objects.Revisions);
         _all[task.Key] = task;
@@ -69,7 +68,7 @@ public sealed class TaskTable(StateSnapshot state, ServiceObjectIndex byService)
     public bool Remove(ServiceTask task)
     {
         var objects = byService[task.ServiceId];
-        AddAllocation(task, objects, -1);
+        AddToNodeTotals(task, objects, -1);
         _reservations.Replace(task, null, objects.Revisions);
         objects.Tasks.Remove(task.Key);
         if (HasFailed(task))
@@ -83,10 +82,8 @@ public sealed class TaskTable(StateSnapshot state, ServiceObjectIndex byService)
     }
 
     /// <summary>Standalone containers count against their node like tasks.</summary>
-    public void AddAllocation(StandaloneContainer? container, int sign)
+    public void AddToNodeTotals(StandaloneContainer container, int sign)
     {
-        if (container is null)
-            return;
         ref var allocated = ref CollectionsMarshal.GetValueRefOrAddDefault(_allocated, container.NodeId.Value, out _);
         allocated = (allocated ?? state.AllocatedOn(container.NodeId)).With(container, sign);
     }
@@ -108,19 +105,23 @@ public sealed class TaskTable(StateSnapshot state, ServiceObjectIndex byService)
     }
 
     public static bool IsUnscheduled(ServiceTask task) =>
-        task.NodeId is null && !task.Status.State.IsTerminal() && task.Desired <= TaskState.Complete;
+        task.NodeId is null && !task.Status.State.IsTerminal() && task.IsDesiredToRun();
 
     /// <summary>Both states are terminal, so an update never has to remove a task from the failed tasks.</summary>
     private static bool HasFailed(ServiceTask task) =>
         task.NodeId is not null && task.Status.State is TaskState.Failed or TaskState.Rejected;
 
-    private static (NodeId? Node, bool HoldsResources, ulong Revision) AllocationInputsOf(ServiceTask task) =>
-        (task.NodeId, task.Status.State.HoldsResources(), task.Revision);
+    /// <summary>Whether both versions of a task add the same to their node's totals.</summary>
+    private static bool ReservesSame(ServiceTask old, ServiceTask task) =>
+        old.NodeId == task.NodeId && old.Revision == task.Revision
+        && old.Status.State.HoldsResources() == task.Status.State.HoldsResources()
+        && ReferenceEquals(old.Allocation, task.Allocation)
+        && old.Status.Ports.AsSpan().SequenceEqual(task.Status.Ports.AsSpan());
 
     public static bool OccupiesNode(ServiceTask task) =>
         task.NodeId is not null && task.Status.State.HoldsResources();
 
-    private void AddAllocation(ServiceTask? task, ServiceObjectsBuilder objects, int sign)
+    private void AddToNodeTotals(ServiceTask? task, ServiceObjectsBuilder objects, int sign)
     {
         if (task is null || !OccupiesNode(task))
             return;

@@ -74,19 +74,16 @@ public sealed record Change
     public static Change Update(IStoreObject value)
     {
         Invariant.Require(value.Meta.Version > 0, "an update is made from a stored object");
-        return new()
-        {
-            Kind = ChangeKind.Put, Table = TableOf(value), Key = value.Key, BaseVersion = value.Meta.Version,
-            Value = value,
-        };
+        return OnStored(ChangeKind.Put, value, written: value);
     }
 
-    public static Change Delete(IStoreObject value) =>
-        new() { Kind = ChangeKind.Delete, Table = TableOf(value), Key = value.Key, BaseVersion = value.Meta.Version };
+    public static Change Delete(IStoreObject value) => OnStored(ChangeKind.Delete, value, written: null);
 
-    public static Change Precondition(IStoreObject value) => new()
+    public static Change Precondition(IStoreObject value) => OnStored(ChangeKind.Precondition, value, written: null);
+
+    private static Change OnStored(ChangeKind kind, IStoreObject stored, IStoreObject? written) => new()
     {
-        Kind = ChangeKind.Precondition, Table = TableOf(value), Key = value.Key, BaseVersion = value.Meta.Version,
+        Kind = kind, Table = TableOf(stored), Key = stored.Key, BaseVersion = stored.Meta.Version, Value = written,
     };
 
     public static Table TableOf(IStoreObject value) => StoredKinds.Of(value).Table;

@@ -39,9 +39,6 @@ public static class CanaryAnalysis
     public static bool Applies(Service service) => CanarySplit.IsCanaryStage(service)
         && !service.UpdateStatus!.HasFailed && CanaryOptions.HasAnalysis(service.Spec);
 
-    public static List<ServiceTask> TasksOf(StateSnapshot state, Service service) =>
-        [.. state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete)];
-
     /// <returns>the same changes as <c>service promote</c> or <c>service abort</c>, a new message, or nothing</returns>
     public static ImmutableArray<Change> Decide(
         StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
@@ -62,19 +59,15 @@ public static class CanaryAnalysis
                 return SetStatus(paused with { State = UpdateState.Paused, HasFailed = true });
             default:
                 var waiting = status.WithMessage(LegacyMessages.CanaryAnalysis + text, UpdateReason.CanaryAnalysis);
+                // A new reason is written at once, and new request counts only after an interval. If the reason is
+                // not stored, as before version 0.5, it is read from the message.
                 var lastWait = status.StoredWait.Length > 0 ? status.StoredWait : LegacyMessages.WaitOf(status);
                 var needsWrite = reason != lastWait
                     || (waiting.Message != status.Message && now - service.Meta.UpdatedAt >= MessageInterval);
                 return needsWrite ? SetStatus(waiting with { State = UpdateState.Updating, StoredWait = reason }) : [];
         }
 
-        ImmutableArray<Change> SetStatus(UpdateStatus next) =>
-        [
-            Change.Update(service with
-            {
-                Meta = service.Meta.Touched(now), UpdateStatus = FormatRules.ToStore(next, state.Format),
-            }),
-        ];
+        ImmutableArray<Change> SetStatus(UpdateStatus next) => [Revisions.SetStatus(state, service, next, now)];
     }
 
     internal static CanaryVerdict Evaluate(
@@ -87,7 +80,8 @@ public static class CanaryAnalysis
         var duration = CanaryOptions.Analysis.Of(spec);
         var limit = duration + ServiceOptions.UpdateDeadline.Of(spec);
         var isBeforeDeadline = now - evidence.Since < limit;
-        if ((AwaitedPeriod() ?? MissingEvidence(evidence, spec, tolerance)) is not { } awaited)
+        var awaited = AwaitedPeriod() ?? MissingEvidence(evidence, spec, tolerance);
+        if (awaited is null)
             return new(CanaryStep.Promote, evidence.Total.Canary.Attempts == 0
                 ? "it received no requests, and none are required"
                 : $"its error rate is at most {tolerance} above the old revision's");
@@ -144,7 +138,7 @@ public static class CanaryAnalysis
     /// <returns>when the last canary task started; null while one is missing or not ready</returns>
     private static DateTimeOffset? ReadyAt(StateSnapshot state, Service service)
     {
-        var (tasks, upToDate) = (TasksOf(state, service), new UpToDate(state, service));
+        var (tasks, upToDate) = (state.ActiveTasksOf(service.Id).ToList(), new UpToDate(state, service));
         var canaries = tasks.FindAll(task => task.Revision == service.TemplateRevision);
         var isComplete = canaries.Count >= service.UpdateStatus!.Canary
             || tasks.GroupBy(task => task.SlotKey).All(slot => slot.Any(upToDate.Includes));

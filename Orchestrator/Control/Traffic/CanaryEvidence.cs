@@ -32,37 +32,38 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     private DateTimeOffset CountsFrom { get; init; }
 
     /// <summary>Each node's latest counters. The first reading is only a baseline: revisions can be reused.</summary>
-    private ImmutableDictionary<NodeId, NodeTotals> Totals { get; init; } =
-        ImmutableDictionary<NodeId, NodeTotals>.Empty;
+    private ImmutableDictionary<NodeId, Reading> LastReadings { get; init; } =
+        ImmutableDictionary<NodeId, Reading>.Empty;
 
     /// <param name="poll">one report for each node that is not down</param>
     public CanaryEvidence With(
         StateSnapshot state, Service service, IReadOnlyDictionary<NodeId, NodeTraffic> poll, DateTimeOffset pollStart)
     {
-        var tasks = CanaryAnalysis.TasksOf(state, service);
+        var tasks = state.ActiveTasksOf(service.Id).ToList();
         var canaries = tasks.FindAll(task => task.Revision == service.TemplateRevision);
         var oldRevision = BaselineRevision(service, tasks);
         var countsFrom = StartOfCounting(canaries, pollStart);
-        var totals = Totals.ToBuilder();
+        var readings = LastReadings.ToBuilder();
         AttemptTally canary = default, old = default;
         foreach (var (node, traffic) in poll.Where(report => report.Value.Error.Length == 0))
         {
-            var latest = totals[node] =
-                new NodeTotals(pollStart, traffic.Epoch, [.. traffic.Attempts.Where(row => row.Service == service.Id)]);
-            if (!Totals.TryGetValue(node, out var previous) || previous.At < countsFrom)
+            var latest = readings[node] =
+                new Reading(pollStart, traffic.Epoch, [.. traffic.Attempts.Where(row => row.Service == service.Id)]);
+            if (!LastReadings.TryGetValue(node, out var previous) || previous.At < countsFrom)
                 continue;
-            canary = canary.Plus(latest.Since(previous, service.TemplateRevision));
-            old = old.Plus(latest.Since(previous, oldRevision));
+            canary = canary.Plus(latest.AttemptsAfter(previous, service.TemplateRevision));
+            old = old.Plus(latest.AttemptsAfter(previous, oldRevision));
         }
+        var hadSuccess = canary.Failures < canary.Attempts;
         return this with
         {
             Total = Total.Plus(canary, old),
-            SinceSuccess = canary.Failures < canary.Attempts ? default : SinceSuccess.Plus(canary, old),
+            SinceSuccess = hadSuccess ? default : SinceSuccess.Plus(canary, old),
             Crashed = Crashed.Union(canaries.Where(task => FollowsCrash(state, task))
                 .Select(task => task.Restart!.Replaces)),
             MissingNodes = poll.Values.Count(traffic => traffic.Error.Length > 0),
             CountsFrom = countsFrom,
-            Totals = totals.ToImmutable(),
+            LastReadings = readings.ToImmutable(),
         };
     }
 
@@ -89,10 +90,10 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
             ? predecessor.Status.State == TaskState.Failed && TaskExits.CountsAsFailure(predecessor)
             : task.RunningSince is null);
 
-    private sealed record NodeTotals(DateTimeOffset At, DateTimeOffset Epoch, ImmutableArray<AttemptCounters> Rows)
+    private sealed record Reading(DateTimeOffset At, DateTimeOffset Epoch, ImmutableArray<AttemptCounters> Rows)
     {
         // The epoch changes when the node's daemon restarts, which resets its counters.
-        public AttemptTally Since(NodeTotals before, ulong? revision) =>
+        public AttemptTally AttemptsAfter(Reading before, ulong? revision) =>
             Of(revision).Since(before.Epoch == Epoch ? before.Of(revision) : default);
 
         private AttemptTally Of(ulong? revision) =>

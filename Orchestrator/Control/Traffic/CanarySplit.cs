@@ -22,13 +22,12 @@ internal static class CanarySplit
     /// <summary>True until the canaries are promoted or rolled back, or the update completes. An update that a failure
     /// has paused stays in this stage, so that the traffic to its canaries stays limited.</summary>
     public static bool IsCanaryStage(Service service) =>
-        service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, Canary: > 0, From: { } from }
-        && from != service.TemplateRevision;
+        service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, Canary: > 0 }
+        && service.UpdateChangesTemplate();
 
     private static int PercentOfTasks(StateSnapshot state, Service service)
     {
-        var ready = state.TasksOf(service.Id).Values
-            .Where(task => task.Desired <= TaskState.Complete && task.Status.IsServing).ToList();
+        var ready = state.ActiveTasksOf(service.Id).Where(task => task.Status.IsServing).ToList();
         var canaries = ready.Count(task => task.Revision == service.TemplateRevision);
         return Math.Max(1, 100 * canaries / Math.Max(1, ready.Count));
     }

@@ -31,7 +31,7 @@ internal static class WriteAdmission
         if (SecondServers.Problem(state, changes) is { } problem)
             throw ApiException.Conflict(problem);
         foreach (var service in changes.Select(change => change.Value).OfType<Service>())
-            if (TargetPorts.TakeoverProblem(state, service) is { } takeover)
+            if (RouteAdmission.PortTakeoverProblem(state, service) is { } takeover)
                 throw ApiException.Conflict(takeover);
         changes = StackRetention.WithCleanup(state, changes);
         return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));

@@ -76,7 +76,7 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
             IsDesired = TaskRouting.ShouldRun(task), // DNS lists it if the service publishes unready addresses
             Revision = task.Revision,
             HttpPort = effective is null ? 0 : TargetPorts.Of(state, effective, task),
-            Targets = effective is null ? [] : TargetPorts.RouteOverridesOf(state, effective, task),
+            Targets = effective is null ? [] : EarlierPorts.TargetsOf(state, effective, task),
             Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
             HasEngineNetwork = spec.Template.Networks.Any( // also on a network of another driver, such as a bridge
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),

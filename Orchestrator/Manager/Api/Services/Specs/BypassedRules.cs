@@ -20,12 +20,12 @@ internal static class BypassedRules
         foreach (var route in GatewayOptions.Domains.Of(spec))
         {
             // Find the existing route (host and path) that receives these requests now, and the service that owns it.
-            var (name, owner) = RouteCutovers.MatchingNames(route)
-                .Select(key => (key, Owner: index.OwnerOf(RouteCutovers.HostOf(key), RouteCutovers.PathOf(key))))
+            var (name, owner) = RouteNames.Matching(route)
+                .Select(key => (key, Owner: index.OwnerOf(RouteNames.HostOf(key), RouteNames.PathOf(key))))
                 .FirstOrDefault(pair => pair.Owner is not null);
             if (owner is null || owner.Namespace != state.Scope || IsAuthServerOf(owner.Spec, spec))
                 continue;
-            var host = RouteCutovers.HostOf(name);
+            var host = RouteNames.HostOf(name);
             if (owner.Spec.Name == spec.Name && host == route.Host)
                 continue; // the service's own options still apply; a separate warning covers their removal
             // The owner may protect the route's path itself, or only a path below it.

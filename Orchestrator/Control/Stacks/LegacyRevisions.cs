@@ -5,9 +5,22 @@ namespace Orchestrator.Control.Stacks;
 
 /// <summary>Infers from its services whether a stack's newest revision has failed. This is needed for revisions that
 /// were stored while a manager ran version 0.4: they have no <see cref="Deployment"/> record. Pure.</summary>
-internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<StackRevision> history)
+internal sealed class LegacyRevisions(StateSnapshot state, IReadOnlyList<StackRevision> history)
 {
     private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(10);
+
+    /// <summary>Only the newest revision's outcome can be inferred, because the services still belong to it.</summary>
+    public bool HasOpenOutcome(StackRevision revision) =>
+        revision.Deployment is null && history is [.., var newest] && revision.Number == newest.Number;
+
+    /// <returns>the same instance, unless the revision has failed and does not say so yet</returns>
+    public StackRevision WithFailureMarked(StackRevision revision, DateTimeOffset now)
+    {
+        if (revision.HasFailed || !HasOpenOutcome(revision))
+            return revision;
+        var hasFailed = HasFailedUpdate(revision) || HasStuckUpdate(revision, now);
+        return hasFailed ? revision with { HasFailed = true } : revision;
+    }
 
     /// <summary>The services to check for failures. For a rollback, these are only the services that it changed,
     /// because a rollback leaves a failed job as it is.</summary>
@@ -23,7 +36,7 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
 
     /// <summary>Whether an update has started tasks, but none is ready. This does not wait for the update's deadline,
     /// because users abandon such a version much earlier.</summary>
-    public bool HasStuckUpdate(StackRevision revision, DateTimeOffset now) => revision.Services.Any(recorded =>
+    private bool HasStuckUpdate(StackRevision revision, DateTimeOffset now) => revision.Services.Any(recorded =>
     {
         if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus.State: UpdateState.Updating } service
             || service.Revision != recorded.Revision)

@@ -1,0 +1,93 @@
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>Finds the jobs, such as migrations, that must complete before a service is updated. Pure.</summary>
+/// <remarks>Here, a job is any service that a <c>depends_on</c> awaits with the condition "completed". It need not have
+/// the mode of a job, because Compose files often describe one as an ordinary service that is not restarted.</remarks>
+internal static class JobDependencies
+{
+    /// <summary>The jobs that the update still waits for. Only an update of the task template waits.</summary>
+    public static IEnumerable<Service> AwaitedBy(StateSnapshot state, Service service) =>
+        IsUpdatingTemplate(service) && ServiceOptions.DependsOn.IsSet(service.Spec)
+            ? RequiredBy(state, service).Where(job => OutcomeFor(state, job, service) != JobOutcome.Complete)
+            : [];
+
+    /// <summary>The job's outcome, as far as the dependent service's update is concerned.</summary>
+    public static JobOutcome OutcomeFor(StateSnapshot state, Service job, Service dependent)
+    {
+        if (job.Job is not { } status)
+            return WasRolledBackFor(state, job, dependent) ? JobOutcome.Failed : OutcomeOfTasks(state, job);
+        // The last run that was not scheduled (no DueAt) decides. A later scheduled run counts only if it succeeds.
+        var decisiveRun = status.Runs.LastOrDefault(run => run.DueAt is null || run.Outcome == JobOutcome.Complete);
+        return decisiveRun?.Outcome ?? JobOutcome.Complete;
+    }
+
+    public static bool HasFailed(StateSnapshot state, Service job) =>
+        (job.Job is { } status ? status.Newest?.Outcome : OutcomeOfTasks(state, job)) == JobOutcome.Failed;
+
+    /// <summary>The service's own jobs, and indirect ones, as in Compose. If web depends on api, and api's update waits
+    /// for a migration, then web's update waits for it too. So it does for the jobs that a job waits for.</summary>
+    private static List<Service> RequiredBy(StateSnapshot state, Service service)
+    {
+        var (jobs, seen, pending) = (new List<Service>(), new HashSet<ServiceId>(), new Stack<Service>([service]));
+        while (pending.TryPop(out var next))
+            foreach (var dependency in ServiceOptions.DependsOn.Of(next.Spec))
+            {
+                if (state.In(service.Namespace).ResolveService(dependency.Service) is not { } other)
+                    continue;
+                var isJob = dependency.Condition == StartCondition.Completed;
+                if (isJob)
+                    jobs.Add(other);
+                if ((isJob || IsUpdatingTemplate(other)) && seen.Add(other.Id))
+                    pending.Push(other);
+            }
+        return jobs;
+    }
+
+    private static bool IsUpdatingTemplate(Service service) =>
+        service.UpdateStatus?.State == UpdateState.Updating && service.UpdateChangesTemplate();
+
+    /// <summary>Whether the job was rolled back, although the dependent needs its new version. The old version may then
+    /// complete, but that must not let the dependent's update proceed.</summary>
+    private static bool WasRolledBackFor(StateSnapshot state, Service job, Service dependent)
+    {
+        if (job.UpdateStatus is not { State: UpdateState.RollbackStarted or UpdateState.RollbackCompleted } rollback)
+            return false;
+        // An automatic rollback, which clears PreviousRevision, always counts. A manual one counts only if it came
+        // after the dependent got its new version.
+        return job.PreviousRevision is null || rollback.StartedAt > NewVersionStoredAt(state, dependent);
+    }
+
+    /// <summary>When the service got the version that it is being updated to. This can be before the update's start,
+    /// because rotating a secret or config starts the update again.</summary>
+    private static DateTimeOffset? NewVersionStoredAt(StateSnapshot state, Service service)
+    {
+        var update = service.UpdateStatus!;
+        if (state.Revision(service.Id, update.From ?? 0) is { } beforeUpdate && HasNewVersion(beforeUpdate))
+            return update.StartedAt; // the whole update is only a rotation
+        var firstWithNewVersion = state.RevisionsOf(service.Id).Reverse().TakeWhile(HasNewVersion).LastOrDefault();
+        return firstWithNewVersion?.Meta.CreatedAt ?? update.StartedAt;
+
+        bool HasNewVersion(ServiceRevision item) => FileVersions.AreSameExceptRotations(item.Spec, service.Spec);
+    }
+
+    /// <summary>The outcome of a job that is an ordinary service, and so has no runs.</summary>
+    private static JobOutcome OutcomeOfTasks(StateSnapshot state, Service job)
+    {
+        var tasks = state.ActiveTasksOf(job.Id).ToList();
+        if (tasks.Count == 0)
+        {
+            var isScaledToZero = job.Spec.Mode.Kind == ModeKind.Replicated && state.ReplicasOf(job) == 0;
+            return isScaledToZero ? JobOutcome.Complete : JobOutcome.Active;
+        }
+        var upToDate = tasks.FindAll(new UpToDate(state, job).Includes);
+        if (upToDate.Count(task => task.Status.State == TaskState.Complete) == tasks.Count)
+            return JobOutcome.Complete;
+        var hasFailed = job.UpdateStatus is { HasFailed: true }
+            || upToDate.Exists(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(state, task));
+        return hasFailed ? JobOutcome.Failed : JobOutcome.Active;
+    }
+}

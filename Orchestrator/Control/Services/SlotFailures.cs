@@ -1,0 +1,95 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>Finds the slots (replicas) in which a rolling update has failed: their new task has ended early, or has
+/// missed the deadline to become ready.</summary>
+/// <remarks>The replacement of a failed task inherits the time of the failure, so a new leader counts the same slots. A
+/// task's <c>Meta.UpdatedAt</c> stands for the time of its last state change. <c>plan.IsDue</c> tests whether a time
+/// has come, and otherwise requeues the service.</remarks>
+internal sealed class SlotFailures(TaskPlan plan, Service service, UpdateContext update)
+{
+    private Dictionary<TaskSlot, ServiceTask> StoppingBySlot => field ??= plan.State.TasksOf(service.Id).Values
+        .Where(task => RollingUpdate.IsStopping(plan.State, task))
+        .DistinctBy(task => task.SlotKey).ToDictionary(task => task.SlotKey);
+
+    /// <summary>When the update failed in this task's slot; null if it has not, or if this is no new task.</summary>
+    public DateTimeOffset? FailureAt(ServiceTask task)
+    {
+        if (update.StartedAt is null || !update.HasNewRevision(task))
+            return null;
+        // 1. A Kubernetes workload's failure counts only once its retries are used up.
+        if (update.Retries?.FirstFailure(task) is { } first)
+            return update.Retries.IsExhausted(task, first) ? first : null;
+        // 2. This task has failed. Resuming an update resets its start, which forgives the tasks that ended before.
+        var isFromEarlierAttempt = !update.IsCreatedSinceStart(task) && task.Status.State.IsTerminal();
+        if (!isFromEarlierAttempt && EndedEarlyOrTimedOut(task))
+            return task.Meta.UpdatedAt;
+        // 3. A task that this one replaces has failed.
+        return task.Restart?.UpdateFailedAt is { } inherited && inherited >= update.StartedAt ? inherited : null;
+    }
+
+    /// <summary>The failure time that the task's replacement inherits. Also set while retries are left.</summary>
+    public DateTimeOffset? FailureToRecord(ServiceTask task) => update.Retries?.FirstFailure(task) ?? FailureAt(task);
+
+    public ServiceTask[] OneTaskPerFailedSlot() =>
+        [.. plan.Active.Where(task => FailureAt(task) is not null).DistinctBy(task => task.SlotKey)];
+
+    /// <summary>The task that failed last, whose error is reported. It may have been replaced already.</summary>
+    public ServiceTask LastFailed(ServiceTask[] failed)
+    {
+        var task = failed.MaxBy(FailureAt)!;
+        var hasFailedItself = EndedEarlyOrTimedOut(task) || task.Status.Restarts > 0;
+        if (!hasFailedItself && task.Restart is { UpdateFailedAt: not null } inherited)
+            return plan.Find(inherited.Replaces) ?? task;
+        return task;
+    }
+
+    public string ErrorSuffix(ServiceTask task) => task.Status switch
+    {
+        { Error.Length: > 0 } status => $": {status.Error}",
+        { State: TaskState.Ready } when StoppingBySlot.TryGetValue(task.SlotKey, out var former) =>
+            $": task {former.Id}, which it replaces, has not stopped",
+        { State: < TaskState.Running } => ": it did not start in time",
+        _ => "",
+    };
+
+    /// <summary>The task ended or restarted within the monitor period, or missed the deadline to be ready.</summary>
+    private bool EndedEarlyOrTimedOut(ServiceTask task)
+    {
+        if (task.Status.IsServing || task.Status.State == TaskState.Orphaned)
+            return false;
+        var runTime = task.Meta.UpdatedAt - task.RunningSince;
+        var outlastedMonitor = !task.Status.AwaitsMinReady && runTime >= update.MonitorPeriod;
+        // A pod that restarts in place never reaches a terminal state, so its restart counts as the failure.
+        if (task is { Status.Restarts: > 0, Suspension: null } && !outlastedMonitor)
+            return true;
+        if (!task.Status.State.IsTerminal())
+            return HasMissedDeadline(task);
+        var hasCompletedForGood = task.Status.State == TaskState.Complete && Restarts.IsFinal(plan.State, task);
+        return TaskExits.CountsAsFailure(task) && !outlastedMonitor && !hasCompletedForGood;
+    }
+
+    private bool HasMissedDeadline(ServiceTask task)
+    {
+        var deadline = ServiceOptions.UpdateDeadline.Of(service.Spec);
+        // A task that is prepared (Ready) waits for its predecessor to stop, and fails only if that takes too long.
+        if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
+            return StoppingBySlot.TryGetValue(task.SlotKey, out var old) && plan.IsDue(StopDueAt(old) + deadline);
+        var waitStart = UnreadySince(task);
+        return plan.IsDue((waitStart > update.StartedAt ? waitStart : update.StartedAt!.Value) + deadline);
+    }
+
+    /// <summary>When the wait for the task's readiness began. A restart delay does not count.</summary>
+    private DateTimeOffset UnreadySince(ServiceTask task)
+    {
+        // A running task may have been ready until its last change. A slot's first task in an ordered service may have
+        // waited for the lower slots until then.
+        if (task.Status.State == TaskState.Running || (plan.IsOrdered && OrderedStart.IsFirst(task)))
+            return task.Meta.UpdatedAt;
+        return Restarts.EarliestStartOf(task);
+    }
+
+    private DateTimeOffset StopDueAt(ServiceTask stopping) => stopping.Meta.UpdatedAt
+        + (plan.State.SpecOf(stopping).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod);
+}

@@ -1,0 +1,87 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>Keeps a deployment from interrupting the <see cref="OneShots"/>, such as migrations, that an earlier
+/// deployment has started. The changed services list the running tasks in <see cref="Service.AwaitedTasks"/>, and are
+/// not updated until those have ended. Pure.</summary>
+public static class OneShotWaits
+{
+    /// <summary>Makes each changed service wait for its own running tasks if it is a one-shot, and for the stack's
+    /// running migrations. A new service waits only if it is a one-shot.</summary>
+    /// <param name="before">the view of the stack's namespace without the deployment's changes</param>
+    public static IEnumerable<Change> ForDeployment(StateSnapshot before, StateSnapshot after, string stack)
+    {
+        var oneShots = OneShots.In(before, stack).ToList();
+        var tasks = oneShots.SelectMany(service => before.TasksOf(service.Id).Values).ToList();
+        var started = tasks.FindAll(task => OneShots.MayBeRunning(before, task));
+        // Fails the transaction if the leader lets another task start before the deployment is committed.
+        foreach (var unstarted in tasks.Where(OneShots.IsUnfinished).Except(started))
+            yield return Change.Precondition(unstarted);
+        if (started.Count == 0)
+            yield break;
+        var migrations = oneShots.Where(item => OneShots.IsMigration(before, item)).Select(item => item.Id).ToHashSet();
+        foreach (var service in new StackObjects(after, stack).Services)
+        {
+            var awaited = started.FindAll(task => task.ServiceId == service.Id || migrations.Contains(task.ServiceId));
+            var old = before.Service(service.Id);
+            var mustWait = old is null ? OneShots.IsOneShot(after, service) : GetsNewTasks(old, service);
+            if (mustWait && awaited.Count > 0)
+                yield return Change.Update(service with
+                {
+                    AwaitedTasks = [.. awaited.Select(task => task.Id)], Job = KeepRunsActive(service, old, awaited),
+                });
+        }
+    }
+
+    /// <summary>Adds the same wait to the changes of a single service's update, as by a deploy webhook.</summary>
+    public static ImmutableArray<Change> AddTo(StateSnapshot state, Service old, ImmutableArray<Change> changes)
+    {
+        if (state.Format < Formats.Version05 || StackObjects.StackOf(old) is not { } stack
+            || StateStore.After(state, new() { Changes = changes }, out _) is not { } after)
+            return changes;
+        foreach (var change in ForDeployment(state.In(old.Namespace), after.In(old.Namespace), stack))
+            changes = change.Kind == ChangeKind.Precondition ? changes.Add(change) : ReplaceService(changes, change);
+        return changes;
+    }
+
+    /// <returns>the <see cref="Describe"/> text of the task that the service waits for; null if there is none</returns>
+    public static string? DescribeAwaited(StateSnapshot state, Service service)
+    {
+        foreach (var id in service.AwaitedTasks)
+            if (state.Task(id) is { } task && OneShots.IsInProgress(state, task))
+                return Describe(state, task);
+        return null;
+    }
+
+    /// <summary>Completes a message "waiting for ...": names the running one-shot, and says how to stop it.</summary>
+    public static string Describe(StateSnapshot state, ServiceTask task)
+    {
+        var spec = state.SpecOf(task);
+        // Suggest a forced update only if there is a newer version. Otherwise it would rerun the same one.
+        var advice = state.Service(task.ServiceId)?.TemplateRevision == task.Revision
+            ? "To stop that run: swarmnet service rm"
+            : "To stop that run, and start the new one: swarmnet service update --force";
+        return $"{spec.Name}, which is still running. {advice} {spec.Name}{Namespaces.Flag(spec.Namespace)}";
+    }
+
+    private static ImmutableArray<Change> ReplaceService(ImmutableArray<Change> changes, Change update) =>
+        ImmutableArray.CreateRange(changes, change =>
+            change.Key == update.Key && change.Value is Service ? change with { Value = update.Value } : change);
+
+    /// <summary>Whether the change starts a new run of a one-shot job, or a new update of any other service.</summary>
+    private static bool GetsNewTasks(Service old, Service next) => next.Spec.Mode.IsJob
+        ? OneShots.IsUnscheduledJob(next.Spec) && next.Job?.LastRun != old.Job?.LastRun
+        : next.TemplateRevision != old.TemplateRevision || next.UpdateStatus?.StartedAt != old.UpdateStatus?.StartedAt;
+
+    /// <summary>Keeps the job runs of the awaited tasks active. The job's new run would otherwise stop them.</summary>
+    private static JobStatus? KeepRunsActive(Service service, Service? old, List<ServiceTask> awaited)
+    {
+        if (service.Job is not { } job || old?.Job is not { } earlier)
+            return service.Job;
+        var active = earlier.Runs.Where(run => run.IsActive
+            && awaited.Exists(task => task.ServiceId == service.Id && task.Run == run.Number)).ToList();
+        return job with { Runs = [.. job.Runs.Select(run => active.Find(item => item.Number == run.Number) ?? run)] };
+    }
+}

@@ -1,0 +1,60 @@
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Services;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>Chooses the revision to which <c>stack rollback</c> returns by default. Pure.</summary>
+/// <param name="history">the stack's stored revisions, oldest first</param>
+internal sealed class RollbackTargets(IReadOnlyList<StackRevision> history)
+{
+    /// <returns>the revision's number; null if there is none</returns>
+    public ulong? Default()
+    {
+        // Repeating the command continues a rollback that has not become ready, instead of undoing it.
+        if (history is [.., { RollbackTo: { } target } rollback]
+            && rollback is { IsUnfinished: true } or { Deployment.WasReady: false })
+            return target;
+        var current = history.Count - 1;
+        while (current > 0 && OnlyRotatesFiles(history[current - 1], history[current]))
+            current--;
+        var earlier = history.Take(current).ToList();
+        return (earlier.FindLast(IsSafe) ?? earlier.FindLast(revision => !revision.HasFailed))?.Number;
+    }
+
+    /// <summary>The revision succeeded, and has no service version left over from an unsuccessful deployment.</summary>
+    public bool IsSafe(StackRevision revision)
+    {
+        if (revision is not { RollbackTo: null, Deployment: { } deployment })
+            return revision.HasSucceeded;
+        // A partial deployment also records the stack's other services, without waiting for them.
+        var untouched = revision.Services.ExceptBy(deployment.Services, service => service.Spec.Name);
+        return revision.HasSucceeded
+            && !untouched.Any(service => IsFromFailedDeployment(service.Spec, revision.Number));
+    }
+
+    /// <summary>Ignores services that run to completion, like jobs, because a rollback does not revert them.</summary>
+    private bool IsFromFailedDeployment(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
+        && LastDeploymentOf(spec.Name, before) is { HasSucceeded: false } failed
+        && failed.Services.Any(old => old.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(old.Spec, spec));
+
+    private StackRevision? LastDeploymentOf(string service, ulong before) => history
+        .LastOrDefault(rev => rev.Number < before && rev.Deployment?.Services.Contains(service) == true);
+
+    /// <summary>Whether a command such as <c>secret update</c> has only rotated a secret or config that a rollback
+    /// would leave as it is. Returning to the revision before would change nothing, so the search skips it.</summary>
+    private static bool OnlyRotatesFiles(StackRevision before, StackRevision revision)
+    {
+        if (!revision.IsExternal)
+            return false;
+        // Only the services have changed, so they have got a new version of a file that the stack does not own.
+        if (StackRevisions.HaveSameObjects(WithoutFileVersions(before), WithoutFileVersions(revision)))
+            return true;
+        // Only the stack's files have changed, so no task mounts them: they are certificates or password files.
+        return StackRevisions.HaveSameObjects(before, revision with { Files = [] });
+    }
+
+    private static StackRevision WithoutFileVersions(StackRevision revision) => revision with
+    {
+        Services = [.. revision.Services.Select(item => item with { Spec = FileVersions.WithoutVersions(item.Spec) })],
+    };
+}

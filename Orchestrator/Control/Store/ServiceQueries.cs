@@ -1,0 +1,16 @@
+namespace Orchestrator.Control.Store;
+
+/// <summary>Common questions about a service's tasks and its update.</summary>
+public static class ServiceQueries
+{
+    /// <summary>The desired state is Ready, Running or Complete. The higher ones tell the task to stop.</summary>
+    public static bool IsDesiredToRun(this ServiceTask task) => task.Desired <= TaskState.Complete;
+
+    /// <summary>The service's tasks that are desired to run. Some may not have started, or may have ended.</summary>
+    public static IEnumerable<ServiceTask> ActiveTasksOf(this StateSnapshot state, ServiceId service) =>
+        state.TasksOf(service).Values.Where(IsDesiredToRun);
+
+    /// <summary>Whether the latest update or rollback changes the task template, and not only other settings.</summary>
+    public static bool UpdateChangesTemplate(this Service service) =>
+        service.UpdateStatus is { From: { } from } && from != service.TemplateRevision;
+}
