@@ -16,26 +16,30 @@ public static class ManifestPlanner
     {
         var problems = new ManifestProblems();
         var objects = Accept(input, problems);
-        var plans = ImmutableArray.CreateBuilder<NamespacePlan>();
         // The translation relies on the types that the schema check has verified.
-        if (!problems.HasErrors)
-        {
-            var shared = objects.Where(obj => obj.Kind == "PersistentVolume").ToArray();
-            var volumes = new PersistentVolumes(shared);
-            var sets = objects.Except(shared).GroupBy(obj => obj.Namespace)
-                .OrderBy(group => group.Key, StringComparer.Ordinal)
-                .Select(group => new ObjectSet(input, group.Key, group)).ToArray();
-            plans.AddRange(sets.Select(set => NamespaceTranslation.Plan(set, volumes)));
-            volumes.ReportUnclaimed();
-            objects.ForEach(MisplacedSettings.Warn);
-            HookTranslation.WarnAboutNamespaces(sets);
-            UnreachablePeers.WarnAboutNamespaces(objects);
-            UnreachablePeers.WarnAboutApiClients(sets.SelectMany(set => set.Workloads), input.Manifests);
-        }
-        if (!problems.HasErrors)
-            foreach (var obj in objects.Where(obj => !problems.WasSkipped(obj.Root.Value!)))
+        var plans = problems.List.HasErrors ? [] : Translate(input, objects);
+        if (!problems.List.HasErrors)
+            foreach (var obj in objects)
                 SchemaCheck.ReportUnread(obj.Root, obj.Kind, problems);
-        return new ManifestPlan(plans.ToImmutable(), problems.Finish(input.Manifests.SelectMany(obj => obj.Warnings)));
+        foreach (var warning in input.Manifests.SelectMany(obj => obj.Warnings))
+            problems.List.Warning(warning.Location, warning.Text);
+        return problems.List.HasErrors ? throw new ComposeException(problems.List.All) : new(plans, problems.List.All);
+    }
+
+    private static ImmutableArray<NamespacePlan> Translate(ManifestInput input, List<KubernetesObject> objects)
+    {
+        var shared = objects.Where(obj => obj.Kind == "PersistentVolume").ToArray();
+        var volumes = new PersistentVolumes(shared);
+        var sets = objects.Except(shared).GroupBy(obj => obj.Namespace)
+            .OrderBy(group => group.Key, StringComparer.Ordinal)
+            .Select(group => new ObjectSet(input, group.Key, group)).ToArray();
+        var plans = sets.Select(set => NamespaceTranslation.Plan(set, volumes)).ToImmutableArray();
+        volumes.ReportUnclaimed();
+        objects.ForEach(MisplacedSettings.Warn);
+        HookTranslation.WarnAboutNamespaces(sets);
+        UnreachablePeers.WarnAboutNamespaces(objects);
+        UnreachablePeers.WarnAboutApiClients(sets.SelectMany(set => set.Workloads), input.Manifests);
+        return plans;
     }
 
     private static List<KubernetesObject> Accept(ManifestInput input, ManifestProblems problems)

@@ -30,7 +30,8 @@ internal static partial class MixedEncodings
     {
         if (chunk is not ([0xFF, 0xFE, ..] or [0xFE, 0xFF, ..]))
             return 0;
-        var tail = (chunk.LastIndexOf((byte)0) + 2) / 2 * 2; // the end of the 16-bit unit with the last NUL
+        var lastNul = chunk.LastIndexOf((byte)0);
+        var tail = lastNul % 2 == 0 ? lastNul + 2 : lastNul + 1; // the end of the two-byte character with that NUL
         if (tail >= chunk.Length)
             return chunk.Length;
         var endsWithLineFeed = chunk[..tail] is [.., (byte)'\n', 0] or [.., 0, (byte)'\n'];
@@ -41,17 +42,21 @@ internal static partial class MixedEncodings
         return starts.FirstOrDefault(start => start.Index % 2 == 0) is { } first ? tail + first.Index : chunk.Length;
     }
 
-    /// <summary>A UTF-16 byte order mark (BOM). ASCII must follow, as FF FE can also span two characters.</summary>
-    [GeneratedRegex(@"\xFF\xFE(?:#\x00|(?:[\t-~]\x00){2})|\xFE\xFF(?:\x00#|(?:\x00[\t-~]){2})")]
+    /// <summary>A UTF-16 byte order mark (BOM). Its bytes can also span two other characters, so two ASCII characters
+    /// must follow, as in <c>FF FE 'a' 00 'p' 00</c>. A <c>#</c> is enough, as a comment may not be ASCII.</summary>
+    [GeneratedRegex(@"\xFF\xFE(?:#\x00|(?:[\t-~]\x00){2})" // little-endian
+        + @"|\xFE\xFF(?:\x00#|(?:\x00[\t-~]){2})")] // big-endian
     private static partial Regex Utf16Start();
 
-    /// <summary>Typical starts of a UTF-8 manifest: a BOM, ---, a key, a comment or JSON; or a final newline.</summary>
+    /// <summary>Typical starts of a UTF-8 manifest: a BOM; <c>---</c>, a key, <c># note</c> or <c>{"kind"</c>, perhaps
+    /// after blank lines; or only a final newline.</summary>
     [GeneratedRegex(@"(?=\xEF\xBB\xBF|[\r\n]{0,4}(?:---|apiVersion:|kind:|# [ -~]{2}|\{\s{0,16}""[a-z])|\n\z)")]
     private static partial Regex Utf8Start();
 
-    /// <summary>A file's BOM: at the start of a line, or directly before the start of a manifest. The lookbehind
-    /// excludes a BOM after indentation or an opening quote, which belongs to an embedded value.</summary>
-    [GeneratedRegex(
-        @"^\uFEFF+|\uFEFF(?<!^ +.|: ?[""'].)(?=---|apiVersion:|kind:|metadata:|[#{\r\n])", RegexOptions.Multiline)]
+    /// <summary>A file's BOM in the decoded text. A BOM after indentation or an opening quote belongs to an embedded
+    /// file, as in <c>key: "[BOM]kind: Pod"</c>, and is kept.</summary>
+    [GeneratedRegex(@"^\uFEFF+" // at the start of a line
+        + @"|(?<!^ +|: ?[""'])\uFEFF(?=---|apiVersion:|kind:|metadata:|[#{\r\n])", // as in "port: 80[BOM]kind: Pod"
+        RegexOptions.Multiline)]
     private static partial Regex FileBom();
 }

@@ -37,7 +37,7 @@ internal sealed class ImportRun : IDisposable
         Timeout = (_givenFlags.Contains("--timeout") ? ConvergenceOptions.Timeout(cli) : null) ?? DefaultTimeout;
         var from = cli.Text(FromFlag) ?? throw CliException.Usage(
             $"{FromFlag} is required", null, $"On a manager of the old swarm: {FromFlag} unix:///var/run/docker.sock");
-        Old = new OldSwarmClient(
+        SwarmApi = new OldSwarmClient(
             new AddressSelection(cli.Globals, cli.Context).OfEngine(from, cli.Text(CertificatesFlag), FromFlag),
             cli.Context.Clock);
     }
@@ -52,7 +52,7 @@ internal sealed class ImportRun : IDisposable
 
     public Invocation Cli { get; }
 
-    public OldSwarmClient Old { get; }
+    public OldSwarmClient SwarmApi { get; }
 
     /// <summary>The timeout of each wait.</summary>
     public TimeSpan Timeout { get; }
@@ -63,7 +63,7 @@ internal sealed class ImportRun : IDisposable
 
     public async Task<ImportState> ReadAsync(CancellationToken ct)
     {
-        var old = await Old.ReadAsync(ct);
+        var old = await SwarmApi.ReadAsync(ct);
         var cluster = await Cli.Api.ReadClusterAsync(
             old.Services.Select(service => service.Spec.TaskTemplate!.ContainerSpec!.Image).OfType<string>(), ct);
         if (cluster.Nodes.Any(node => node.Id == old.NodeId))
@@ -83,7 +83,7 @@ internal sealed class ImportRun : IDisposable
             : state;
     }
 
-    /// <exception cref="CliException">something is blocked, or a warning is not accepted</exception>
+    /// <exception cref="CliException">there are "open points": blockers, or warnings that are not accepted</exception>
     public void RequireAccepted(IEnumerable<ImportFinding> findings, string message)
     {
         var unresolved = findings.Where(x => x.Blocks || (x.Risk is { } risk && !List(AcceptFlag).Contains(risk)))
@@ -137,7 +137,7 @@ internal sealed class ImportRun : IDisposable
         }
     }
 
-    public void Dispose() => Old.Dispose();
+    public void Dispose() => SwarmApi.Dispose();
 
     private IEnumerable<string> List(string flag) =>
         (_givenFlags.Contains(flag) ? Cli.List(flag) : []).SelectMany(text => text.Split(','));

@@ -59,12 +59,15 @@ internal static class NewClusterClient
         };
     }
 
+    /// <summary>The response is never converted to a type, so <c>String</c> is only a placeholder.</summary>
+    public static async Task<JsonNode> GetJsonAsync(this ApiClient api, string path, CancellationToken ct) =>
+        (await api.GetDocumentAsync(path, () => WireJson.Default.String, ct)).Json;
+
     private static async Task<IReadOnlyList<string>> HostsWithAsync(ApiClient api, string image, CancellationToken ct)
     {
         var path = $"/images/{string.Join('/', image.Split('/').Select(Uri.EscapeDataString))}/json";
-        var found = await OptionalCall.TryAsync(
-            () => api.GetDocumentAsync(path, () => WireJson.Default.String, ct), e => e.Status is 400 or 404);
-        return [.. Items(found?.Json["Nodes"]).Select(node => (string)node!)];
+        var found = await OptionalCall.TryAsync(() => api.GetJsonAsync(path, ct), e => e.Status is 400 or 404);
+        return [.. Items(found?["Nodes"]).Select(node => (string)node!)];
     }
 
     private static HashSet<string> Without(IEnumerable<string> hosts, string? header) =>

@@ -2,6 +2,7 @@ using Orchestrator.Client.Commands.Imports.Planning;
 using Orchestrator.Client.Commands.Networks;
 using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Commands.Secrets;
+using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports;
 
@@ -17,20 +18,23 @@ internal static class ObjectImport
     {
         var sources = new SecretSources(import);
         var secretData = sources.ReadFiles(state.Old);
-        var missingByReadability = plan.Secrets.Where(secret => !secretData.ContainsKey(secret.Spec.Name!))
-            .ToLookup(sources.CanRead);
-        await import.Old.RemoveSecretReadersAsync(ct); // the temporary services of an earlier import
-        import.RequireAccepted( // throws on a blocking finding, or on a warning that --accept does not list
-            [
-                .. findings, .. plan.Findings,
-                .. missingByReadability[false].Where(plan.IsUsed).Select(SecretSources.Missing),
-                .. await FindDifferingSecretsAsync(import, state, secretData, ct),
-            ],
-            "the import has open points, so nothing was changed");
-        foreach (var secret in missingByReadability[false])
+        var withoutFile = plan.Secrets.FindAll(secret => !secretData.ContainsKey(secret.Spec.Name!));
+        var readable = withoutFile.FindAll(sources.CanRead);
+        var missing = withoutFile.FindAll(secret => !sources.CanRead(secret));
+        await import.SwarmApi.RemoveSecretReadersAsync(ct); // the temporary services of an earlier import
+        List<ImportFinding> all =
+            [.. findings, .. plan.Findings, .. missing.Where(plan.IsUsed).Select(SecretSources.Missing)];
+        foreach (var secret in state.New.Secrets)
+            if (secretData.TryGetValue(secret.Spec.Name!, out var file)
+                && !await StackState.HasDataAsync(import.Cli, secret, file, ct))
+                all.Warn(ImportRisks.Existing, $"secret {secret.Spec.Name}",
+                    "swarmnet's secret of that name is used, although the file differs: see swarmnet secret update");
+        // Open points are blockers, and warnings that --accept does not list.
+        import.RequireAccepted(all, "the import has open points, so nothing was changed");
+        foreach (var secret in missing)
             import.Cli.Error.WriteLine($"Warning: the unused secret {secret.Spec.Name} has no data, and is skipped");
-        if (missingByReadability[true].ToList() is [_, ..] unread)
-            foreach (var (name, value) in await sources.ReadThroughTaskAsync(state.Old, unread, ct))
+        if (readable.Count > 0)
+            foreach (var (name, value) in await sources.ReadThroughTaskAsync(state.Old, readable, ct))
                 secretData[name] = value;
         await ApplyAsync(import, plan, secretData, ct);
     }
@@ -62,27 +66,5 @@ internal static class ObjectImport
             await api.CreateFileAsync(
                 SecretOrConfigClient.Secret, secret with { Data = secretData[secret.Name!], Driver = null }, ct);
         }
-    }
-
-    /// <summary>Finds existing secrets whose data differs from their local file. Each secret is updated with the file's
-    /// data, which changes nothing if the data is equal, and is rejected otherwise.</summary>
-    private static async Task<List<ImportFinding>> FindDifferingSecretsAsync(
-        ImportRun import, ImportState state, Dictionary<string, byte[]> files, CancellationToken ct)
-    {
-        var findings = new List<ImportFinding>();
-        foreach (var secret in state.New.Secrets.Where(item => files.ContainsKey(item.Spec.Name!)))
-            try
-            {
-                await import.Cli.Api.UpdateFileAsync(SecretOrConfigClient.Secret, secret, new TaskFileSpecDto
-                {
-                    Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = files[secret.Spec.Name!],
-                }, ct);
-            }
-            catch (CliException e) when (e.Code == ErrorCodes.ImmutableField)
-            {
-                findings.Add(ImportFinding.Warning(ImportRisks.Existing, $"secret {secret.Spec.Name}",
-                    "swarmnet's secret of that name is used, although the file differs: see swarmnet secret update"));
-            }
-        return findings;
     }
 }

@@ -22,7 +22,6 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
     public const string ReaderLabel = "com.swarmnet.import.reader";
 
     private const int MaxUpdateAttempts = 10;
-    private const uint DefaultDataPort = 4789;
 
     private readonly ApiClient _api = new(address, clock);
 
@@ -31,17 +30,17 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
 
     public Task<OldSwarm> ReadAsync(CancellationToken ct) => CallAsync(async () =>
     {
-        var info = (await _api.GetDocumentAsync("/info", () => WireJson.Default.InfoDto, ct)).Json["Swarm"];
+        var info = (await _api.GetJsonAsync("/info", ct))["Swarm"];
         if (info?["Cluster"] is not { } cluster || (bool?)info["ControlAvailable"] != true)
             throw new CliException(ExitCode.Unreachable, "the engine is not a manager in Swarm mode");
         var listed = await _api.GetDocumentAsync("/services", () => WireJson.Default.IReadOnlyListServiceDto, ct);
-        var services = listed.Read()
+        var all = listed.Read()
             .Zip(listed.Json.AsArray(), (dto, json) => new OldService(dto, json!["Spec"]!.AsObject()))
-            .Where(service => service.Spec.TaskTemplate?.ContainerSpec is not null)
-            .ToLookup(service => service.Spec.Labels?.ContainsKey(ReaderLabel) == true);
+            .Where(service => service.Spec.TaskTemplate?.ContainerSpec is not null).ToList();
+        var services = all.FindAll(service => !IsReader(service.Spec));
         var networks = (await _api.ListNetworksAsync(null, ct)).ToList();
         // The list omits the swarm's own records of "host" and "bridge".
-        foreach (var id in services[false].SelectMany(x => x.Networks).Select(x => x.Target ?? "").Distinct())
+        foreach (var id in services.SelectMany(x => x.Networks).Select(x => x.Target ?? "").Distinct())
             if (!networks.Exists(x => x.Id == id || x.Name == id) && await FindNetworkAsync(id, ct) is { } found)
                 networks.Add(found);
         var plugins = await _api.ListServicesAsync(FilterSyntax.ToJson([new("runtime", "plugin")]), false, ct);
@@ -49,11 +48,11 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
         return new OldSwarm
         {
             NodeId = (string?)info["NodeID"] ?? "",
-            DataPort = (uint?)cluster["DataPathPort"] is > 0 and var port ? port : DefaultDataPort,
+            DataPort = (uint?)cluster["DataPathPort"] is > 0 and var port ? port : Core.Model.Defaults.DataPort,
             LogDriver = settings?.TaskDefaults?.LogDriver,
             TaskHistoryLimit = settings?.Orchestration?.TaskHistoryRetentionLimit,
-            Services = [.. services[false]],
-            SecretReaders = [.. services[true].Select(service => service.Name)],
+            Services = services,
+            SecretReaders = [.. all.Except(services).Select(service => service.Name)],
             PluginServices =
             [
                 .. plugins.Where(x => x.Spec.TaskTemplate?.ContainerSpec is null).Select(x => x.Spec.Name!),
@@ -101,6 +100,8 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
                 }, ct);
     }
 
+    public Task ResumeNodesAsync(CancellationToken ct) => PauseOnlyAsync([], ct);
+
     public Task<string> CreateSecretReaderAsync(ServiceSpecDto spec, CancellationToken ct) =>
         CallAsync(async () => (await _api.CreateServiceAsync(spec, null, ct)).Id);
 
@@ -109,7 +110,7 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
     {
         var filter = FilterSyntax.ToJson([new("label", ReaderLabel)]);
         foreach (var reader in await _api.ListServicesAsync(filter, withStatus: false, ct))
-            if (reader.Spec.Labels?.ContainsKey(ReaderLabel) == true)
+            if (IsReader(reader.Spec))
                 await _api.RemoveServiceAsync(reader.Id, ct);
         return true;
     });
@@ -129,9 +130,8 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
         await foreach (var frame in LogFrameReader.ReadAsync(frames, ct))
             if (frame.Stream == ReceivedStream.Out)
                 content.Write(frame.Text.Span);
-        var ended = await _api.GetDocumentAsync(
-            ApiQuery.Path("exec", exec.Id, "/json"), () => WireJson.Default.String, ct);
-        return (int?)ended.Json["ExitCode"] == 0 && content.Length > 0 ? content.ToArray() : null;
+        var ended = await _api.GetJsonAsync(ApiQuery.Path("exec", exec.Id, "/json"), ct);
+        return (int?)ended["ExitCode"] == 0 && content.Length > 0 ? content.ToArray() : null;
     });
 
     public void Dispose()
@@ -140,10 +140,12 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
         address.Transport?.Dispose();
     }
 
+    private static bool IsReader(ServiceSpecDto spec) => spec.Labels?.ContainsKey(ReaderLabel) == true;
+
     private static ApiBody Body(JsonObject json) => new(Encoding.UTF8.GetBytes(json.ToJsonString()));
 
-    private async Task<JsonNode> GetAsync(string collection, string id, CancellationToken ct) => (await CallAsync(
-        () => _api.GetDocumentAsync(ApiQuery.Path(collection, id), () => WireJson.Default.String, ct))).Json;
+    private Task<JsonNode> GetAsync(string collection, string id, CancellationToken ct) =>
+        CallAsync(() => _api.GetJsonAsync(ApiQuery.Path(collection, id), ct));
 
     private async Task ChangeAsync(
         string collection, string id, Func<JsonObject, JsonObject> change, CancellationToken ct)
@@ -185,7 +187,7 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
         }
     }
 
-    /// <summary>The transport's own messages and hints are about a swarmnet daemon.</summary>
+    /// <summary>Replaces the text of a transport error (no HTTP status), which is about a swarmnet daemon.</summary>
     private CliException WrapError(CliException error, bool isTransient) => error is { Status: null, Where: not null }
         ? new(error.ExitCode, "the request to the old swarm's Docker engine failed", error.Where,
             $"Check --from and its certificates, as with: docker -H {address} info") { IsTransient = isTransient }

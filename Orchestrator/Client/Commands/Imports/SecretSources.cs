@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Orchestrator.Client.Commands.Imports.Planning;
 using Orchestrator.Client.Contexts;
 
@@ -24,6 +23,8 @@ internal sealed class SecretSources(ImportRun import)
     ];
 
     private Invocation Cli => import.Cli;
+
+    private OldSwarmClient SwarmApi => import.SwarmApi;
 
     /// <summary>Reads the files that the flags name, byte for byte, keyed by secret name.</summary>
     public Dictionary<string, byte[]> ReadFiles(OldSwarm old)
@@ -55,7 +56,7 @@ internal sealed class SecretSources(ImportRun import)
     public async Task<Dictionary<string, byte[]>> ReadThroughTaskAsync(
         OldSwarm old, IReadOnlyList<TaskFileDto> secrets, CancellationToken ct)
     {
-        if (import.Old.IsUnencrypted)
+        if (SwarmApi.IsUnencrypted)
             throw CliException.Usage(
                 $"{ReaderFlag} would send secrets over an unencrypted connection", null, "Use ssh:// or --from-certs.");
         if (old.Node(old.NodeId) is not { Spec.Availability: "active" })
@@ -64,11 +65,11 @@ internal sealed class SecretSources(ImportRun import)
                 null, "Use an active manager in --from, or give the secrets as files.");
         try
         {
-            var service = await import.Old.CreateSecretReaderAsync(SecretReaderSpec(old.NodeId, secrets), ct);
+            var service = await SwarmApi.CreateSecretReaderAsync(SecretReaderSpec(old.NodeId, secrets), ct);
             var container = await ContainerAsync(service, ct);
             var data = new Dictionary<string, byte[]>(StringComparer.Ordinal);
             foreach (var secret in secrets)
-                data[secret.Spec.Name!] = await import.Old.ReadFileAsync(container, $"/run/secrets/{secret.Id}", ct)
+                data[secret.Spec.Name!] = await SwarmApi.ReadFileAsync(container, $"/run/secrets/{secret.Id}", ct)
                     ?? throw new CliException(
                         ExitCode.Failed, $"the task could not read secret {secret.Spec.Name}", null,
                         $"Give {ReaderFlag} an image that has cat, such as busybox.");
@@ -76,7 +77,7 @@ internal sealed class SecretSources(ImportRun import)
         }
         finally
         {
-            await import.Old.RemoveSecretReadersAsync(CancellationToken.None);
+            await SwarmApi.RemoveSecretReadersAsync(CancellationToken.None);
         }
     }
 
@@ -85,7 +86,7 @@ internal sealed class SecretSources(ImportRun import)
         TaskDto? task = null;
         await import.WaitAsync("the task that reads the secrets", async token =>
         {
-            task = (await import.Old.ReadTasksAsync(token)).Tasks.FirstOrDefault(item => item.ServiceId == service);
+            task = (await SwarmApi.ReadTasksAsync(token)).Tasks.FirstOrDefault(item => item.ServiceId == service);
             return task?.Status.State switch
             {
                 "running" => [],
@@ -108,7 +109,7 @@ internal sealed class SecretSources(ImportRun import)
             ContainerSpec = new()
             {
                 Image = Cli.Text(ReaderFlag),
-                Command = ["sleep", ReaderSeconds.ToString(CultureInfo.InvariantCulture)],
+                Command = ["sleep", $"{ReaderSeconds}"],
                 User = "65534:65534",
                 ReadOnly = true,
                 CapabilityDrop = ["ALL"],

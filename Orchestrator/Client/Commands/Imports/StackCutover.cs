@@ -15,8 +15,6 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
 {
     private Invocation Cli => import.Cli;
 
-    private OldSwarmClient Swarm => import.Old;
-
     public async Task RunAsync(CancellationToken ct)
     {
         // A credential helper may fail or ask for a passphrase, so it runs before the downtime.
@@ -48,20 +46,21 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             if (!move.Old.HasLeftSwarm)
                 import.Log($"Stopping Swarm service {move.Old.Name}");
             // Locks the service, and adds a constraint that no node meets, so that Swarm stops the tasks.
-            await Swarm.LockAsync(move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.StopConstraint]), ct);
+            await import.SwarmApi.LockAsync(
+                move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.StopConstraint]), ct);
         }
         await import.WaitAsync("Swarm's containers to end", async token =>
         {
-            await Swarm.RequireLocksAsync(plan.Services.Select(move => move.Old), token);
+            await import.SwarmApi.RequireLocksAsync(plan.Services.Select(move => move.Old), token);
             // Reads the tasks before the containers: a container cannot start after its task has ended.
-            var swarmTasks = await Swarm.ReadTasksAsync(token);
+            var swarmTasks = await import.SwarmApi.ReadTasksAsync(token);
             var containers = (await Cli.Api.ReadClusterTasksAsync(token)).Engines;
             return plan.LingeringTasks(swarmTasks, containers).Select(task => task.Text);
         }, ct);
-        // Resumes the nodes that a rollback paused, only if a service has per-replica data. Otherwise the nodes may be
-        // paused for another stack.
+        // A rollback pauses Swarm nodes while it places replicas that have their own data, and may have been
+        // interrupted. If no service here has such data, the nodes may be paused for another stack, and stay paused.
         if (plan.Services.Exists(move => TaskStorage.Of(move.Old, cluster).Any(storage => storage.IsPerSlot)))
-            await Swarm.PauseOnlyAsync(ids: [], ct); // with no node to keep paused, all are resumed
+            await import.SwarmApi.ResumeNodesAsync(ct);
     }
 
     /// <summary>Checks the lock before and after the creation. A concurrent rollback takes the lock before it lists
@@ -70,9 +69,9 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     {
         import.Log($"Creating service {move.Old.Name}");
         await BindPathsAsync(move, ct);
-        await Swarm.RequireLocksAsync([move.Old], ct);
+        await import.SwarmApi.RequireLocksAsync([move.Old], ct);
         var id = await ServiceUpdateCalls.CreateAsync(Cli, ManagerCheck.WithIds(move.Spec, cluster), credentials, ct);
-        if (await Swarm.HoldsLockAsync(move.Old, CancellationToken.None))
+        if (await import.SwarmApi.HoldsLockAsync(move.Old, CancellationToken.None))
             return;
         import.Log($"Removing service {move.Old.Name} from swarmnet");
         await Cli.Api.RemoveServiceAsync(id, CancellationToken.None);
@@ -82,6 +81,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     /// <summary>Pins host paths to the node with their data. Unlike a constraint, this survives a deployment.</summary>
     private async Task BindPathsAsync(ServiceMove move, CancellationToken ct)
     {
+        // The request maps each path to its form relative to a project folder, which an import does not have.
         var paths = TaskStorage.Of(move.Old, cluster).Where(storage => storage.Kind == StorageKind.HostPath)
             .Select(storage => storage.Mount.VolumeOptions?.DriverConfig?.Options?.GetValueOrDefault("device")
                 ?? storage.Mount.Source)
@@ -103,7 +103,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     private async Task StorePhaseAsync(CutoverPhase phase, CancellationToken ct)
     {
         foreach (var move in plan.Services)
-            await Swarm.ChangeLockedAsync(move.Old, (move.Record with { Phase = phase }).Store, ct);
+            await import.SwarmApi.ChangeLockedAsync(move.Old, (move.Record with { Phase = phase }).Store, ct);
     }
 
     /// <summary>Waits until the services that ran in Swarm have converged and published their ports.</summary>

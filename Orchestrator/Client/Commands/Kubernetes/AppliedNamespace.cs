@@ -2,7 +2,6 @@ using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Kubernetes;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
@@ -10,59 +9,25 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 /// <remarks>Kubernetes objects are translated into services, secrets and configs, each labeled with its origin: the
 /// object's <c>Kind/name</c>. Each manifest is also stored in a config, like kubectl's last-applied-configuration, for
 /// the next command to compare with.</remarks>
-internal sealed class AppliedNamespace(StackState state)
+/// <param name="configs">the configs that store the applied manifests, by <c>Kind/name</c></param>
+internal sealed class AppliedNamespace(
+    StackState state, ApplyPlanner planner, NamespaceDeploy deploy, Dictionary<string, TaskFileSpecDto> configs)
 {
     private readonly Dictionary<string, StoredObject> _lastApplied =
         StoredObject.In(state).ToDictionary(obj => obj.Origin, StringComparer.Ordinal);
 
-    public StackState State { get; } = state;
+    public NamespaceDeploy Deploy => deploy;
 
-    public required NamespaceDeploy Deploy { get; init; }
-
-    /// <summary>The configs that store the applied manifests, by <c>Kind/name</c>.</summary>
-    public required IReadOnlyDictionary<string, TaskFileSpecDto> Configs { get; init; }
-
-    /// <summary>The <c>Kind/name</c> of each applied object that is being deleted, or whose service is gone.</summary>
-    public required IReadOnlySet<string> Removed { get; init; }
-
-    private Func<Manifest, bool> ClaimsVolume { get; init; } = _ => false;
-
-    /// <summary>Groups objects by namespace. A cluster-wide object, such as a PersistentVolume, is added to the
-    /// namespace of every other object, and is translated there. Skipped Helm hooks are omitted.</summary>
-    public static ILookup<string, Manifest> Group(Invocation cli, string current, IReadOnlyList<Manifest> manifests)
-    {
-        manifests = [.. manifests.Where(obj => !IsSkippedHook(obj))];
-        var namespaced = manifests.Where(obj => !KubeKind.Of(obj).IsClusterWide).ToList();
-        if (cli.Globals.Namespace is { } flag && namespaced.Find(obj => NamespaceOf(obj) != flag) is { } other)
-            throw CliException.Usage(
-                $"{KubeName.Of(other)} is in namespace {other.Namespace}, which does not match --namespace {flag}",
-                $"at {other.Location}", "Remove the flag, or the namespace in the file.");
-        var all = namespaced.Select(NamespaceOf).DefaultIfEmpty(current).Distinct().ToList();
-        return manifests.SelectMany(TargetsOf, (manifest, ns) => (manifest, ns))
-            .ToLookup(pair => pair.ns, pair => pair.manifest, StringComparer.Ordinal);
-
-        IEnumerable<string> TargetsOf(Manifest manifest)
-        {
-            if (KubeKind.Of(manifest) == KubeKind.Namespace)
-                return [manifest.Name];
-            return KubeKind.Of(manifest).IsClusterWide ? all : [NamespaceOf(manifest)];
-        }
-
-        string NamespaceOf(Manifest obj) => obj.Namespace.Length > 0 ? obj.Namespace : current;
-    }
-
-    /// <summary>Whether it is a Helm hook only for tests, rollbacks or removals, which the translator omits.</summary>
-    public static bool IsSkippedHook(Manifest manifest)
-    {
-        var annotations = (manifest.Body.Find("metadata") as YamlMap)?.Find("annotations") as YamlMap;
-        return annotations?.Find(Manifest.HookAnnotation) is YamlText { IsNull: false, Text: var events }
-            && !events.Contains("install", StringComparison.Ordinal)
-            && !events.Contains("upgrade", StringComparison.Ordinal);
-    }
+    private ApplyPlanner Planner => planner;
 
     /// <summary>The <c>Kind/name</c> of every applied object, even if its manifest has not been stored yet.</summary>
     public static IReadOnlySet<string> OriginsIn(StackState state) => DeployedOrigins(state)
         .Concat(StoredObject.In(state).Select(obj => obj.Origin)).ToHashSet(StringComparer.Ordinal);
+
+    /// <summary>The labels of each service, Kubernetes Service, secret and config.</summary>
+    public static IEnumerable<IReadOnlyDictionary<string, string>?> LabelsIn(StackState state) =>
+        state.Services.Select(service => service.Spec.Labels).Concat(state.Names.Select(name => name.Spec.Labels))
+            .Concat(state.Secrets.Concat(state.Configs).Select(file => file.Spec.Labels));
 
     public static async Task<AppliedNamespace> PreviewApplyAsync(
         Invocation cli, TargetNamespaces targets, string ns, IReadOnlyList<Manifest> applied, CancellationToken ct)
@@ -81,11 +46,7 @@ internal sealed class AppliedNamespace(StackState state)
                     $"{KubeName.Of(obj)} is too large: it must be smaller than {TaskFileSpecDto.ConfigBytes} bytes",
                     $"at {obj.Location}");
         }
-        return new AppliedNamespace(state)
-        {
-            Deploy = await CheckAsync(targets, ns, state, planner, ct), Configs = configs, Removed = planner.Orphaned,
-            ClaimsVolume = planner.Uses,
-        };
+        return new AppliedNamespace(state, planner, await CheckAsync(targets, ns, state, planner, ct), configs);
     }
 
     /// <summary>Rejects a PersistentVolume that several namespaces claim. The translator cannot detect that,
@@ -96,11 +57,11 @@ internal sealed class AppliedNamespace(StackState state)
             return;
         foreach (var volume in applied.Where(obj => KubeKind.Of(obj) == KubeKind.PersistentVolume))
         {
-            var users = namespaces.Where(ns => ns.ClaimsVolume(volume)).Select(ns => ns.Deploy.Name).ToList();
+            var users = namespaces.Where(ns => ns.Planner.ClaimsVolume(volume)).ToList();
             if (users.Count > 1)
                 throw new CliException(ExitCode.Conflict,
-                    $"claims of the namespaces {string.Join(", ", users)} would share {KubeName.Of(volume)}, so "
-                    + "nothing was sent", $"at {volume.Location}",
+                    $"claims of the namespaces {string.Join(", ", users.Select(ns => ns.Deploy.Name))} would share "
+                    + $"{KubeName.Of(volume)}, so nothing was sent", $"at {volume.Location}",
                     "Give the volume a claimRef with the namespace and name of one claim, and remove its name from "
                     + "the others.");
         }
@@ -123,12 +84,7 @@ internal sealed class AppliedNamespace(StackState state)
         // If no service changes, the warnings would only report objects that have become unused.
         if (!planner.Plan.Services.IsEmpty)
             ComposeFiles.Warn(targets.In(ns), planner.NewWarnings([]));
-        return new AppliedNamespace(state)
-        {
-            Deploy = await CheckAsync(targets, ns, state, planner, ct),
-            Configs = ImmutableDictionary<string, TaskFileSpecDto>.Empty,
-            Removed = planner.Orphaned.Union(deletedOrigins),
-        };
+        return new AppliedNamespace(state, planner, await CheckAsync(targets, ns, state, planner, ct), configs: []);
     }
 
     /// <summary>Stores the manifests last, so that a rerun of an interrupted command finds the same changes.</summary>
@@ -161,15 +117,15 @@ internal sealed class AppliedNamespace(StackState state)
     {
         if (name.Kind == KubeKind.Namespace)
             return Deploy.IsNew ? "created" : "unchanged";
-        var previous = Removed.Contains(name.Origin) ? null : _lastApplied.GetValueOrDefault(name.Origin);
-        if (previous is null && !DeployedOrigins(State).Contains(name.Origin))
+        var previous = planner.Removed.Contains(name.Origin) ? null : _lastApplied.GetValueOrDefault(name.Origin);
+        if (previous is null && !DeployedOrigins(state).Contains(name.Origin))
             return "created";
-        return previous?.Has(Configs[name.Origin]) == true && !HasChanges(name) ? "unchanged" : "configured";
+        return previous?.Has(configs[name.Origin]) == true && !HasChanges(name) ? "unchanged" : "configured";
     }
 
     private bool HasChanges(KubeName name)
     {
-        var changes = Deploy.Changes;
+        var changes = Deploy.Changes; // its Names are the Kubernetes Services
         var changedLabels = changes.Services.Where(change => change.IsChange).Select(change => change.Desired.Labels)
             .Concat(changes.Names.Where(change => change.IsChange).Select(change => change.Desired.Labels))
             .Concat(changes.Secrets.Concat(changes.Configs).Where(change => change.Kind != FileChangeKind.None)
@@ -187,7 +143,7 @@ internal sealed class AppliedNamespace(StackState state)
         if (planner.StorageChanges.ToList() is [_, ..] remounted)
             throw targets.In(ns).Hints.Apply(StackConflicts.StorageChangeError(remounted));
         // The translation omits an invalid NetworkPolicy, so its workloads would accept every caller.
-        if (planner.MissingPolicies.ToList() is [_, ..] omittedPolicies)
+        if (planner.InvalidNetworkPolicies.ToList() is [_, ..] omittedPolicies)
             throw new CliException(
                 ExitCode.Conflict, "an applied NetworkPolicy is invalid, so nothing was sent",
                 string.Join('\n', omittedPolicies), "Apply a corrected NetworkPolicy, or delete it.");
@@ -195,22 +151,20 @@ internal sealed class AppliedNamespace(StackState state)
         return await targets.CheckAsync(ns, planner.Quota, planner.Plan, state, planner.Diff(state), ct);
     }
 
-    private static IEnumerable<string> DeployedOrigins(StackState state) =>
-        state.Services.Select(service => service.Spec.Labels).Concat(state.Names.Select(name => name.Spec.Labels))
-            .Concat(state.Secrets.Concat(state.Configs).Select(file => file.Spec.Labels))
-            .Where(labels => StackNames.Of(labels) == StackNames.Applied).Select(StackNames.OriginOf).OfType<string>();
+    private static IEnumerable<string> DeployedOrigins(StackState state) => LabelsIn(state)
+        .Where(labels => StackNames.Of(labels) == StackNames.Applied).Select(StackNames.OriginOf).OfType<string>();
 
     private IEnumerable<StackRequest> ConfigRequests()
     {
         var (api, kind) = (Deploy.Cli.Api, SecretOrConfigClient.Config); // the API calls secrets and configs "files"
-        foreach (var (origin, config) in Configs)
+        foreach (var (origin, config) in configs)
             if (_lastApplied.GetValueOrDefault(origin) is not { } previous)
                 yield return ConfigRequest("create", origin, config, ct => api.CreateFileAsync(kind, config, ct));
             else if (!previous.Has(config))
                 yield return ConfigRequest(
                     "rotate", origin, config, ct => api.CreateFileVersionAsync(kind, previous.Config.Id, config, ct));
         foreach (var (origin, previous) in _lastApplied)
-            if (Removed.Contains(origin) && !Configs.ContainsKey(origin))
+            if (planner.Removed.Contains(origin) && !configs.ContainsKey(origin))
                 yield return ConfigRequest(
                     "remove", origin, null, ct => api.RemoveFileAsync(kind, previous.Config.Id, ct));
     }

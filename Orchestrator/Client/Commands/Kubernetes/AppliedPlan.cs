@@ -13,11 +13,10 @@ internal sealed record AppliedPlan(
     /// Translates the objects, and retries without the stored objects that caused errors. A stored object can become
     /// invalid after an interrupted command or an upgrade, and must not block changes to other objects.
     /// </summary>
+    /// <param name="input">has the objects that the command applies</param>
     /// <param name="maySkip">whether the object with this origin may be left out</param>
     /// <exception cref="ComposeException">errors in the other objects</exception>
-    public static AppliedPlan Of(
-        string ns, IEnumerable<StoredObject> stored, IReadOnlyList<Manifest> incoming, Func<string, bool> maySkip,
-        IReadOnlyList<ExistingObject> existing, GatewayPortsDto gateway)
+    public static AppliedPlan Of(ManifestInput input, IEnumerable<StoredObject> stored, Func<string, bool> maySkip)
     {
         var objects = stored.ToDictionary(obj => obj.Source.Path, StringComparer.Ordinal);
         var parsed = new Dictionary<string, Manifest>(StringComparer.Ordinal);
@@ -27,8 +26,7 @@ internal sealed record AppliedPlan(
             {
                 foreach (var (path, obj) in objects.Where(pair => !parsed.ContainsKey(pair.Key)))
                     parsed[path] = obj.Read();
-                return Translate(ns, objects.Keys.Select(path => parsed[path]).Concat(incoming), existing, gateway)
-                    with { Invalid = invalid.ToImmutable() };
+                return Translate(input, objects.Keys.Select(path => parsed[path]), invalid.ToImmutable());
             }
             catch (ComposeException e)
             {
@@ -50,24 +48,17 @@ internal sealed record AppliedPlan(
     }
 
     private static AppliedPlan Translate(
-        string ns, IEnumerable<Manifest> manifests, IReadOnlyList<ExistingObject> existing, GatewayPortsDto gateway)
+        ManifestInput input, IEnumerable<Manifest> stored, ImmutableDictionary<string, ComposeProblem> invalid)
     {
-        var input = new ManifestInput
-        {
-            Stack = StackNames.Applied,
-            Namespace = ns,
-            // Sorted, so that a translation does not depend on which objects were applied last.
-            Manifests = [.. manifests.OrderBy(obj => KubeName.Of(obj).Origin, StringComparer.Ordinal)],
-            IsIncremental = true,
-            Existing = existing,
-            Gateway = gateway,
-        };
+        // Sorted, so that a translation does not depend on which objects were applied last.
+        var all = stored.Concat(input.Manifests).OrderBy(obj => KubeName.Of(obj).Origin, StringComparer.Ordinal);
+        input = input with { Manifests = [.. all] };
         var plan = input.Manifests.IsEmpty ? new ManifestPlan([], []) : ManifestPlanner.Plan(input);
-        var nsPlan = plan.Namespaces.FirstOrDefault(obj => obj.Namespace == ns);
+        var nsPlan = plan.Namespaces.FirstOrDefault(obj => obj.Namespace == input.Namespace);
         var stack = nsPlan?.Stack ?? new StackPlan
         {
             Name = StackNames.Applied, Services = [], Networks = [], Secrets = [], Configs = [], Warnings = [],
         };
-        return new(stack with { IsFromManifests = true, Warnings = plan.Warnings }, nsPlan?.Quota, []);
+        return new(stack with { IsFromManifests = true, Warnings = plan.Warnings }, nsPlan?.Quota, invalid);
     }
 }

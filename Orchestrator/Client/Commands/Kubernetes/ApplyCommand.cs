@@ -16,15 +16,14 @@ internal static class ApplyCommand
         Flags = [.. KubectlFlags.Create(), .. StackImages.Flags(defaultValue: ImageFlags.Changed)],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var dryRun = KubectlFlags.DryRunSuffix(cli);
         if (!cli.Has(KubectlFlags.Files))
             throw CliException.Usage("no manifests are specified", null, "Use -f FILE, -f FOLDER or -f -.");
-        var manifests = ManifestFiles.Read(
-            cli, new InputFiles(cli.Context, cli.List(KubectlFlags.Files)), cli.IsOn(KubectlFlags.Recursive));
+        var manifests = KubectlFlags.ReadManifests(cli);
         var targets = await TargetNamespaces.ReadAsync(cli, ct);
-        var groups = AppliedNamespace.Group(cli, targets.Current, manifests);
+        var groups = KubectlFlags.ByNamespace(cli, targets.Current, manifests);
         var namespaces = new List<AppliedNamespace>();
         foreach (var given in groups)
             namespaces.Add(await AppliedNamespace.PreviewApplyAsync(cli, targets, given.Key, [.. given], ct));
@@ -33,11 +32,10 @@ internal static class ApplyCommand
         foreach (var manifest in manifests)
         {
             var name = KubeName.Of(manifest);
-            var outcome = AppliedNamespace.IsSkippedHook(manifest)
+            var outcome = KubectlFlags.IsSkippedHook(manifest)
                 ? "skipped (Helm hook)"
                 : namespaces.First(ns => groups[ns.Deploy.Name].Contains(manifest)).OutcomeOf(name);
             cli.Out.WriteLine($"{name} {outcome}{dryRun}");
         }
-        return ExitCode.Ok;
     }
 }

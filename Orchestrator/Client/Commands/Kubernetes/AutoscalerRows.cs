@@ -22,7 +22,7 @@ internal static class AutoscalerRows
             [
                 ("REFERENCE", $"{target.Kind.Name}/{target.Name}"),
                 ("TARGETS", scaling.Metrics.Count == 0 ? None : string.Join(", ", scaling.Metrics.Select(Target))),
-                ("MINPODS", Count(scaling.Min)), ("MAXPODS", Count(scaling.Max)), ("REPLICAS", Count(scaling.Replicas)),
+                ("MINPODS", $"{scaling.Min}"), ("MAXPODS", $"{scaling.Max}"), ("REPLICAS", $"{scaling.Replicas}"),
             ],
             Spec = new() { ["minReplicas"] = scaling.Min, ["maxReplicas"] = scaling.Max },
             Status = new()

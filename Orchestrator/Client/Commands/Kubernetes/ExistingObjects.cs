@@ -26,8 +26,7 @@ internal static class ExistingObjects
             let owner = OwnerOf(ns, kind, file.Spec)
             where owner is not null
             group file.Spec.Name! by owner into fileNames
-            let owner = fileNames.Key
-            select WithKeys(owner, [.. fileNames], manifests.GetValueOrDefault($"{kind}/{owner.Name}"));
+            select WithKeys(fileNames.Key, [.. fileNames], manifests.GetValueOrDefault($"{kind}/{fileNames.Key.Name}"));
     }
 
     /// <summary>Finds the Kubernetes object that owns a Docker secret or config, from its Kind/name label. Without
@@ -35,8 +34,9 @@ internal static class ExistingObjects
     private static ExistingObject? OwnerOf(string ns, string kind, TaskFileSpecDto file)
     {
         var stack = StackNames.Of(file.Labels);
+        var namePrefix = stack == StackNames.Applied ? null : stack;
         if (StackNames.OriginOf(file.Labels)?.Split('/') is [var labelKind, var name])
-            return labelKind == kind ? new(ns, kind, name, Stack: stack == StackNames.Applied ? null : stack) : null;
+            return labelKind == kind ? new(ns, kind, name, Stack: namePrefix) : null;
         return string.IsNullOrEmpty(stack) && file.Name!.Split('.') is [var prefix, _, ..]
             ? new(ns, kind, prefix, Stack: null)
             : null;

@@ -135,7 +135,7 @@ internal static class GetCommand
         cli.Out.Flush();
         foreach (var same in rows.Where(row => row.Problem is [_, ..]).GroupBy(row => row.Problem).Take(MaxNotes))
             cli.Error.WriteLine($"Note: {same.First().Name.Name}"
-                + $"{(same.Count() > 1 ? $" and {KubeRow.Count(same.Count() - 1)} more" : "")}: {same.Key}");
+                + $"{(same.Count() > 1 ? $" and {same.Count() - 1} more" : "")}: {same.Key}");
 
         IEnumerable<(string Header, string Text)> CellsOf(KubeRow row)
         {

@@ -10,54 +10,66 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 /// the manifests. Deploying the same manifests again repeats the install, so that no upgrade hook runs.</remarks>
 internal sealed class HelmRelease
 {
-    private readonly string _digest = "";
-    private readonly bool _isAlreadyDeployed;
+    private readonly ChartHooks _hooks;
+    private readonly Dictionary<string, ServiceDto> _deployed;
+    private readonly StackPlan _unordered; // the plan before its hook jobs get their dependencies
+    private readonly string _digest;
+    private readonly ReleaseKind _kind;
 
-    /// <param name="firstAttempt">an earlier plan for which <see cref="NeedsUpgrade"/> returned true</param>
-    public HelmRelease(NamespacePlan ns, StackState state, HelmRelease? firstAttempt = null)
+    public HelmRelease(NamespacePlan ns, StackState state)
     {
-        var existing = state.Services.Where(service => StackNames.Of(service) == ns.Stack.Name)
+        var stack = ns.Stack with { IsFromManifests = true };
+        _hooks = new ChartHooks(ns);
+        _deployed = state.Services.Where(service => StackNames.Of(service) == stack.Name)
             .ToDictionary(service => service.Spec.Name!, StringComparer.Ordinal);
-        Plan = ns.Stack with { IsFromManifests = true };
-        if (ns.Hooks.IsEmpty)
-            return;
-        var hooks = new ChartHooks(ns);
-        var deployed = StillInManifests(existing.Values);
-        var isFirstInstall = existing.Count == 0 || deployed.Exists(hooks.IsUnfinishedInstallHook);
-        if (!isFirstInstall)
-            Plan = hooks.KeepStoredData(Plan, state);
-        if (!Plan.Services.Any(hooks.IsHookJob))
-            return;
-
-        // After a first attempt, the caller has pinned the images in the specs, which would change the digest.
-        _digest = firstAttempt?._digest ?? ManifestDigest.Of(Plan);
-        var forcesUpgrade = firstAttempt is not null;
-        var repeatsInstall = !forcesUpgrade && deployed.Count > 0 && deployed.TrueForAll(HasInstallLabel);
-        var isInstall = isFirstInstall || repeatsInstall;
-
-        var runIds = new HookRunIds(existing, releaseId: isInstall ? HelmHook.Install : _digest, forcesUpgrade);
-        var order = new HookOrder(Plan, hooks, isInstall ? HelmHook.Install : HelmHook.Upgrade, runIds);
-        _isAlreadyDeployed = !isFirstInstall && (repeatsInstall || order.HookJobNames().Any(runIds.IsUpToDate));
-        var services = isInstall ? order.Services().Select(WithInstallLabel) : order.Services();
-        Plan = Plan with { Services = [.. services] };
+        _digest = ManifestDigest.Of(stack); // now, because the caller later pins the images in these specs
+        _kind = KindOf(stack);
+        _unordered = _kind == ReleaseKind.FirstInstall ? stack : _hooks.KeepStoredData(stack, state);
     }
 
-    public StackPlan Plan { get; }
+    private enum ReleaseKind { FirstInstall, RepeatedInstall, Upgrade }
 
-    /// <summary>Whether this release is already deployed, but something outside its digest has changed.</summary>
-    /// <param name="changes">the changes of <see cref="Plan"/>, with their images resolved</param>
-    public bool NeedsUpgrade(StackChanges changes) => _isAlreadyDeployed && ManifestDigest.MissesAnyOf(changes);
+    private bool HasHookJobs => _unordered.Services.Any(_hooks.IsHookJob);
 
-    /// <summary>The deployed services that are still in the manifests. Others have an older release's labels.</summary>
-    private List<ServiceDto> StillInManifests(IEnumerable<ServiceDto> existing)
+    public StackPlan Plan()
     {
-        var kindsAndNames = Plan.Services.Select(service => StackNames.OriginOf(service.Spec.Labels)).ToHashSet();
-        return [.. existing.Where(service => kindsAndNames.Contains(StackNames.OriginOf(service.Spec.Labels)))];
+        if (!HasHookJobs)
+            return _unordered;
+        return _kind == ReleaseKind.Upgrade ? PlanUpgrade(rerunsHooks: false) : PlanInstall();
     }
 
-    private PlannedService WithInstallLabel(PlannedService service) =>
-        HookOrder.WithLabel(service, WorkloadLabels.Install, _digest);
+    /// <summary>Whether these manifests are already deployed, so that <see cref="Plan"/> would run no hook again,
+    /// although something has changed that the digest does not cover, such as a secret's value or the image behind a
+    /// tag. The caller must then use <see cref="PlanUpgrade"/> instead, and rerun the hooks.</summary>
+    /// <param name="changes">the changes of <see cref="Plan"/>, with their images resolved</param>
+    public bool NeedsUpgrade(StackChanges changes) =>
+        HasHookJobs && IsAlreadyDeployed() && ManifestDigest.MissesAnyOf(changes);
 
-    private bool HasInstallLabel(ServiceDto service) =>
-        service.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest;
+    public StackPlan PlanUpgrade(bool rerunsHooks) =>
+        _unordered with { Services = [.. OrderOf(HelmHook.Upgrade, _digest, rerunsHooks).Services()] };
+
+    private StackPlan PlanInstall()
+    {
+        var services = OrderOf(HelmHook.Install, releaseId: HelmHook.Install, rerunsHooks: false).Services()
+            .Select(service => HookOrder.WithLabel(service, WorkloadLabels.Install, _digest));
+        return _unordered with { Services = [.. services] };
+    }
+
+    private HookOrder OrderOf(string action, string releaseId, bool rerunsHooks) =>
+        new(_unordered, _hooks, action, new HookRunIds(_deployed, releaseId, rerunsHooks));
+
+    private bool IsAlreadyDeployed() => _kind == ReleaseKind.Upgrade
+        ? OrderOf(HelmHook.Upgrade, _digest, rerunsHooks: false).HasUpToDateJob
+        : _kind == ReleaseKind.RepeatedInstall;
+
+    private ReleaseKind KindOf(StackPlan stack)
+    {
+        // Services that are no longer in the manifests have the labels of an older release, and do not count.
+        var origins = stack.Services.Select(service => StackNames.OriginOf(service.Spec.Labels)).ToHashSet();
+        var kept = _deployed.Values.Where(item => origins.Contains(StackNames.OriginOf(item.Spec.Labels))).ToList();
+        if (_deployed.Count == 0 || kept.Exists(_hooks.IsUnfinishedInstallHook))
+            return ReleaseKind.FirstInstall;
+        var installDigests = kept.Select(service => service.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install));
+        return installDigests.Distinct().SequenceEqual([_digest]) ? ReleaseKind.RepeatedInstall : ReleaseKind.Upgrade;
+    }
 }

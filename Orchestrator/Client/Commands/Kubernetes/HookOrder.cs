@@ -32,8 +32,8 @@ internal sealed class HookOrder(StackPlan plan, ChartHooks hooks, string action,
         }
     }
 
-    public IEnumerable<string> HookJobNames() =>
-        HookJobsOf($"pre-{action}").Concat(HookJobsOf($"post-{action}")).Select(hook => hook.Spec.Name!);
+    public bool HasUpToDateJob => HookJobsOf($"pre-{action}").Concat(HookJobsOf($"post-{action}"))
+        .Any(hook => runIds.IsUpToDate(hook.Spec.Name!));
 
     public static PlannedService WithLabel(PlannedService service, string label, string value) => service with
     {

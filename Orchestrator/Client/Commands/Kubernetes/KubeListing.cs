@@ -12,7 +12,7 @@ internal static class KubeListing
     private static readonly KeyValuePair<string, string>[] ActiveFilters =
         [new("desired-state", "ready"), new("desired-state", "running"), new("desired-state", "complete")];
 
-    /// <returns>in the order of the kinds, and then by name</returns>
+    /// <returns>ordered by name</returns>
     public static async Task<IReadOnlyList<KubeRow>> ReadAsync(
         Invocation cli, IReadOnlyList<KubeKind> kinds, CancellationToken ct)
     {
@@ -43,11 +43,7 @@ internal static class KubeListing
                     rows.Add(AutoscalerRows.Of(item, scaling));
         if (kinds.Contains(KubeKind.Service))
             rows.AddRange(KubeServiceRows.Of(await StackState.TryListNamesAsync(cli, null, ct), services));
-        return
-        [
-            .. kinds.SelectMany(kind =>
-                rows.Where(row => row.Name.Kind == kind).OrderBy(row => row.Name.Name, NaturalOrder.Instance)),
-        ];
+        return [.. rows.OrderBy(row => row.Name.Name, NaturalOrder.Instance)];
     }
 
     public static KubeRow? Find(IReadOnlyList<KubeRow> rows, KubeName name) =>

@@ -33,8 +33,6 @@ internal sealed record KubeRow(KubeName Name, string Id, DateTimeOffset CreatedA
     public static string List(IEnumerable<string?> items) =>
         string.Join(',', items) is { Length: > 0 } text ? text : None;
 
-    public static string Count(long number) => number.ToString(CultureInfo.InvariantCulture);
-
     /// <summary>As kubectl writes it: <c>90s</c>, <c>5m3s</c>, <c>47h</c>, <c>2d5h</c>.</summary>
     public static string Age(TimeSpan age)
     {
@@ -42,18 +40,18 @@ internal sealed record KubeRow(KubeName Name, string Id, DateTimeOffset CreatedA
         var (minutes, hours, days) = (seconds / 60, seconds / 3600, seconds / 86400);
         return seconds switch
         {
-            < 120 => $"{Count(seconds)}s",
+            < 120 => $"{seconds}s",
             _ when minutes < 10 => Pair(minutes, 'm', seconds % 60, 's'),
-            _ when hours < 3 => $"{Count(minutes)}m",
+            _ when hours < 3 => $"{minutes}m",
             _ when hours < 8 => Pair(hours, 'h', minutes % 60, 'm'),
-            _ when days < 2 => $"{Count(hours)}h",
+            _ when days < 2 => $"{hours}h",
             _ when days < 8 => Pair(days, 'd', hours % 24, 'h'),
-            _ when days < 2 * 365 => $"{Count(days)}d",
+            _ when days < 2 * 365 => $"{days}d",
             _ => Pair(days / 365, 'y', days % 365, 'd'),
         };
 
         static string Pair(long large, char unit, long small, char smallUnit) =>
-            Count(large) + unit + (small == 0 ? "" : Count(small) + smallUnit);
+            small == 0 ? $"{large}{unit}" : $"{large}{unit}{small}{smallUnit}";
     }
 
     /// <summary>A subset of the Kubernetes object, with its field names.</summary>

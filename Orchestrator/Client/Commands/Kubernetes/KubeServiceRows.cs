@@ -21,7 +21,8 @@ internal static class KubeServiceRows
     private static KubeRow OfKubeService(ServiceNameDto kubeService, IReadOnlyList<ServiceDto> services)
     {
         var spec = ServiceNameRules.WithDefaults(kubeService.Spec);
-        // Node ports are the backends' ingress ports. A port whose name limits it to one replica takes precedence.
+        // Node ports are the backends' ingress ports. A port with a name like swarmnet.slot=2 leads only to that
+        // replica. It counts only for a Service of that replica, and then takes precedence.
         var published = (
             from backend in spec.Headless ? [] : spec.Services!
             join service in services on SlotTargets.ServiceOf(backend) equals service.Spec.Name
@@ -68,8 +69,8 @@ internal static class KubeServiceRows
             [
                 ("TYPE", type), ("CLUSTER-IP", address ?? KubeRow.None),
                 ("EXTERNAL-IP", externalName ?? (type == "NodePort" ? "<nodes>" : KubeRow.None)),
-                ("PORT(S)", KubeRow.List(ports.Select(port => KubeRow.Count(port.Port) // such as 80:30080/TCP
-                    + (port.NodePort > 0 ? $":{KubeRow.Count(port.NodePort)}" : "")
+                ("PORT(S)", KubeRow.List(ports.Select(port => $"{port.Port}" // such as 80:30080/TCP
+                    + (port.NodePort > 0 ? $":{port.NodePort}" : "")
                     + $"/{port.Protocol.ToUpperInvariant()}"))),
             ],
             Spec = new()

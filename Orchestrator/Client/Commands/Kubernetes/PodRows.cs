@@ -31,6 +31,7 @@ internal static class PodRows
     public static IEnumerable<KubeRow> Of(
         KubeWorkload workload, IEnumerable<TaskDto> tasks, IReadOnlyDictionary<string, string> hostsByNodeId)
     {
+        // A global service has no slot numbers. Its key is the node's id, and its pods are named after the host.
         foreach (var slot in tasks.GroupBy(task => TextFormat.Slot(task) ?? task.NodeId ?? ""))
         {
             var ordered = slot.OrderByDescending(IsActive).ThenByDescending(task => task.CreatedAt).ToList();
@@ -38,12 +39,12 @@ internal static class PodRows
             var lastFailed = ordered.Find(HasEnded)?.Status.State is "failed" or "rejected";
             foreach (var task in ordered.Where(task => !HasEnded(task) || (task == current && HasOutcome(task))))
             {
-                var name = task == current // a global service has no slot numbers, so the key is the node's id
+                var name = task == current
                     ? $"{workload.Service.Spec.Name}.{hostsByNodeId.GetValueOrDefault(slot.Key, slot.Key)}"
                     : $"{workload.Service.Spec.Name}.{slot.Key}.{task.Id}";
                 var row = Row(workload, task, name, hostsByNodeId.GetValueOrDefault(task.NodeId ?? ""), lastFailed);
                 yield return task == current && workload.Name.Kind == KubeKind.StatefulSet
-                    ? WithOrdinal(row, workload, KubeRow.Count(task.Slot - 1))
+                    ? WithOrdinal(row, workload, $"{task.Slot - 1}")
                     : row;
             }
         }
@@ -73,15 +74,16 @@ internal static class PodRows
         var address = ingressLast.SelectMany(item => item.Addresses ?? []).FirstOrDefault()?.Split('/')[0];
         return new KubeRow(new KubeName(KubeKind.Pod, name), task.Id, task.CreatedAt)
         {
+            // A Pod's manifest names only its current task. The names of its other tasks end in their id.
             Alias = workload.Name.Kind == KubeKind.Pod && !name.EndsWith(task.Id, StringComparison.Ordinal)
                 ? workload.Alias
                 : null,
             Labels = task.Spec.ContainerSpec?.Labels,
             Cells =
             [
-                ("READY", $"{KubeRow.Count(ready)}/{KubeRow.Count(containers.Count)}"),
+                ("READY", $"{ready}/{containers.Count}"),
                 ("STATUS", StatusOf(task, lastFailed && failures > 0)),
-                ("RESTARTS", KubeRow.Count(failures + statuses.Sum(item => item.Restarts))),
+                ("RESTARTS", $"{failures + statuses.Sum(item => item.Restarts)}"),
             ],
             WideCells = [("IP", address ?? KubeRow.None), ("NODE", host ?? KubeRow.None)],
             Problem = IsActive(task) || HasEnded(task) ? task.Status.Err : null,
@@ -126,6 +128,6 @@ internal static class PodRows
     {
         var total = task.Spec.Pod?.Containers?.Count(item => item.Kind == PodContainerDto.Init) ?? 0;
         var done = task.Status.Containers?.Count(item => item is { Kind: PodContainerDto.Init, ExitCode: 0 }) ?? 0;
-        return done < total ? $"Init:{KubeRow.Count(done)}/{KubeRow.Count(total)}" : null;
+        return done < total ? $"Init:{done}/{total}" : null;
     }
 }

@@ -155,16 +155,12 @@ internal static class RolloutCommands
         spec, spec.SecretNames().ToDictionary(name => name, _ => "", StringComparer.Ordinal),
         spec.ConfigNames().ToDictionary(name => name, _ => "", StringComparer.Ordinal));
 
-    private static ServiceSpecDto WithPodTemplateOf(ServiceSpecDto earlier, ServiceSpecDto current) => current with
-    {
-        // An update without a pod would keep the stored one.
-        TaskTemplate = earlier.TaskTemplate! with { Pod = earlier.TaskTemplate.Pod ?? new PodDto() },
-        Labels = LabelsOf(current).Where(label => !IsPodLabel(label.Key))
-            .Concat(LabelsOf(earlier).Where(label => IsPodLabel(label.Key))).ToDictionary(StringComparer.Ordinal),
-    };
-
-    private static IReadOnlyDictionary<string, string> LabelsOf(ServiceSpecDto spec) =>
-        spec.Labels ?? ImmutableDictionary<string, string>.Empty;
+    private static ServiceSpecDto WithPodTemplateOf(ServiceSpecDto earlier, ServiceSpecDto current) =>
+        SpecMerge.WithLabelsOf(earlier, current, IsPodLabel) with
+        {
+            // An update without a pod would keep the stored one.
+            TaskTemplate = earlier.TaskTemplate! with { Pod = earlier.TaskTemplate.Pod ?? new PodDto() },
+        };
 
     private static bool IsPodLabel(string label) => label == StackLabels.Image || label == ServiceOptions.Pull.Label
         || ServiceOptions.Find(label) is { ReplacesTasks: true };
@@ -175,7 +171,7 @@ internal static class RolloutCommands
         var image = spec.Container().Image;
         spec.Task().ForceUpdate++;
         // Users restart a workload to get a tag's new image. A digest from the manifest is kept.
-        if (LabelsOf(spec).GetValueOrDefault(StackLabels.Image) is { } written
+        if (spec.Labels?.GetValueOrDefault(StackLabels.Image) is { } written
             && written == ImagePinning.StripDigest(image) && written != image && !ImageFlags.MayBePreloaded(spec))
             await ImagePinning.PinAsync(cli, spec, isExplicit: false, auth: null, image, ct);
         await ServiceUpdateCalls.UpdateAsync(cli, workload.Service, rollback: false, auth: null, ct);

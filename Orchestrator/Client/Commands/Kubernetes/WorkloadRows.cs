@@ -38,10 +38,9 @@ internal static class WorkloadRows
         var desired = (long)(service.Spec.Mode?.Replicated?.Replicas ?? service.ServiceStatus?.DesiredTasks ?? 0);
         var ready = tasks.Count(PodRows.IsReady);
         var kind = row.Name.Kind;
-        (string, string) fraction = ("READY", $"{Count(ready)}/{Count(desired)}");
-        (string, string)[] progress = [("UP-TO-DATE", Count(updated)), ("AVAILABLE", Count(ready))];
-        (string, string)[] counts =
-            [("DESIRED", Count(desired)), ("CURRENT", Count(tasks.Count)), ("READY", Count(ready))];
+        (string, string) fraction = ("READY", $"{ready}/{desired}");
+        (string, string)[] progress = [("UP-TO-DATE", $"{updated}"), ("AVAILABLE", $"{ready}")];
+        (string, string)[] counts = [("DESIRED", $"{desired}"), ("CURRENT", $"{tasks.Count}"), ("READY", $"{ready}")];
         if (kind == KubeKind.DaemonSet)
             return row with
             {
@@ -79,7 +78,7 @@ internal static class WorkloadRows
             Cells =
             [
                 ("STATUS", status),
-                ("COMPLETIONS", $"{Count(done)}/{Count(total)}"),
+                ("COMPLETIONS", $"{done}/{total}"),
                 ("DURATION", last is null ? None : Age((last.EndedAt ?? now) - last.StartedAt)),
             ],
             Spec = new() { ["completions"] = total },
@@ -98,7 +97,7 @@ internal static class WorkloadRows
             [
                 ("SCHEDULE", List([schedule])), ("TIMEZONE", List([zone])),
                 ("SUSPEND", ServiceOptions.ScheduleSuspended.Read(service.Spec.Labels) ? "True" : "False"),
-                ("ACTIVE", Count(runs.Count(item => item.EndedAt is null))),
+                ("ACTIVE", $"{runs.Count(item => item.EndedAt is null)}"),
                 ("LAST SCHEDULE", runs is [.., var last] ? Age(now - last.StartedAt) : None),
             ],
             Spec = new() { ["schedule"] = schedule, ["timeZone"] = zone },

@@ -62,7 +62,8 @@ internal sealed class AddPlanner(
     private readonly Dictionary<IPAddress, string> _plannedAddresses = [];
 
     /// <param name="name">the host as the user named it</param>
-    /// <param name="facts">what host.sh found on the host; <c>Has</c> tests for a program or a finding</param>
+    /// <param name="facts">what host.sh found on the host. <c>Has</c> tests for a program or a finding: "membership"
+    /// is a node's state on disk, "cluster-port" a listener on port 2377, and "listen-addr" a daemon setting.</param>
     /// <param name="info">null if no daemon responds</param>
     /// <exception cref="CliException">all reasons why the host cannot be added</exception>
     public AddPlan Plan(string name, MachineFacts facts, InfoDto? info, bool initsCluster)
@@ -89,6 +90,7 @@ internal sealed class AddPlanner(
         {
             Installation = installation,
             Packages = packages,
+            // Docker's service is not yet active and enabled. A socket without dockerd belongs to another engine.
             StartsDocker = !facts.Has("docker-service") && (facts.Has("dockerd") || !facts.Has("docker-socket")),
             Advertise = address,
             Warnings = warnings,

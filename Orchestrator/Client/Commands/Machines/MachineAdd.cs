@@ -43,7 +43,7 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         if (cli.Has(NewCluster) && (cli.IsOn(NoContext) || (cli.Globals.Context ?? cli.Globals.Host) is not null))
             throw CliException.Usage($"{NewCluster} cannot be combined with {NoContext}, --context or --host");
@@ -53,7 +53,6 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
         using var group = new MachineGroup(cli, cli.Arguments.Select(MachineCommands.ParseHost));
         await new MachineAdd(cli, group).AddAsync(new BinarySource(cli), ct);
         group.ThrowIfFailed("Fix the errors above and run the same command again; finished steps are skipped.");
-        return ExitCode.Ok;
     }
 
     private async Task AddAsync(BinarySource source, CancellationToken ct)
@@ -62,22 +61,21 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
         var selected = cli.Has(NewCluster) ? null : await MachineCommands.SelectedClusterAsync(cli, ct);
         await group.ConnectAsync(ct);
         var binaries = await source.LoadAsync(group, ct);
-        var manager = selected is null ? FindManager() : null;
-        var bootstrapHost = selected is null && manager is null ? ChooseBootstrapHost() : null;
-        var nodes = bootstrapHost is null ? await (selected ?? manager!.Api).ListNodesAsync(null, ct) : [];
+        var namedManager = selected is null ? FindManager() : null;
+        var existingCluster = selected ?? namedManager?.Api;
+        var bootstrapHost = existingCluster is null ? ChooseBootstrapHost() : null;
+        var nodes = existingCluster is null ? [] : await existingCluster.ListNodesAsync(null, ct);
         var planner = new AddPlanner(nodes, binaries, cli.IsOn("--manager"), cli.Text(Advertise));
-        foreach (var machine in group.All)
-            group.Try(machine, () => Plan(planner, machine, machine == bootstrapHost));
+        await group.PlanEachAsync(machine => Plan(planner, machine, machine == bootstrapHost));
         if (bootstrapHost?.Failure is not null)
             group.ThrowIfFailed("Nothing was changed, because the first host must create the cluster.");
-        manager ??= bootstrapHost;
-        var cluster = selected ?? manager!.Api;
-        await CheckFirewallsAsync(bootstrapHost is null ? cluster : null, nodes, planner, ct);
+        await CheckFirewallsAsync(existingCluster, nodes, planner, ct);
+        var manager = namedManager ?? bootstrapHost; // null if the selected context already reaches the cluster
         var context = manager is null || cli.IsOn(NoContext) ? null : ContextFor(manager, nodes.Count);
         if (group.IsDryRun)
             PrintPlans(manager, context);
         else
-            await ApplyAsync(cluster, manager, bootstrapHost, context, ct);
+            await ApplyAsync(existingCluster ?? bootstrapHost!.Api, manager, bootstrapHost, context, ct);
     }
 
     private Machine? FindManager() => group.All.Take(cli.Has(NewCluster) ? 1 : group.All.Count)
@@ -142,8 +140,7 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
         // Managers join one at a time: each must become a voter before the next one is added.
         var byIsManager = group.Working.Where(machine => machine != manager).ToLookup(machine =>
             _plans[machine].Membership is MembershipStep.JoinAsManager or MembershipStep.Promote);
-        foreach (var machine in byIsManager[true])
-            await group.TryAsync(machine, () => JoinAsync(machine, cluster, ct));
+        await group.InOrderAsync(byIsManager[true], machine => JoinAsync(machine, cluster, ct));
         await group.InParallelAsync(byIsManager[false], machine => JoinAsync(machine, cluster, ct), ct);
     }
 

@@ -85,7 +85,7 @@ internal static class MachineCommands
         Flags = [Flag.Quiet("Only print names"), Flag.Format("table, json, or a template like '{{.SSH}}'")],
     };
 
-    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
+    private static async Task ListAsync(Invocation cli, CancellationToken ct)
     {
         var nodes = await cli.Api.ListNodesAsync(null, ct);
         var records = new MachineRecords(cli.Context);
@@ -102,6 +102,5 @@ internal static class MachineCommands
             ],
             ["Name", "SSH", "Role", "Status", "Version", "Architecture", "Address"])
             .Write(cli, [.. nodes.OrderBy(NameSearch.NameOf, NaturalOrder.Instance)], NameSearch.NameOf);
-        return ExitCode.Ok;
     }
 }

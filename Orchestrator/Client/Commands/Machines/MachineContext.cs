@@ -1,4 +1,3 @@
-using System.Globalization;
 using Orchestrator.Client.Contexts;
 
 namespace Orchestrator.Client.Commands.Machines;
@@ -41,8 +40,7 @@ internal sealed class MachineContext
         if (GrantsAccess)
         {
             await _manager.Shell.RunAsync(
-                "give the account access to the daemon's socket",
-                ["grant_access", facts.Uid.ToString(CultureInfo.InvariantCulture)], ct);
+                "give the account access to the daemon's socket", ["grant_access", $"{facts.Uid}"], ct);
             _manager.Report("the account now owns the daemon's socket, which amounts to root access");
         }
         else if (facts.Uid != 0 && facts.AccessUid != facts.Uid)

@@ -8,9 +8,6 @@ namespace Orchestrator.Client.Commands.Machines;
 internal sealed class MachineFirewalls(
     IReadOnlyList<NodeDto> nodes, AddPlanner planner, IReadOnlyDictionary<Machine, AddPlan> plans, SwarmDto? swarm)
 {
-    private const int DefaultClusterPort = 2377;
-    private const int DefaultDataPort = 4789;
-
     public static bool MayBeActive(Machine machine) => machine.Facts.Has("ufw") || machine.Facts.Has("firewall-cmd");
 
     public async Task ReportAsync(Machine machine, CancellationToken ct)
@@ -37,8 +34,8 @@ internal sealed class MachineFirewalls(
             || plans[machine].Membership is not (MembershipStep.None or MembershipStep.JoinAsWorker);
         var port = IPEndPoint.TryParse(self?.ManagerStatus?.Addr ?? "", out var known)
             ? known.Port
-            : DefaultClusterPort;
-        var dataPort = swarm is { DataPathPort: > 0 } ? (int)swarm.DataPathPort : DefaultDataPort;
+            : Core.Model.Defaults.ClusterPort;
+        var dataPort = swarm is { DataPathPort: > 0 } ? (int)swarm.DataPathPort : Core.Model.Defaults.DataPort;
         return new([.. AddressesOf(nodes.Where(node => node != self)), .. joining.SelectMany(AddressesOf)], dataPort)
         {
             ClusterPort = isManager ? port : null,

@@ -34,13 +34,23 @@ internal sealed class MachineGroup : IDisposable
     /// <summary>Logs in to one host at a time, because ssh and sudo may prompt on the terminal.</summary>
     public async Task ConnectAsync(CancellationToken ct)
     {
-        foreach (var machine in All)
-            await TryAsync(machine, () => machine.ConnectAsync(ct));
+        await InOrderAsync(All, machine => machine.ConnectAsync(ct));
         // After the prompts of ssh: the runtime keeps the terminal's echo off once it has read a password.
-        foreach (var machine in All)
-            await TryAsync(machine, () => machine.Shell.LoginAsync(failures => Password(machine, failures), ct));
+        await InOrderAsync(All, machine => machine.Shell.LoginAsync(failures => Password(machine, failures), ct));
         await InParallelAsync(All, machine => machine.InspectAsync(locks: !IsDryRun, ct), ct);
     }
+
+    public async Task InOrderAsync(IEnumerable<Machine> machines, Func<Machine, Task> step)
+    {
+        foreach (var machine in machines)
+            await TryAsync(machine, () => step(machine));
+    }
+
+    public Task PlanEachAsync(Action<Machine> plan) => InOrderAsync(All, machine =>
+    {
+        plan(machine);
+        return Task.CompletedTask;
+    });
 
     public Task InParallelAsync(IEnumerable<Machine> machines, Func<Machine, Task> step, CancellationToken ct) =>
         Parallel.ForEachAsync(
@@ -56,20 +66,9 @@ internal sealed class MachineGroup : IDisposable
         }
         catch (CliException e)
         {
-            Fail(machine, e);
-        }
-    }
-
-    public void Try(Machine machine, Action step)
-    {
-        try
-        {
-            if (machine.Failure is null)
-                step();
-        }
-        catch (CliException e)
-        {
-            Fail(machine, e);
+            machine.Failure = e;
+            lock (_printLock)
+                new CliException(e.ExitCode, $"{machine.Name}: {e.Message}", e.Where, e.Fix).WriteTo(_cli.Error);
         }
     }
 
@@ -93,14 +92,6 @@ internal sealed class MachineGroup : IDisposable
         TextFile.Decode(bytes).TrimEnd('\r', '\n') is { Length: > 0 } line && !line.Any(char.IsControl)
             ? line
             : throw new FormatException("it must hold one line with the password");
-
-    private void Fail(Machine machine, CliException error)
-    {
-        machine.Failure = error;
-        lock (_printLock)
-            new CliException(error.ExitCode, $"{machine.Name}: {error.Message}", error.Where, error.Fix)
-                .WriteTo(_cli.Error);
-    }
 
     private void Print(string line)
     {

@@ -8,8 +8,7 @@ namespace Orchestrator.Client.Commands.Machines;
 /// <summary>Checks all hosts, then removes one at a time: workers first, and the connected manager last.</summary>
 /// <param name="namedNodes">the nodes that the arguments name, by their SSH destination</param>
 internal sealed class MachineRemove(
-    Invocation cli, MachineGroup group, MachineRecords records, ApiClient cluster,
-    ILookup<SshAddress, NodeDto> namedNodes)
+    Invocation cli, MachineGroup group, MachineRecords records, ILookup<SshAddress, NodeDto> namedNodes)
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromMinutes(1);
@@ -29,36 +28,33 @@ internal sealed class MachineRemove(
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var records = new MachineRecords(cli.Context);
-        var cluster = cli.Api;
-        var nodes = await cluster.ListNodesAsync(null, ct);
+        var nodes = await cli.Api.ListNodesAsync(null, ct);
         using var group = new MachineGroup(
             cli, cli.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records)));
         var namedNodes = cli.Arguments.Where(text => MachineCommands.NodeNamed(text, nodes) is not null).ToLookup(
             text => MachineCommands.Resolve(text, nodes, records), text => MachineCommands.NodeNamed(text, nodes)!);
         await group.ConnectAsync(ct);
         group.ThrowIfFailed("No host was removed. For a host that is gone for good: swarmnet node rm --force NODE");
-        await new MachineRemove(cli, group, records, cluster, namedNodes).RemoveAsync(ct);
-        return ExitCode.Ok;
+        await new MachineRemove(cli, group, records, namedNodes).RemoveAsync(ct);
     }
 
     private async Task RemoveAsync(CancellationToken ct)
     {
-        var connectedNodeId = (await cluster.GetInfoAsync(ct)).Swarm.NodeId;
+        var connectedNodeId = (await cli.Api.GetInfoAsync(ct)).Swarm.NodeId;
         var order = group.All.OrderBy(machine => machine.Info?.Swarm.ControlAvailable == true)
             .ThenBy(machine => machine.Info?.Swarm.NodeId == connectedNodeId).ToList();
-        var remaining = (await cluster.ListNodesAsync(null, ct)).ToList();
+        var remaining = (await cli.Api.ListNodesAsync(null, ct)).ToList();
         var plans = new Dictionary<Machine, RemovalPlan>();
-        foreach (var machine in order)
-            await group.TryAsync(machine, async () =>
-            {
-                var plan = plans[machine] = await PlanAsync(machine, remaining, connectedNodeId, ct);
-                remaining.RemoveAll(node => node.Id == plan.Node?.Id);
-                foreach (var warning in plan.Warnings)
-                    machine.Report($"warning: {warning}");
-            });
+        await group.InOrderAsync(order, async machine =>
+        {
+            var plan = plans[machine] = await PlanAsync(machine, remaining, connectedNodeId, ct);
+            remaining.RemoveAll(node => node.Id == plan.Node?.Id);
+            foreach (var warning in plan.Warnings)
+                machine.Report($"warning: {warning}");
+        });
         group.ThrowIfFailed("No host was removed.");
         if (group.IsDryRun)
             foreach (var machine in order)
@@ -74,7 +70,7 @@ internal sealed class MachineRemove(
         {
             // Planned again: volumes and managers may have changed while earlier hosts were drained.
             await group.TryAsync(machine, async () => await RemoveAsync(
-                machine, await PlanAsync(machine, await cluster.ListNodesAsync(null, ct), connectedNodeId, ct), ct));
+                machine, await PlanAsync(machine, await cli.Api.ListNodesAsync(null, ct), connectedNodeId, ct), ct));
             group.ThrowIfFailed("The removal has stopped. Run the command again for the remaining hosts, or undo a "
                 + "drain: swarmnet node update --availability active NODE");
         }
@@ -120,10 +116,10 @@ internal sealed class MachineRemove(
         {
             await machine.WaitAsync("go down", ChangeTimeout, async () =>
             {
-                var state = (await cluster.GetNodeAsync(id, ct)).Status.State;
+                var state = (await cli.Api.GetNodeAsync(id, ct)).Status.State;
                 return state == "down" ? null : $"its state is {state}";
             }, ct);
-            await cluster.RemoveNodeAsync(id, force: false, ct);
+            await cli.Api.RemoveNodeAsync(id, force: false, ct);
         }
         if (machine.Facts.UnitState == "loaded")
             await machine.Shell.RunAsync("disable the service", ["disable_service"], ct);
@@ -138,7 +134,7 @@ internal sealed class MachineRemove(
         var views = await NamespaceView.AllAsync(cli, ct);
         await machine.WaitAsync("drain", DrainTimeout, async () =>
         {
-            var tasks = await DrainWatcher.RemainingAsync(views, await cluster.GetNodeAsync(id, ct), ct);
+            var tasks = await DrainWatcher.RemainingAsync(views, await cli.Api.GetNodeAsync(id, ct), ct);
             return tasks.Count > 0 ? DrainWatcher.BlockedReason(tasks) ?? $"tasks on the node: {tasks.Count}" : null;
         }, ct);
     }
@@ -148,14 +144,14 @@ internal sealed class MachineRemove(
         machine.Report("demoting the manager");
         await UpdateAsync(id, spec => spec with { Role = "worker" }, ct);
         await machine.WaitAsync("become a worker", ChangeTimeout, async () =>
-            (await cluster.GetNodeAsync(id, ct)).ManagerStatus is not null
+            (await cli.Api.GetNodeAsync(id, ct)).ManagerStatus is not null
             || (isMember && (await machine.Api.GetInfoAsync(ct)).Swarm.ControlAvailable)
                 ? "it is still a manager" : null, ct);
     }
 
     private async Task UpdateAsync(string id, Func<NodeSpecDto, NodeSpecDto> change, CancellationToken ct)
     {
-        var node = await cluster.GetNodeAsync(id, ct);
-        await cluster.UpdateNodeAsync(node, change(node.Spec), force: false, ct);
+        var node = await cli.Api.GetNodeAsync(id, ct);
+        await cli.Api.UpdateNodeAsync(node, change(node.Spec), force: false, ct);
     }
 }

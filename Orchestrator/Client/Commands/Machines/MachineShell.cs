@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 
 namespace Orchestrator.Client.Commands.Machines;
@@ -6,7 +5,7 @@ namespace Orchestrator.Client.Commands.Machines;
 /// <summary>
 /// A root shell on a host, over one ssh connection. The login shell only has to run <c>sh</c>; everything else goes
 /// through standard input. A shell reads ahead, so data is sent only after its reader has announced itself with a
-/// marker line. Output before a marker, such as a login banner, does no harm.
+/// marker line. Output before a marker, such as a login banner, does no harm. The host script is <c>host.sh</c>.
 /// </summary>
 internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDisposable
 {
@@ -16,6 +15,8 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
     private const int MaxPasswordAttempts = 3;
     private const int LinesInError = 12;
 
+    /// <summary>Becomes root. sudo's prompt is a marker line, so that a request for the password is seen like any other
+    /// reply. A root login drops SUDO_UID, from which the host script reads the ssh account.</summary>
     private const string Login = $"""
         exec 2>&1; echo; if [ "$(id -u)" = 0 ]; then unset SUDO_UID; echo '{Marker}root'
         elif command -v sudo >/dev/null; then exec sudo -S -p '
@@ -38,8 +39,7 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
     private readonly Decoder _decoder = Encoding.UTF8.GetDecoder();
     private readonly byte[] _bytes = new byte[16 * 1024];
     private readonly char[] _chars = new char[(16 * 1024) + 4];
-    private int _next;
-    private int _count;
+    private ReadOnlyMemory<char> _unread; // the part of _chars that is not yet in a line
     private bool _isBroken;
 
     /// <summary>Completes when ssh has logged in.</summary>
@@ -59,26 +59,31 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
 
     /// <summary>Runs text in the session's shell and not in a subshell, so that its definitions persist.</summary>
     /// <returns>whether its last command succeeded</returns>
-    public Task<bool> DefineAsync(string text, CancellationToken ct) => WithLockAsync(
-        async () => await ExchangeAsync("prepare the shell", $"{{ {text}\n}} </dev/null; {Finish}", CommandTimeout, ct)
-            == "0", ct);
+    public async Task<bool> DefineAsync(string text, CancellationToken ct)
+    {
+        using var permit = await _mutex.AcquireAsync(ct);
+        return await ExchangeAsync("prepare the shell", $"{{ {text}\n}} </dev/null; {Finish}", CommandTimeout, ct)
+            == "0";
+    }
 
     /// <param name="action">printed after "cannot" in errors</param>
     /// <param name="words">a function of the host script and its arguments</param>
     /// <returns>standard output and standard error</returns>
-    public Task<string> RunAsync(string action, string[] words, CancellationToken ct, TimeSpan? timeout = null) =>
-        WithLockAsync(async () => Result(action, await ExchangeAsync(
-            action, $"(set -e; {Quote(words)}) </dev/null; {Finish}", timeout ?? CommandTimeout, ct)), ct);
+    public async Task<string> RunAsync(string action, string[] words, CancellationToken ct, TimeSpan? timeout = null)
+    {
+        using var permit = await _mutex.AcquireAsync(ct);
+        var command = $"(set -e; {Quote(words)}) </dev/null; {Finish}";
+        return Result(action, await ExchangeAsync(action, command, timeout ?? CommandTimeout, ct));
+    }
 
     /// <summary>A failure ends the shell, which would otherwise run the rest of the data as commands.</summary>
-    public Task SendAsync(string action, string[] words, ReadOnlyMemory<byte> input, CancellationToken ct) =>
-        WithLockAsync(async () =>
-        {
-            await ExchangeAsync(
-                action, $"echo '{Marker}ready'; (set -e; {Quote(words)}); [ $? = 0 ] || exit 1; {Finish}",
-                CommandTimeout, ct);
-            return Result(action, await ExchangeAsync(action, input, TransferTimeout, ct));
-        }, ct);
+    public async Task SendAsync(string action, string[] words, ReadOnlyMemory<byte> input, CancellationToken ct)
+    {
+        using var permit = await _mutex.AcquireAsync(ct);
+        var command = $"echo '{Marker}ready'; (set -e; {Quote(words)}); [ $? = 0 ] || exit 1; {Finish}";
+        await ExchangeAsync(action, command, CommandTimeout, ct);
+        Result(action, await ExchangeAsync(action, input, TransferTimeout, ct));
+    }
 
     public static string Quote(params string[] words) =>
         string.Join(' ', words.Select(word => $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'"));
@@ -99,19 +104,6 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
         : throw new CliException(
             ExitCode.Failed, $"cannot {action}",
             Excerpt(_output.ToString()) is { Length: > 0 } text ? text : $"exit code {Excerpt(status)}");
-
-    private async Task<T> WithLockAsync<T>(Func<Task<T>> work, CancellationToken ct)
-    {
-        await _mutex.WaitAsync(ct);
-        try
-        {
-            return await work();
-        }
-        finally
-        {
-            _mutex.Release();
-        }
-    }
 
     private Task<string> ExchangeAsync(string action, string text, TimeSpan timeout, CancellationToken ct) =>
         ExchangeAsync(action, Encoding.UTF8.GetBytes(text), timeout, ct);
@@ -139,8 +131,7 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
             throw new CliException(
-                ExitCode.NotConverged,
-                string.Create(CultureInfo.InvariantCulture, $"cannot {action} within {timeout.TotalMinutes:0} minutes"),
+                ExitCode.NotConverged, $"cannot {action} within {timeout.TotalMinutes:0} minutes",
                 Excerpt($"{_output}{_line}"));
         }
     }
@@ -162,16 +153,16 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
     {
         while (_output.Length + _line.Length < MaxOutput)
         {
-            if (_next == _count)
+            if (_unread.IsEmpty)
             {
                 var length = await connection.ReadAsync(_bytes, ct);
                 if (length == 0)
                     throw new IOException("the connection was closed");
-                (_next, _count) = (0, _decoder.GetChars(_bytes, 0, length, _chars, 0));
+                _unread = _chars.AsMemory(0, _decoder.GetChars(_bytes, 0, length, _chars, 0));
             }
-            var end = Array.IndexOf(_chars, '\n', _next, _count - _next);
-            _line.Append(_chars, _next, (end < 0 ? _count : end) - _next);
-            _next = end < 0 ? _count : end + 1;
+            var end = _unread.Span.IndexOf('\n');
+            _line.Append(end < 0 ? _unread : _unread[..end]);
+            _unread = end < 0 ? default : _unread[(end + 1)..];
             if (end < 0)
                 continue;
             var line = _line.ToString();

@@ -41,7 +41,7 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var timeout = cli.Parse("--timeout", text => DurationSyntax.TryParse(text, out var time) && time > TimeSpan.Zero
             ? time
@@ -54,7 +54,6 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
             ? cli.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records))
             : AllHosts(nodes, records));
         await new MachineUpgrade(cli, group, records, timeout).UpgradeAsync(selected, source, ct);
-        return ExitCode.Ok;
     }
 
     private static IEnumerable<SshAddress> AllHosts(IReadOnlyList<NodeDto> nodes, MachineRecords records)
@@ -75,8 +74,7 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
         var cluster = selected
             ?? group.Working.FirstOrDefault(machine => machine.Info?.Swarm.ControlAvailable == true)?.Api;
         var nodes = cluster is null ? null : await cluster.ListNodesAsync(null, ct);
-        foreach (var machine in group.All)
-            group.Try(machine, () => Plan(machine, nodes, binaries));
+        await group.PlanEachAsync(machine => Plan(machine, nodes, binaries));
         group.ThrowIfFailed(NothingChanged);
         var order = group.All.OrderBy(machine => _plans[machine].Rank).ToList(); // workers first, the leader last
         if (group.IsDryRun)
@@ -168,11 +166,11 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
         var version = _stagedVersions.GetValueOrDefault(machine);
         var isSameVersion = version is null || version == before.ServerVersion;
         var minHealthy = plan is { Node: not null, IsManager: false } && isSameVersion ? ReconnectTime : HealthyTime;
-        var (healthyInvocation, healthySince) = ("", 0L);
+        HealthyRun? healthy = null;
         await machine.WaitAsync("come back healthy", timeout + minHealthy, async () =>
         {
-            var previous = healthyInvocation;
-            healthyInvocation = ""; // each early return reports a problem, and so resets the timer
+            var previous = healthy;
+            healthy = null; // each early return reports a problem, and so resets the timer
             var invocation = (await machine.Shell.RunAsync("query systemd", ["invocation"], ct)).Trim();
             if (invocation.Length == 0)
                 return "the service is not active";
@@ -180,9 +178,8 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
             version ??= info.ServerVersion;
             if (await ProblemAsync(info, version) is { } problem)
                 return problem;
-            (healthyInvocation, healthySince) =
-                (invocation, invocation == previous ? healthySince : clock.GetTimestamp());
-            return clock.GetElapsedTime(healthySince) >= minHealthy
+            healthy = previous?.Invocation == invocation ? previous : new HealthyRun(invocation, clock.GetTimestamp());
+            return clock.GetElapsedTime(healthy.Since) >= minHealthy
                 ? null
                 : "the daemon keeps restarting or disconnecting";
         }, ct);
@@ -200,4 +197,6 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
             return UpgradePlanner.ProblemAfterRestart(plan, before.Swarm, expectedVersion, info.Swarm, node);
         }
     }
+
+    private sealed record HealthyRun(string Invocation, long Since);
 }

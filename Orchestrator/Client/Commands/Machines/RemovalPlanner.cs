@@ -35,8 +35,7 @@ internal static class RemovalPlanner
     {
         var isStoppedOrLocked = info is null ? facts.Has("membership") : info.Swarm.LocalNodeState == "locked";
         if (isStoppedOrLocked)
-            throw new CliException(
-                ExitCode.Conflict, "the host's daemon is stopped or locked", null, "Start or unlock it first.");
+            throw Conflict("the host's daemon is stopped or locked", "Start or unlock it first.");
         if (info is { Swarm.LocalNodeState: not "inactive" })
         {
             if (MachineFacts.VersionIn(info.ServerVersion) is { } version && version < OldestVersion)

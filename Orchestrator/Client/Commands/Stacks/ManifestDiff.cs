@@ -1,6 +1,7 @@
 using Orchestrator.Client.Commands.Gateway;
 using Orchestrator.Client.Commands.Kubernetes;
 using Orchestrator.Client.Kubernetes;
+using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -34,15 +35,16 @@ internal static class ManifestDiff
     {
         var cli = targets.In(ns.Namespace);
         var release = new HelmRelease(ns, state); // orders the Helm hooks, if the manifests have any
-        state = await state.CompareSecretsAsync(cli, release.Plan, ct);
-        var deploy = await DiffAndValidateAsync(release);
+        var releasePlan = release.Plan();
+        state = await state.CompareSecretsAsync(cli, releasePlan, ct);
+        var deploy = await DiffAndValidateAsync(releasePlan);
         // The plan repeats the last Helm release, but a secret or an image has changed: plan it again as an upgrade.
         if (release.NeedsUpgrade(deploy.Changes))
-            deploy = await DiffAndValidateAsync(new HelmRelease(ns, state, firstAttempt: release));
+            deploy = await DiffAndValidateAsync(release.PlanUpgrade(rerunsHooks: true));
         ComposeFiles.Warn(cli, ChartPasswords.Warnings(ns, deploy.Changes));
         return deploy;
 
-        Task<NamespaceDeploy> DiffAndValidateAsync(HelmRelease item) => targets.CheckAsync(
-            ns.Namespace, ns.Quota, item.Plan, state, StackChanges.Diff(item.Plan, state, prunes), ct);
+        Task<NamespaceDeploy> DiffAndValidateAsync(StackPlan plan) =>
+            targets.CheckAsync(ns.Namespace, ns.Quota, plan, state, StackChanges.Diff(plan, state, prunes), ct);
     }
 }

@@ -107,7 +107,6 @@ internal sealed record StackState
         Invocation cli, ArgumentKind kind, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>
         planned.IsEmpty ? [] : await cli.Api.ListFilesAsync(kind, null, ct);
 
-    /// <summary>The API never returns secret data, so this sends a no-op update, which fails for other data.</summary>
     public static async Task<bool> HasSameDataAsync(
         Invocation cli, TaskFileDto secret, TaskFileSpecDto desired, CancellationToken ct)
     {
@@ -117,7 +116,14 @@ internal sealed record StackState
         // The update cannot compare empty data, which the daemon treats as omitted. So the allow-empty label decides.
         if (desired.Data is { IsEmpty: true } && !FileLabels.AllowsEmpty(secret.Spec.Labels))
             return false;
-        var probe = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = desired.Data };
+        return await HasDataAsync(cli, secret, desired.Data, ct);
+    }
+
+    /// <summary>The API never returns secret data, so this sends a no-op update, which fails for other data.</summary>
+    public static async Task<bool> HasDataAsync(
+        Invocation cli, TaskFileDto secret, ReadOnlyMemory<byte>? data, CancellationToken ct)
+    {
+        var probe = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = data };
         try
         {
             await cli.Api.UpdateFileAsync(SecretOrConfigClient.Secret, secret, probe, ct);

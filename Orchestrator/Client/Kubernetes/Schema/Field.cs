@@ -46,7 +46,7 @@ internal sealed class Field(
         {
             var entry = (value as YamlMap)?.Entries.FirstOrDefault(entry => entry.Key == key);
             if (entry is not null)
-                problems.MarkRead(entry.Value);
+                problems.Read.Add(entry.Value);
             return Child(key, entry);
         }
     }
@@ -63,18 +63,25 @@ internal sealed class Field(
         _ => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null,
     };
 
+    /// <summary>Counts fields as translated although their values are not needed, to avoid a warning.</summary>
+    public void MarkRead(params IEnumerable<string> keys)
+    {
+        foreach (var key in keys)
+            _ = this[key];
+    }
+
     /// <summary>Wraps a substring of this value, so that its problems are reported at this field.</summary>
     public Field WithText(string text) => new(new YamlText(text, true, location), location, owner, path, problems);
 
-    public void Error(string text) => problems.Error(location, Subject, text);
+    public void Error(string text) => problems.List.Error(location, $"{Subject}: {text}");
 
-    public void Warn(string text) => problems.Warn(location, Subject, text);
+    public void Warn(string text) => problems.List.Warning(location, Subject, text);
 
     /// <summary>Warns that the value is not translated, so that its fields need no warnings.</summary>
     public void Skip(string text)
     {
         Warn(text);
-        problems.MarkSkipped(value!);
+        problems.Skipped.Add(value!);
     }
 
     private string Subject => path.Length == 0 ? owner : $"{owner}: {path}";

@@ -36,13 +36,9 @@ internal sealed record FieldRule(string Name, FieldSupport Support, string Note)
         new(name, FieldSupport.Refused, note) { Default = unless };
 }
 
-internal sealed class TypeRules(string name, params FieldRule[] rules)
+internal sealed record TypeRules(string Name, params FieldRule[] Rules)
 {
-    public string Name => name;
-
-    public IReadOnlyList<FieldRule> Rules => rules;
-
-    public IReadOnlyDictionary<string, FieldRule> ByField { get; } = rules
+    public IReadOnlyDictionary<string, FieldRule> ByField { get; } = Rules
         .SelectMany(rule => rule.Name.Split(", ").Select(field => KeyValuePair.Create(field, rule)))
         .ToDictionary(StringComparer.Ordinal);
 }

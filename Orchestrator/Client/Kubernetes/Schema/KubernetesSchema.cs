@@ -49,9 +49,7 @@ internal static class KubernetesSchema
         .SelectMany(rule => rule.Name.Split(", ").Select(kind => KeyValuePair.Create(kind, rule)))
         .ToDictionary(StringComparer.Ordinal);
 
-    public static IReadOnlyDictionary<string, TypeRules> TypesByName { get; } = Types
-        .SelectMany(type => type.Name.Split(", ").Select(name => KeyValuePair.Create(name, type)))
-        .ToDictionary(StringComparer.Ordinal);
+    public static IReadOnlyDictionary<string, TypeRules> TypesByName { get; } = Types.ToDictionary(type => type.Name);
 
     /// <summary>The fields that every object has beside those of its kind.</summary>
     public static TypeRules Common => TypesByName["Object"];

@@ -3,6 +3,8 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Kubernetes.Schema;
 
 /// <summary>Validates a Kubernetes manifest against the schema of the fields that swarmnet knows.</summary>
+/// <remarks>A field's type is <c>text</c>, <c>int</c>, <c>bool</c>, <c>map</c> (of texts), an enumeration such as
+/// <c>TCP|UDP</c>, the name of a type with fields, or a list such as <c>[text]</c>.</remarks>
 internal static class SchemaCheck
 {
     /// <summary>Reports unknown fields, wrong types, and the fields that are warned about or refused.</summary>
@@ -87,6 +89,7 @@ internal static class SchemaCheck
         "text" => field.Value is YamlText ? null : "a string; quote a value that starts with { or [",
         "int" => field.Number <= uint.MaxValue ? null : $"an integer from 0 to {uint.MaxValue}",
         "bool" => field.Flag is not null ? null : "true or false",
+        // An enumeration. An empty string counts as absent.
         _ => field.Value is YamlText && (field.Text is null || type.Split('|').Contains(field.Text))
             ? null
             : type.Replace("|", " or ", StringComparison.Ordinal),
@@ -94,11 +97,11 @@ internal static class SchemaCheck
 
     private static void ReportUnread(Field map, TypeRules[] types, ManifestProblems problems)
     {
-        foreach (var (key, field) in problems.WasSkipped(map.Value!) ? [] : map.Entries)
+        foreach (var (key, field) in problems.Skipped.Contains(map.Value!) ? [] : map.Entries)
         {
             if (Find(types, key) is not { Support: FieldSupport.Translated } rule || IsEmpty(field.Value))
                 continue;
-            if (!problems.WasRead(field.Value!))
+            if (!problems.Read.Contains(field.Value!))
                 field.Warn("has no effect here");
             else if (KubernetesSchema.TypesByName.GetValueOrDefault(rule.Type.Trim('[', ']')) is { } type)
                 foreach (var item in field.Value is YamlList ? field.Items : [field])

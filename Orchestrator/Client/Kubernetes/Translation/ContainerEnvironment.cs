@@ -21,14 +21,11 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
         foreach (var variable in container["env"].Items)
             Add(variable);
 
-        var probeCommands = container.Entries.Where(entry => entry.Key.EndsWith("Probe", StringComparison.Ordinal))
-            .SelectMany(entry => entry.Field["exec"]["command"].Texts);
-        var texts = _variables.Values.Where(definition => definition.Expands).Select(definition => definition.Text!)
-            .Concat(spec.Command ?? []).Concat(spec.Args ?? []).Concat(probeCommands).ToList();
+        var texts = ExpandedTexts(spec);
         var expands = texts.Exists(text => text.Contains("$(", StringComparison.Ordinal)
             || text.Contains("$$", StringComparison.Ordinal));
-        if (texts.SelectMany(text => text.Split("$(").Skip(1)).Select(rest => rest.Split(')')[0])
-            .FirstOrDefault(IsMissingServiceLink) is { } link)
+        var referencedNames = texts.SelectMany(text => text.Split("$(").Skip(1)).Select(rest => rest.Split(')')[0]);
+        if (referencedNames.FirstOrDefault(IsMissingServiceLink) is { } link)
             container.Warn($"$({Excerpt.Of(link)}) is not expanded, because Services set no variables: use DNS");
         options.Set(ContainerOptions.ExpandsVariables, expands ? "true" : null, container);
         var literals = new List<string>();
@@ -38,6 +35,15 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
             else
                 literals.Add($"{name}={(expands ? variable.Escaped : variable.Text)}");
         spec.Env = literals.Count > 0 ? literals : null;
+    }
+
+    /// <summary>The texts in which Kubernetes expands <c>$(NAME)</c>, and reads <c>$$</c> as <c>$</c>.</summary>
+    private List<string> ExpandedTexts(ContainerSpecDto spec)
+    {
+        var values = _variables.Values.Where(variable => !variable.IsLiteral).Select(variable => variable.Text!);
+        var probeCommands = container.Entries.Where(entry => entry.Key.EndsWith("Probe", StringComparison.Ordinal))
+            .SelectMany(entry => entry.Field["exec"]["command"].Texts);
+        return [.. values, .. spec.Command ?? [], .. spec.Args ?? [], .. probeCommands];
     }
 
     private bool IsMissingServiceLink(string name) => IsName(name) && !_variables.ContainsKey(name)
@@ -95,7 +101,7 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
             else
                 text = text.Replace(self, earlier.Escaped, StringComparison.Ordinal);
         }
-        Define(name, new Variable(text, Expands: true));
+        Define(name, new Variable(text, IsLiteral: false));
     }
 
     private void Define(string name, Variable variable)
@@ -104,10 +110,10 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
         _variables.Add(name, variable);
     }
 
-    /// <param name="Expands">the text may refer to other variables</param>
-    private sealed record Variable(string? Text, KeyFile? File = null, bool Expands = false)
+    /// <param name="IsLiteral">false if the text may refer to other variables</param>
+    private sealed record Variable(string? Text, KeyFile? File = null, bool IsLiteral = true)
     {
         /// <summary>The text for a container that expands variables.</summary>
-        public string Escaped => Expands ? Text! : Text!.Replace("$", "$$", StringComparison.Ordinal);
+        public string Escaped => IsLiteral ? Text!.Replace("$", "$$", StringComparison.Ordinal) : Text!;
     }
 }

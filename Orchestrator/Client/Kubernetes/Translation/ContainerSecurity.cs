@@ -1,4 +1,3 @@
-using System.Globalization;
 using Orchestrator.Client.Kubernetes.Schema;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Options;
@@ -17,7 +16,7 @@ internal static class ContainerSecurity
         if (user == 0 && Inherited("runAsNonRoot").IsTrue)
             Inherited("runAsUser").Error("0 contradicts runAsNonRoot");
         if (pod["supplementalGroups"].Items is [_, ..] groups)
-            spec.Groups = [.. groups.Select(gid => gid.Number!.Value.ToString(CultureInfo.InvariantCulture))];
+            spec.Groups = [.. groups.Select(gid => $"{gid.Number!.Value}")];
         spec.ReadOnly = context["readOnlyRootFilesystem"].IsTrue;
         spec.CapabilityAdd = Capabilities(context["capabilities"]["add"]);
         spec.CapabilityDrop = Capabilities(context["capabilities"]["drop"]);
@@ -43,9 +42,8 @@ internal static class ContainerSecurity
         Field Inherited(string key)
         {
             var shared = pod[key];
-            // Reading a field marks it as translated, so an overridden one gets no warning. Kubernetes ignores it too.
-            foreach (var (name, _) in shared.Entries)
-                _ = shared[name];
+            // An overridden field gets no warning, because Kubernetes ignores it too.
+            shared.MarkRead(shared.Entries.Select(entry => entry.Key));
             return context[key].Exists ? context[key] : shared;
         }
     }

@@ -36,7 +36,7 @@ internal static class DownwardValues
     };
 
     private static string Lines(IEnumerable<KeyValuePair<string, string>> map) => TemplateText.Escape(
-        string.Join('\n', map.Select(pair => $"{pair.Key}={OptionSet.JsonArray([pair.Value])[1..^1]}")));
+        string.Join('\n', map.Select(pair => $"{pair.Key}={OptionSet.JsonString(pair.Value)}")));
 
     private static string? OfResource(Field selector, Workload workload, Field? container)
     {

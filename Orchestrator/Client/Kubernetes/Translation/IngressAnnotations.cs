@@ -87,7 +87,7 @@ internal static class IngressAnnotations
                 options.Set(RouteOptions.AuthHeaders, annotation.Text, annotation);
                 return true;
             case "nginx/auth-secret" when text.Length > 0:
-                if (files.Lookup(KeyFiles.Secret, annotation, "auth") is { } file)
+                if (files.TryUse(KeyFiles.Secret, annotation, "auth") is { } file)
                     options.Set(GatewayOptions.BasicAuth, file.Name, annotation);
                 else
                     annotation.Error("expected a Secret of this namespace, with an htpasswd file in its key auth");

@@ -11,17 +11,16 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
 
     private readonly OrderedDictionary<string, IngressRoute> _routes = new(StringComparer.Ordinal);
 
-    public static void Apply(ObjectSet set, ServiceTranslation[] services, KeyFiles files)
+    public void Apply()
     {
-        var routes = new IngressRoutes(set, services, files);
         foreach (var ingress in set.All("Ingress"))
-            routes.Add(ingress);
-        var withTls = BackendsWithTls([.. routes._routes.Values]);
-        var byHost = routes._routes.Values.ToLookup(route => route.Host);
-        foreach (var group in routes._routes.Values.GroupBy(route => route.Backend))
+            Add(ingress);
+        var withTls = BackendsWithTls([.. _routes.Values]);
+        var authUrls = new IngressAuthUrls(set.Namespace, _routes.Values.ToLookup(route => route.Host));
+        foreach (var group in _routes.Values.GroupBy(route => route.Backend))
         {
             Configure(group.Key, [.. group], withTls.Contains(group.Key));
-            new IngressOptions(set.Namespace, byHost).Apply(group.Key, [.. group]);
+            IngressOptions.Apply(group.Key, [.. group], authUrls);
         }
     }
 
@@ -35,8 +34,9 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         var pending = new Stack<IngressRoute>(routes.Where(route => route.HasTls));
         while (pending.TryPop(out var route))
             if (withTls.Add(route.Backend))
-                foreach (var host in byBackend[route.Backend].Select(other => other.Host).Where(visitedHosts.Add))
-                    byHost[host].ToList().ForEach(pending.Push);
+                foreach (var sibling in byBackend[route.Backend])
+                    if (visitedHosts.Add(sibling.Host))
+                        byHost[sibling.Host].ToList().ForEach(pending.Push);
         return withTls;
     }
 
@@ -59,6 +59,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         var path = rule["path"].Text ?? "/";
         if (rule["pathType"].Text == "Exact")
             rule["pathType"].Warn("Exact is served as a prefix, so the paths below it are routed too");
+        // For example, the path /api(/|$)(.*) with the rewrite-target /$2 only removes /api.
         (string Suffix, string Target)[] prefixStrippingPatterns =
             [("(/|$)(.*)", "/$2"), ("/?(.*)", "/$1"), ("/(.*)", "/$1")];
         foreach (var (suffix, target) in prefixStrippingPatterns)
@@ -81,7 +82,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         // A rule without a host serves "*", which has no certificate. It also serves each TLS host that has no rule.
         string[] ruleHosts = [.. spec["rules"].Items.Select(rule => rule["host"].Text).OfType<string>()];
         string[] otherHosts = [.. tls.SelectMany(item => item.Hosts).Except(ruleHosts), AnyHost];
-        if (tls.Length > 0 && ruleHosts.Length == 0 && otherHosts.Length == 1)
+        if (tls.Length > 0 && ruleHosts.Length == 0 && otherHosts is [AnyHost])
             spec["tls"].Error("a certificate needs a host name: add hosts");
         foreach (var rule in spec["rules"].Items)
             AddPaths(source, rule, rule["host"].Text is { } named ? [named] : otherHosts);
@@ -150,8 +151,8 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
             return [];
         if (!files.Has(KeyFiles.Secret, tls["secretName"]))
             tls["secretName"].Warn("the Secret is not defined, so the gateway obtains a certificate itself");
-        else if (files.Lookup(KeyFiles.Secret, tls["secretName"], "tls.crt") is { } chain
-            && files.Lookup(KeyFiles.Secret, tls["secretName"], "tls.key") is { } key)
+        else if (files.TryUse(KeyFiles.Secret, tls["secretName"], "tls.crt") is { } chain
+            && files.TryUse(KeyFiles.Secret, tls["secretName"], "tls.key") is { } key)
             return [chain.Name, key.Name];
         else
             tls["secretName"].Error($"Secret {name} needs the keys tls.crt and tls.key");

@@ -38,9 +38,9 @@ internal sealed class KeyFiles
     public bool Has(string kind, Field name) =>
         _manifestKeys.ContainsKey((kind, name.Text!)) || _input.FindExisting(kind, name) is not null;
 
-    /// <summary>Searches the manifests, then the cluster, and reports no error.</summary>
-    /// <returns>null if the object or its key does not exist</returns>
-    public KeyFile? Lookup(string kind, Field name, string key)
+    /// <summary>Finds a key in the manifests, or else in the cluster, and makes the plan refer to it.</summary>
+    /// <returns>null if the object or its key does not exist, which is not reported</returns>
+    public KeyFile? TryUse(string kind, Field name, string key)
     {
         if (_manifestKeys.TryGetValue((kind, name.Text!), out var keys))
             return keys.GetValueOrDefault(key);
@@ -72,7 +72,7 @@ internal sealed class KeyFiles
     /// an external secret or config, which must exist in the cluster at deployment.</summary>
     public KeyFile? Resolve(string kind, Field name, Field key, bool isOptional)
     {
-        if (Lookup(kind, name, key.Text!) is { } found)
+        if (TryUse(kind, name, key.Text!) is { } found)
             return found;
         if (_manifestKeys.TryGetValue((kind, name.Text!), out var keys))
         {
@@ -126,7 +126,7 @@ internal sealed class KeyFiles
     {
         var keys = new SortedDictionary<string, KeyFile>(StringComparer.Ordinal);
         foreach (var key in existing.Keys)
-            if (Lookup(existing.Kind, name, key) is { } file)
+            if (TryUse(existing.Kind, name, key) is { } file)
                 keys[key] = file;
         if (existing.Files.Except(keys.Values.Select(file => file.Name)).FirstOrDefault() is { } hashed)
             name.Error($"the keys of {existing.Kind} {existing.Name} cannot be listed, because the name {hashed} is "

@@ -21,7 +21,7 @@ internal static class NamespaceTranslation
         }
         claims.ReportUnused();
         var services = set.All("Service").Select(service => new ServiceTranslation(service, set)).ToArray();
-        IngressRoutes.Apply(set, services, files);
+        new IngressRoutes(set, services, files).Apply();
         NodePorts.Publish(set, services);
         AllowLists.Apply(set);
         DisruptionBudgets.Apply(set);
@@ -34,7 +34,7 @@ internal static class NamespaceTranslation
         {
             Name = set.Stack,
             Services = [.. set.Workloads.Select(workload => workload.ToService(set))],
-            ServiceNames = [.. services.Select(service => service.Name)],
+            ServiceNames = [.. services.Select(service => service.Planned)],
             Networks = users.FirstOrDefault() is { } user
                 ? [new PlannedNetwork(ObjectSet.Network, network, user.Root.Location) { IsShared = true }]
                 : [],

@@ -47,13 +47,11 @@ internal sealed class NodePorts
         var portMappings = new List<string>(); // each maps a published port to the Service's own port
         foreach (var port in service.Ports)
             PublishPort(service, port, type, portMappings);
-        var translatedSpec = TranslatedSpecOf(service);
+        var translatedSpec = service.Planned.Spec;
         if (portMappings.Count > 0) // with this label, the managers move the ports if the Service switches workloads
             translatedSpec.Labels = translatedSpec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
                 .SetItem(RolloutLabels.Published, string.Join(',', portMappings));
     }
-
-    private static ServiceNameSpecDto TranslatedSpecOf(ServiceTranslation service) => service.Name.Spec;
 
     /// <summary>Publishes the nodePort and a LoadBalancer's port. The fallback is a dynamic port (0).</summary>
     private void PublishPort(ServiceTranslation service, ServicePort port, Field type, List<string> portMappings)
@@ -66,28 +64,30 @@ internal sealed class NodePorts
         if (type.Text == "LoadBalancer" && nodePort.Number != port.Port)
             isPublished |= TryPublish(port.Port, port.Field.Warn, ", so another one is published: see service ls");
         if (!isPublished)
-            portMappings.Add(RolloutLabels.PortEntry(0, port.Port, port.Protocol));
-        if (!isPublished && !backend.Ports.Contains(IngressPort(0)))
-            backend.Ports.Add(IngressPort(0));
-        if (TranslatedSpecOf(service).BySource) // sessionAffinity: ClientIP, which routes each client IP to one task
+            Publish(0);
+        if (service.Planned.Spec.BySource) // sessionAffinity: ClientIP, which routes each client IP to one task
             backend.Options.Set(ServiceOptions.BalanceBySource, "source", type);
 
         bool TryPublish(uint number, Action<string> reportPortInUse, string consequence)
         {
-            if (!_ownerByPort.TryAdd((port.Protocol, number), $"Service {service.Source.Name}"))
-            {
+            var isFree = _ownerByPort.TryAdd((port.Protocol, number), $"Service {service.Source.Name}");
+            if (isFree)
+                Publish(number);
+            else
                 reportPortInUse($"{_ownerByPort[(port.Protocol, number)]} has port {number} of the nodes{consequence}");
-                return false;
-            }
-            backend.Ports.Add(IngressPort(number));
-            portMappings.Add(RolloutLabels.PortEntry(number, port.Port, port.Protocol));
-            return true;
+            return isFree;
         }
 
-        PortConfigDto IngressPort(uint published) => new()
+        void Publish(uint number)
         {
-            Protocol = port.Protocol, TargetPort = target, PublishedPort = published,
-            PublishMode = "ingress", Name = service.SlotPortName, // routes to one StatefulSet pod, or is null
-        };
+            portMappings.Add(RolloutLabels.PortEntry(number, port.Port, port.Protocol));
+            var published = new PortConfigDto
+            {
+                Protocol = port.Protocol, TargetPort = target, PublishedPort = number,
+                PublishMode = "ingress", Name = service.SlotPortName, // routes to one StatefulSet pod, or is null
+            };
+            if (!backend.Ports.Contains(published)) // several Service ports may need the same dynamic port
+                backend.Ports.Add(published);
+        }
     }
 }

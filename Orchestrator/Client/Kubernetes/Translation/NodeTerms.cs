@@ -28,10 +28,11 @@ internal static class NodeTerms
     public static IEnumerable<string> Required(Field selector)
     {
         var terms = selector["nodeSelectorTerms"].Items.Select(RequirementsOf).ToArray();
+        var rules = terms.SelectMany(term => term).ToArray();
         if (terms.Length <= 1)
-            return [.. terms.SelectMany(term => term).Select(rule => Constraint(rule, selector))];
-        if (terms.All(term => term is [{ Operator: "In" } only] && only.Key == terms[0][0].Key))
-            return [Constraint(terms[0][0] with { Values = [.. terms.SelectMany(term => term[0].Values)] }, selector)];
+            return [.. rules.Select(rule => Constraint(rule, selector))];
+        if (terms.All(term => term is [{ Operator: "In" }]) && rules.All(rule => rule.Key == rules[0].Key))
+            return [Constraint(rules[0] with { Values = [.. rules.SelectMany(rule => rule.Values)] }, selector)];
         selector["nodeSelectorTerms"].Error("alternative terms are supported only if each lists values of the same "
             + "label: give the nodes one label, and select it in a single term");
         return [];
@@ -41,10 +42,10 @@ internal static class NodeTerms
     {
         foreach (var rule in RequirementsOf(term))
         {
-            var constraint = Constraint(rule, term);
+            CheckValues(rule, term);
             var (key, op) = (KeyOf(rule.Key, term), rule.Operator is "In" or "Exists" ? "==~" : "!=~");
             if (key == Role)
-                yield return constraint.Replace("=manager", "=~manager", StringComparison.Ordinal);
+                yield return $"{Role}{op}manager";
             else if (rule.Operator is "Gt" or "Lt")
                 term.Warn("has no effect: a preference cannot compare numbers");
             else
@@ -59,15 +60,14 @@ internal static class NodeTerms
 
     public static string Constraint(LabelRequirement rule, Field source)
     {
-        foreach (var value in rule.Values.Where(value => !HasOnly(value, "-_.")))
-            source.Error($"\"{Excerpt.Of(value)}\" is not a valid label value");
+        CheckValues(rule, source);
         var key = KeyOf(rule.Key, source);
         if (key == Role)
             return rule.Operator is "In" or "Exists" ? "node.role==manager" : "node.role!=manager";
         var values = Values(rule, key);
         return rule.Operator switch
         {
-            "In" when values is [""] => $"{key} exists",
+            "In" when values is [""] => $"{key} exists", // in Kubernetes, a label with an empty value is a marker
             "In" => $"{key}=={AnyOf(values)}",
             "NotIn" => $"{key}!={AnyOf(values)}",
             "Exists" => $"{key} exists",
@@ -75,6 +75,12 @@ internal static class NodeTerms
             "Gt" => $"{key}>{values.FirstOrDefault()}",
             _ => $"{key}<{values.FirstOrDefault()}",
         };
+    }
+
+    private static void CheckValues(LabelRequirement rule, Field source)
+    {
+        foreach (var value in rule.Values.Where(value => !HasOnly(value, "-_.")))
+            source.Error($"\"{Excerpt.Of(value)}\" is not a valid label value");
     }
 
     private static LabelRequirement[] RequirementsOf(Field term) =>

@@ -4,23 +4,15 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-internal sealed class KubernetesObject(string kind, string name, string ns, Field root)
+internal sealed record KubernetesObject(string Kind, string Name, string Namespace, Field Root)
 {
-    public string Kind => kind;
+    public string Origin => $"{Kind}/{Name}";
 
-    public string Name => name;
+    public Field Spec => Root["spec"];
 
-    public string Namespace => ns;
+    public ImmutableSortedDictionary<string, string> Labels { get; } = Root["metadata"]["labels"].Map;
 
-    public string Origin => $"{kind}/{name}";
-
-    public Field Root => root;
-
-    public Field Spec => root["spec"];
-
-    public ImmutableSortedDictionary<string, string> Labels { get; } = root["metadata"]["labels"].Map;
-
-    public Field Annotations { get; } = root["metadata"]["annotations"];
+    public Field Annotations { get; } = Root["metadata"]["annotations"];
 }
 
 /// <summary>The objects of one namespace, and the workloads that are planned from them.</summary>

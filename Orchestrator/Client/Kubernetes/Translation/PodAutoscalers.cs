@@ -79,7 +79,7 @@ internal static class PodAutoscalers
             return null;
         var source = metric["type"].Text == "Resource" ? "resource" : "external";
         if (metric[source] is { Exists: true } field)
-            return source == "resource" ? OfResource(field, workload) : OfExternal(field, workload);
+            return source == "resource" ? OfResource(field, workload) : AddExternal(field, workload);
         metric.Error($"the field {source} is required");
         return null;
     }
@@ -102,8 +102,9 @@ internal static class PodAutoscalers
         return text is null ? null : $"{name}={text}";
     }
 
-    /// <summary>Builds a PromQL sum, because Kubernetes adds up the series that the selector matches.</summary>
-    private static string? OfExternal(Field external, Workload workload)
+    /// <summary>Sets the workload's query and returns its target. The query is a PromQL sum, because Kubernetes adds up
+    /// the series that the selector matches.</summary>
+    private static string? AddExternal(Field external, Workload workload)
     {
         var name = Either(external["metric"]["name"], external["metricName"]).Text ?? "";
         var terms = LabelSelector.Of(Either(external["metric"]["selector"], external["metricSelector"])).Requirements;
@@ -126,14 +127,12 @@ internal static class PodAutoscalers
 
     private static string PromQlMatcher(LabelRequirement term) => term.Key + term switch
     {
-        { Operator: "In", Values: [var only] } => $"={Quoted(only)}",
+        { Operator: "In", Values: [var only] } => $"={OptionSet.JsonString(only)}",
         { Operator: "In" or "NotIn" } => (term.Operator == "In" ? "=~" : "!~")
-            + Quoted(string.Join('|', term.Values.Select(value => $@"\Q{value}\E"))),
+            + OptionSet.JsonString(string.Join('|', term.Values.Select(value => $@"\Q{value}\E"))),
         { Operator: "Exists" } => "!=\"\"",
         _ => "=\"\"",
     };
-
-    private static string Quoted(string text) => OptionSet.JsonArray([text])[1..^1];
 
     private static bool IsIdentifier(string name) =>
         name is [not (>= '0' and <= '9'), ..] && name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_');

@@ -49,13 +49,11 @@ internal static class PodPlacement
         else if (selected.Length == 0)
             selector.Warn("has no effect: it selects no workload in these files");
         else if (op.StartsWith('=') && selected.Length > 1)
-            workload.Affinities.Add($"service{op}{NodeTerms.AnyOf([.. selected.Select(NameOf)])}{suffix}");
+            workload.Affinities.Add($"service{op}{NodeTerms.AnyOf([.. selected.Select(x => x.ServiceName)])}{suffix}");
         else
             workload.Affinities.AddRange(
-                selected.Select(other => $"service{op}{(other == workload ? "self" : NameOf(other))}{suffix}"));
+                selected.Select(other => $"service{op}{(other == workload ? "self" : other.ServiceName)}{suffix}"));
         // With a replica on every node, a new task could never start beside the old ones.
         workload.NeedsStopFirst |= op == "!=" && selected.Contains(workload);
     }
-
-    private static string NameOf(Workload workload) => workload.ServiceName;
 }

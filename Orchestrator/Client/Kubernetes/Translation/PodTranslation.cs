@@ -49,7 +49,7 @@ internal static class PodTranslation
         ApplyNetworking(workload, spec);
         ApplyPodOptions(workload, main);
         PullSecrets(workload, files);
-        _ = pod["os"]["name"]; // the schema allows only linux
+        pod["os"].MarkRead("name"); // the schema allows only linux
     }
 
     private static PodContainerDto TranslateAuxiliary(
@@ -74,8 +74,8 @@ internal static class PodTranslation
         var (list, secrets) = (workload.Pod["imagePullSecrets"], new List<string>());
         foreach (var name in list.Items.Select(item => item["name"]).Where(name => name.Text is not null))
         {
-            var file = files.Lookup(KeyFiles.Secret, name, ".dockerconfigjson")
-                ?? files.Lookup(KeyFiles.Secret, name, ".dockercfg");
+            var file = files.TryUse(KeyFiles.Secret, name, ".dockerconfigjson")
+                ?? files.TryUse(KeyFiles.Secret, name, ".dockercfg");
             if (file is null)
                 name.Warn($"there is no Secret {Excerpt.Of(name.Text!)} with the key .dockerconfigjson, so private "
                     + "images need swarmnet login and --with-registry-auth");

@@ -6,7 +6,6 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Kubernetes.Translation;
 
 /// <summary>Translates a Kubernetes pod's volumes into Docker mounts, secrets and configs.</summary>
-/// <remarks>Reading a manifest's <see cref="Field"/> marks it as translated; unread fields cause a warning.</remarks>
 internal sealed class PodVolumes
 {
     private const uint DirectoryMode = 0b111_101_101;
@@ -15,7 +14,7 @@ internal sealed class PodVolumes
     private readonly Workload _workload;
     private readonly OrderedDictionary<string, Source> _sources = new(StringComparer.Ordinal);
 
-    public PodVolumes(Workload workload, ObjectSet set, KeyFiles files, VolumeClaims claims)
+    public PodVolumes(Workload workload, ObjectSet set, KeyFiles keyFiles, VolumeClaims claims)
     {
         _workload = workload;
         var mounted = workload.Containers.SelectMany(container => container["volumeMounts"].Items)
@@ -43,7 +42,7 @@ internal sealed class PodVolumes
             else
                 template.Skip("has no effect: no container mounts it");
 
-        Source SourceOf(Field volume) => ProjectedFiles.Of(volume, workload, set, files) is { } projected
+        Source SourceOf(Field volume) => ProjectedFiles.Of(volume, workload, set, keyFiles) is { } projected
             ? new Source(volume, null, projected)
             : new Source(volume, MountOf(volume, claims), null);
     }
@@ -79,11 +78,12 @@ internal sealed class PodVolumes
         Path.TrimEndingDirectorySeparator(Path.GetFullPath(volumeMount["mountPath"].Text!, "/"));
 
     /// <summary>Adds a volume's secrets and configs to <paramref name="files"/>, by path in the container.</summary>
+    /// <returns>the mount of their directory; none if the subPath selects a single file</returns>
     private static MountDto[] ProjectFiles(
         IReadOnlyDictionary<string, ProjectedFile> volumeFiles, Field volumeMount, string target, string subPath,
         SortedDictionary<string, ProjectedFile> files)
     {
-        _ = volumeMount["readOnly"]; // marks the field as translated: secrets and configs are always read-only
+        volumeMount.MarkRead("readOnly"); // secrets and configs are always read-only
         if (volumeFiles.TryGetValue(subPath, out var single))
         {
             files[target] = single;
@@ -125,7 +125,7 @@ internal sealed class PodVolumes
             return claims.OfClaim(claim["claimName"], _workload) is { } mount
                 ? mount with { ReadOnly = claim["readOnly"].IsTrue || mount.ReadOnly }
                 : null;
-        _ = volume["ephemeral"]; // marks the field as translated: it is treated like an emptyDir
+        volume.MarkRead("ephemeral"); // it is treated like an emptyDir
         if (volume["hostPath"].Exists)
             return VolumeClaims.BindMount(volume["hostPath"], creates: true);
         return volume["nfs"].Exists

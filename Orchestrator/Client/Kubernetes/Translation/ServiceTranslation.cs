@@ -30,7 +30,7 @@ internal sealed class ServiceTranslation
         Backends = isExternal ? [] : ServiceBackends.Select(spec["selector"], set);
         Ports = isExternal ? [] : [.. spec["ports"].Items.Select(ResolvePort)];
         var translated = TranslateSpec(set, isExternal, isHeadless);
-        Name = new PlannedServiceName(translated, manifest.Root.Location);
+        Planned = new PlannedServiceName(translated, manifest.Root.Location);
         if (ServiceNameRules.ProblemOf(translated) is { } problem)
             spec.Error(problem);
     }
@@ -42,7 +42,7 @@ internal sealed class ServiceTranslation
     public ServicePort[] Ports { get; }
 
     /// <summary>The whole translated Service: its DNS name, ports and backends.</summary>
-    public PlannedServiceName Name { get; }
+    public PlannedServiceName Planned { get; }
 
     /// <summary>If the Service selects one StatefulSet pod: the name, such as <c>swarmnet.slot=2</c>, that makes a
     /// published port route to only that replica. Otherwise null.</summary>

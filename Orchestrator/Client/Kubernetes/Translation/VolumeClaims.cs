@@ -55,7 +55,8 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
             && volume.Spec["storageClassName"].Text == claim.Spec["storageClassName"].Text).ToArray();
         if (matches.Length == 0)
             return null;
-        if (matches.Length > 1 || !_matched.Add(matches[0]))
+        var isUnique = matches.Length == 1 && _matched.Add(matches[0]); // false if an earlier claim matched it too
+        if (!isUnique)
             claim.Spec.Error($"PersistentVolume {matches[0].Name} is one of several that match, or matches several "
                 + "claims: set volumeName, or a storage class that no PersistentVolume has");
         else
@@ -70,6 +71,7 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
     }
 }
 
+/// <summary>Translates PersistentVolumeClaims into mounts: a PersistentVolume or a named volume.</summary>
 internal sealed class VolumeClaims
 {
     public const string Kind = "PersistentVolumeClaim";
@@ -133,7 +135,8 @@ internal sealed class VolumeClaims
     public MountDto OfTemplate(Field template, Workload workload)
     {
         var (metadata, spec) = (template["metadata"], template["spec"]);
-        _ = (metadata["labels"], spec["accessModes"]); // reading marks them as translated; one replica uses each volume
+        metadata.MarkRead("labels");
+        spec.MarkRead("accessModes"); // one replica uses each volume
         if (spec["storageClassName"].Text is not null)
             spec["storageClassName"].Warn("has no effect: each replica gets a local volume");
         if (spec["volumeName"].Text is not null || spec["selector"].Entries.Any())
@@ -159,16 +162,13 @@ internal sealed class VolumeClaims
         if (_set.Find(Kind, name.Text) is not { } claim)
             return OfExistingClaim(name, workload);
         _mounted.Add(claim);
-        _ = claim.Spec["accessModes"]; // reading a field marks it as translated
+        claim.Spec.MarkRead("accessModes");
         if (_bound[claim] is not { } volume)
-        {
-            workload.HasNamedVolumes = true;
-            workload.SharedClaims.Add(claim.Name);
-            return NamedVolume(claim.Name);
-        }
+            return SharedVolume(claim.Name, workload);
         _volumes.MarkMounted(volume);
         var spec = volume.Spec;
-        _ = (spec["storageClassName"], spec["claimRef"]["name"], spec["claimRef"]["namespace"]); // mark as translated
+        spec.MarkRead("storageClassName");
+        spec["claimRef"].MarkRead("name", "namespace");
         workload.Constraints.AddRange(NodeTerms.Required(spec["nodeAffinity"]["required"]));
         if (spec["nfs"].Exists)
             return Nfs(spec["nfs"], spec["mountOptions"].Texts);
@@ -194,13 +194,18 @@ internal sealed class VolumeClaims
             _set.ReportMissing(Kind, name, ", unless the namespace has an applied PersistentVolume");
             return null;
         }
-        workload.HasNamedVolumes = true;
-        workload.SharedClaims.Add(claim.Name);
-        var mount = NamedVolume(claim.Name) with { Source = claim.Name };
+        var mount = SharedVolume(claim.Name, workload) with { Source = claim.Name };
         // The volume outlives the stack, and does not belong to it.
         mount.VolumeOptions!.Labels =
             mount.VolumeOptions.Labels!.Where(label => label.Key != StackLabels.Namespace).ToDictionary();
         return mount;
+    }
+
+    private MountDto SharedVolume(string claim, Workload workload)
+    {
+        workload.HasNamedVolumes = true;
+        workload.SharedClaims.Add(claim);
+        return NamedVolume(claim);
     }
 
     /// <summary>As in Kubernetes, the volume is world-writable and is not populated from the image.</summary>

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
@@ -62,14 +61,15 @@ internal static class WorkloadModes
     private static void ApplyStatefulSet(Workload workload)
     {
         var (spec, options) = (workload.Spec, workload.Options);
-        _ = (spec["persistentVolumeClaimRetentionPolicy"], spec["ordinals"]); // the schema check covers their fields
+        spec.MarkRead("persistentVolumeClaimRetentionPolicy", "ordinals"); // the schema check covers their fields
         options.Set(IdentityOptions.Subdomain, spec["serviceName"].Text, spec["serviceName"]);
         if (spec["podManagementPolicy"].Text != "Parallel")
             options.Set(IdentityOptions.Ordered, "true", spec);
-        if (workload.HasNamedVolumes)
+        if (workload.HasNamedVolumes) // they already keep each pod on its node
             return;
         // No ordinal may run twice, so a lost node's pod is replaced only if a disconnected node stops (fences) it.
-        // The option is always set, to tell requested fencing from the fencing that clients before 0.4 implied.
+        // Clients before 0.4 made every such StatefulSet exclusive, and never set Reschedule. It is always set here,
+        // so that the managers can tell whether the user asked for fencing.
         var isFenced = ServiceOptions.Exclusive.Read(workload.Source.Annotations.Map);
         options.Set(ServiceOptions.Reschedule, isFenced ? "0s" : "never", spec);
     }
@@ -110,6 +110,7 @@ internal static class WorkloadModes
         var isPod = workload.Source.Kind == "Pod";
         workload.Service.TaskTemplate!.RestartPolicy =
             new RestartPolicyDto { Condition = isPod && restart.Text == "Never" ? "none" : "on-failure" };
+        // With this label, a failed container is restarted in place, which keeps its emptyDir as in Kubernetes.
         var volumes = restart.Text == "OnFailure" ? workload.Pod["volumes"].Items : [];
         if (volumes.Any(volume => volume["emptyDir"].Exists || volume["ephemeral"].Exists))
             options.Set(WorkloadLabels.RestartsOnFailure, "true", restart);
@@ -129,8 +130,7 @@ internal static class WorkloadModes
     private static void ApplyJobOptions(Workload workload)
     {
         var (spec, options, limit) = (workload.Spec, workload.Options, workload.Spec["backoffLimit"]);
-        options.Set(ServiceOptions.BackoffLimit,
-            (limit.Number ?? DefaultBackoffLimit).ToString(CultureInfo.InvariantCulture), limit);
+        options.Set(ServiceOptions.BackoffLimit, $"{limit.Number ?? DefaultBackoffLimit}", limit);
         options.SetSeconds(ServiceOptions.TimeToLive, spec["ttlSecondsAfterFinished"]);
         if (workload.Source.Kind == "CronJob")
             ApplySchedule(workload);

@@ -41,9 +41,9 @@ internal sealed class CutoverPlan
 
     public List<ImportFinding> Findings { get; } = [];
 
-    /// <summary>The user has accepted the warnings: each unit has begun, and is not Returning (rolling back).</summary>
+    /// <summary>The user has accepted the warnings: each unit has begun, and is not rolling back.</summary>
     public bool IsInProgress => Services.Count > 0 && Services.GroupBy(move => move.Old.CutoverUnit)
-        .All(unit => unit.Any(move => move.Old.Record is { Phase: not CutoverPhase.Returning }));
+        .All(unit => unit.Any(move => move.Old.Record is { IsRollingBack: false }));
 
     /// <summary>Plans the units still in Swarm. Those that share networks, names or data get one plan.</summary>
     public static IReadOnlyList<CutoverPlan> For(ImportState state, IEnumerable<string> units)
@@ -73,14 +73,15 @@ internal sealed class CutoverPlan
     {
         var ids = Services.Select(move => move.Old.Id).ToHashSet();
         var stillInSwarm = Services.FindAll(move => !move.Old.HasLeftSwarm);
-        return new RemainingTasks(old.Nodes, engines, _state.HostOf, _state.AssumedDown.Contains).Of(
-            stillInSwarm.SelectMany(move => old.TasksOf(move.Old)), container => ids.Contains(container.ServiceId),
-            stillInSwarm.SelectMany(move => move.DataHosts)).Distinct();
+        return new RemainingTasks(old, engines, _state.HostOf, _state.AssumedDown.Contains).Of(
+            tasks: stillInSwarm.SelectMany(move => old.TasksOf(move.Old)),
+            matches: container => ids.Contains(container.ServiceId),
+            dataHosts: stillInSwarm.SelectMany(move => move.DataHosts)).Distinct();
     }
 
     private void AddJobFinding(OldService job) => Findings.Add(_state.Old.TasksOf(job).Any(IsUnfinished)
-        ? ImportFinding.Blocker($"service {job.Name}", "the job is running: wait until it has finished")
-        : ImportFinding.Warning(ImportRisks.Job, $"service {job.Name}", "the job has finished and is not "
+        ? ImportFinding.Blocker(job.Subject, "the job is running: wait until it has finished")
+        : ImportFinding.Warning(ImportRisks.Job, job.Subject, "the job has finished and is not "
             + "imported, because creating it would run it again; stack deploy creates it"));
 
     private static bool IsUnfinished(TaskDto task) => task is { DesiredState: "complete" or "running" or "ready" }
@@ -90,18 +91,16 @@ internal sealed class CutoverPlan
     /// <c>Current</c> is the service as Swarm reports it now, and <c>Original</c> is its pre-cutover spec.</summary>
     private void AddService(OldService service, DataPlanner data)
     {
-        var subject = $"service {service.Name}";
         if (!service.HasLeftSwarm && _state.New.Service(service.Name) is not null)
             Findings.Add(ImportFinding.InBothSystems(service));
         if (service is { Record: null, Current.UpdateStatus.State: { } updateState }
             && !updateState.EndsWith("completed", StringComparison.Ordinal))
-            Findings.Add(ImportFinding.Warning(ImportRisks.Update, subject,
-                $"its last update has not completed ({updateState}), and all new tasks get the current spec"));
-        var record = service.Record ?? CutoverRecord.Begin(service.Original, _state.New.Swarm.Id) with
-        {
-            Running = _state.Old.RunningOf(service).Count,
-        };
-        if (!record.HasLeftSwarm) // start over at the first phase
+            Findings.Warn(ImportRisks.Update, service.Subject,
+                $"its last update has not completed ({updateState}), and all new tasks get the current spec");
+        var running = _state.Old.RunningOf(service).Count;
+        var record = service.Record
+            ?? (CutoverRecord.Begin(service.Original, _state.New.Swarm.Id) with { Running = running });
+        if (!service.HasLeftSwarm) // start over at the first phase
             record = record with { Phase = CutoverPhase.Stopping, SlotNodes = data.SlotNodesOf(service), Removed = [] };
         var spec = new SpecTranslation(_state, service, Findings).Translate(data);
         Services.Add(new ServiceMove(service, spec, record, data.HostsOf(service)));
@@ -112,21 +111,16 @@ internal sealed class CutoverPlan
     {
         foreach (var reason in links.Where(link => Units.Contains(link.First) && Units.Contains(link.Second))
             .GroupBy(link => link.Text))
-            Findings.Add(new(
-                ImportState.Join(reason.SelectMany(link => new[] { link.First, link.Second })),
-                $"cut over together, because {reason.Key}"));
+            Findings.Note(ImportState.Join(reason.SelectMany(link => new[] { link.First, link.Second })),
+                $"cut over together, because {reason.Key}");
         var unitsLeftInSwarm =
             from link in links
             let other = link.OtherEnd(Units)
             where other is not null && !_state.IsMoved(other)
             group other by (link.Risk, link.Text);
         foreach (var others in unitsLeftInSwarm)
-        {
-            var text = $"{ImportState.Join(others)} would stay in Swarm, but {others.Key.Text}: cut them over together";
-            Findings.Add(others.Key.Risk is { } risk
-                ? ImportFinding.Warning(risk, Title, text)
-                : ImportFinding.Blocker(Title, text));
-        }
+            Findings.Warn(others.Key.Risk, Title,
+                $"{ImportState.Join(others)} would stay in Swarm, but {others.Key.Text}: cut them over together");
     }
 
     private void AddAttachedContainerFindings(List<OldService> services)

@@ -42,6 +42,10 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
 
     public bool HasLeftSwarm => Phase is CutoverPhase.Switching or CutoverPhase.Moved;
 
+    public bool IsRollingBack => Phase == CutoverPhase.Returning;
+
+    public string NodeOf(int slot) => SlotNodes.ElementAtOrDefault(slot - 1) ?? "";
+
     public static CutoverRecord Begin(JsonObject original, string cluster) => new(
         CutoverPhase.Stopping, cluster, new JsonObject
         {

@@ -15,11 +15,24 @@ internal sealed record ImportFinding(string Subject, string Text)
 
     /// <summary>Occurs after a <c>docker stack deploy</c>, which removes the record of a cutover.</summary>
     public static ImportFinding InBothSystems(OldService service) => Blocker(
-        $"service {service.Name}",
+        service.Subject,
         "swarmnet has a service of that name too, and both may be running: remove the one that you do not want");
 
     public override string ToString() =>
         $"{(Blocks ? "blocked" : Risk is null ? "note" : $"needs --accept {Risk}")}: {Subject}: {Text}";
+}
+
+internal static class ImportFindings
+{
+    public static void Note(this List<ImportFinding> findings, string subject, string text) =>
+        findings.Add(new(subject, text));
+
+    public static void Block(this List<ImportFinding> findings, string subject, string text) =>
+        findings.Add(ImportFinding.Blocker(subject, text));
+
+    /// <param name="risk">null if the user cannot accept the finding, which is then a blocker</param>
+    public static void Warn(this List<ImportFinding> findings, string? risk, string subject, string text) =>
+        findings.Add(risk is null ? ImportFinding.Blocker(subject, text) : ImportFinding.Warning(risk, subject, text));
 }
 
 /// <summary>The values of <c>--accept</c>.</summary>

@@ -62,7 +62,7 @@ internal sealed class ImportState(OldSwarm old, NewCluster cluster)
         from service in services
         where service.Record is { } record && record.Cluster != cluster.Swarm.Id
         select ImportFinding.Blocker(
-            $"service {service.Name}", $"it was cut over to another swarmnet cluster, {service.Record!.Cluster}");
+            service.Subject, $"it was cut over to another swarmnet cluster, {service.Record!.Cluster}");
 
     /// <summary>A container of the old node proves the match. Otherwise the host name decides.</summary>
     private static Dictionary<string, NodeDto> MatchNodes(OldSwarm old, NewCluster cluster)

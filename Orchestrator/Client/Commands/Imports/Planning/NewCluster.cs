@@ -1,21 +1,11 @@
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
 /// <summary>The target of an import from Docker Swarm: the swarmnet cluster and its nodes' Docker engines.</summary>
-internal sealed record NewCluster
+internal sealed record NewCluster : ClusterSnapshot
 {
     public SwarmDto Swarm { get; init; } = new(); // the swarmnet cluster, in the Docker API's format
 
-    public IReadOnlyList<NodeDto> Nodes { get; init; } = [];
-
     public IReadOnlyList<ServiceDto> Services { get; init; } = [];
-
-    public IReadOnlyList<TaskDto> Tasks { get; init; } = [];
-
-    public IReadOnlyList<NetworkDto> Networks { get; init; } = [];
-
-    public IReadOnlyList<TaskFileDto> Secrets { get; init; } = [];
-
-    public IReadOnlyList<TaskFileDto> Configs { get; init; } = [];
 
     public IReadOnlyList<ClusterVolumeDto> Volumes { get; init; } = []; // as recorded by the managers
 

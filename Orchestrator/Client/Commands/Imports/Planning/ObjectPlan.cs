@@ -28,6 +28,7 @@ internal sealed class ObjectPlan
             .Select(attachment => old.Network(attachment.Target)?.Name).ToList();
         var configs = services.SelectMany(service => service.Spec.ConfigNames()).ToList();
         var secrets = services.SelectMany(service => service.Spec.SecretNames()).ToList();
+        // Jobs are not imported, so their secrets may be skipped.
         _usedSecrets = [.. services.Where(service => !old.IsJob(service)).SelectMany(item => item.Spec.SecretNames())];
 
         foreach (var node in old.Nodes.OrderBy(NameSearch.NameOf, StringComparer.Ordinal))
@@ -82,17 +83,17 @@ internal sealed class ObjectPlan
         var isPausedByRollback = labels.Remove(PausedLabel);
         if (_state.NewNode(node.Id) is not { } found)
         {
-            Findings.Add(new(subject, "it is not a swarmnet node" + (labels.Count == 0 ? ""
-                : $", so its labels are not copied: {TextFormat.Labels(labels)}")));
+            Findings.Note(subject, "it is not a swarmnet node" + (labels.Count == 0 ? ""
+                : $", so its labels are not copied: {TextFormat.Labels(labels)}"));
             return;
         }
         if (_state.OldNode(found.Description.Hostname!) != node)
             return; // a stale node of a host that has since rejoined the swarm
         if (node.Spec.Availability != found.Spec.Availability && !isPausedByRollback)
-            Findings.Add(new(subject, $"its availability is {node.Spec.Availability} in Swarm, and stays "
-                + $"{found.Spec.Availability} in swarmnet"));
+            Findings.Note(subject, $"its availability is {node.Spec.Availability} in Swarm, and stays "
+                + $"{found.Spec.Availability} in swarmnet");
         if (node.Spec.Role != found.Spec.Role)
-            Findings.Add(new(subject, $"it is a {node.Spec.Role} in Swarm, and stays a {found.Spec.Role} in swarmnet"));
+            Findings.Note(subject, $"it is a {node.Spec.Role} in Swarm, and stays a {found.Spec.Role} in swarmnet");
         foreach (var (name, value) in found.Spec.Labels ?? ImmutableDictionary<string, string>.Empty)
             if (labels.Remove(name, out var desired) && desired != value)
                 WarnExisting(subject, $"its label {name} is {desired} in Swarm, and stays {value} in swarmnet");
@@ -112,12 +113,12 @@ internal sealed class ObjectPlan
             return;
         }
         var isOverlay = network.Driver == "overlay";
-        if (!isOverlay)
-            Findings.Add(ImportFinding.Warning(ImportRisks.Setting, subject, $"each engine gets a second "
-                + $"{network.Driver} network, which it refuses while Swarm's has the same subnet or parent there"));
+        if (!isOverlay) // Docker refuses a second local network with the same subnet or parent interface
+            Findings.Warn(ImportRisks.Setting, subject, "each engine gets a second "
+                + $"{network.Driver} network, which it refuses while Swarm's has the same subnet or parent there");
         else if (network.Ipam.Driver is not (null or "" or "default"))
-            Findings.Add(ImportFinding.Blocker(subject, $"swarmnet has no IPAM driver {network.Ipam.Driver}: create a "
-                + "network of that name in swarmnet first"));
+            Findings.Block(subject, $"swarmnet has no IPAM driver {network.Ipam.Driver}: create a "
+                + "network of that name in swarmnet first");
         Networks.Add(new NetworkCreateDto
         {
             Name = network.Name, Driver = network.Driver, Scope = "swarm", Internal = network.Internal,
@@ -140,14 +141,14 @@ internal sealed class ObjectPlan
         if (!isChosenByUser)
         {
             if (pools.Count > 0)
-                Findings.Add(new(subject, $"it gets an automatic subnet instead of {pools[0].Subnet}" + (stored is null
-                    ? "; no task shows whether you chose that one, so create the network yourself if you did" : "")));
+                Findings.Note(subject, $"it gets an automatic subnet instead of {pools[0].Subnet}" + (stored is null
+                    ? "; no task shows whether you chose that one, so create the network yourself if you did" : ""));
             return null;
         }
         foreach (var other in _state.New.Networks.Where(other => other.Scope == "swarm"))
             if (pools.FirstOrDefault(pool => (other.Ipam.Config ?? []).Any(known => Overlap(known, pool))) is { } taken)
-                Findings.Add(ImportFinding.Blocker(subject, $"its subnet {taken.Subnet} overlaps swarmnet's network "
-                    + $"{other.Name}: create {network.Name} in swarmnet with another subnet first"));
+                Findings.Block(subject, $"its subnet {taken.Subnet} overlaps swarmnet's network "
+                    + $"{other.Name}: create {network.Name} in swarmnet with another subnet first");
         return new IpamDto { Driver = "default", Config = pools };
 
         static bool Overlap(IpamPoolDto first, IpamPoolDto second) =>
@@ -157,7 +158,7 @@ internal sealed class ObjectPlan
 
     private void AddConfig(TaskFileDto config)
     {
-        if (Find(_state.New.Configs, config) is not { } found)
+        if (_state.New.Configs.FirstOrDefault(other => other.Spec.Name == config.Spec.Name) is not { } found)
             Configs.Add(config.Spec);
         else if (!(found.Spec.Data ?? default).Span.SequenceEqual((config.Spec.Data ?? default).Span))
             WarnExisting($"config {config.Spec.Name}", "swarmnet's config of that name is used, although its content "
@@ -167,24 +168,20 @@ internal sealed class ObjectPlan
     private void AddSecret(TaskFileDto secret)
     {
         var subject = $"secret {secret.Spec.Name}";
-        if (Find(_state.New.Secrets, secret) is not { } found)
+        if (_state.New.Secrets.FirstOrDefault(other => other.Spec.Name == secret.Spec.Name) is not { } found)
         {
             Secrets.Add(secret);
             if (secret.Spec.Driver?.Name is { Length: > 0 } driver)
-                Findings.Add(ImportFinding.Warning(ImportRisks.Setting, subject,
-                    $"the content of a file replaces the secret driver {driver}"));
+                Findings.Warn(ImportRisks.Setting, subject,
+                    $"the content of a file replaces the secret driver {driver}");
             else if (NeedsFile(secret))
-                Findings.Add(new(subject, "it is a template, which only a file can supply"));
+                Findings.Note(subject, "it is a template, which only a file can supply");
         }
         else if (found.CreatedAt < secret.CreatedAt)
             WarnExisting(subject, "swarmnet's secret of that name is used, although it is older than Swarm's");
         else
-            Findings.Add(new(subject, "swarmnet's secret of that name is used"));
+            Findings.Note(subject, "swarmnet's secret of that name is used");
     }
 
-    private static TaskFileDto? Find(IEnumerable<TaskFileDto> files, TaskFileDto desired) =>
-        files.FirstOrDefault(file => file.Spec.Name == desired.Spec.Name);
-
-    private void WarnExisting(string subject, string text) =>
-        Findings.Add(ImportFinding.Warning(ImportRisks.Existing, subject, text));
+    private void WarnExisting(string subject, string text) => Findings.Warn(ImportRisks.Existing, subject, text);
 }

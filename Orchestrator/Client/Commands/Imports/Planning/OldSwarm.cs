@@ -5,7 +5,7 @@ using Orchestrator.Client.Commands.Stacks;
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
 /// <summary>The state of the Docker swarm that is being imported.</summary>
-internal sealed record OldSwarm
+internal sealed record OldSwarm : ClusterSnapshot
 {
     /// <summary>The manager that the state was read from.</summary>
     public string NodeId { get; init; } = "";
@@ -18,34 +18,28 @@ internal sealed record OldSwarm
     /// <summary>The tasks that Swarm keeps for each slot, including the current one; negative for all.</summary>
     public long? TaskHistoryLimit { get; init; }
 
-    public IReadOnlyList<NodeDto> Nodes { get; init; } = [];
-
     public IReadOnlyList<OldService> Services { get; init; } = [];
-
-    public IReadOnlyList<TaskDto> Tasks { get; init; } = [];
 
     /// <summary>One for each standalone container on a swarm network.</summary>
     public IReadOnlyList<TaskDto> Attachments { get; init; } = [];
-
-    public IReadOnlyList<NetworkDto> Networks { get; init; } = [];
-
-    public IReadOnlyList<TaskFileDto> Secrets { get; init; } = [];
-
-    public IReadOnlyList<TaskFileDto> Configs { get; init; } = [];
 
     public IReadOnlyList<string> PluginServices { get; init; } = [];
 
     /// <summary>Names of the helper services that an earlier command created to read secrets.</summary>
     public IReadOnlyList<string> SecretReaders { get; init; } = [];
 
-    public NodeDto? Node(string? id) => Nodes.FirstOrDefault(node => node.Id == id);
-
-    public string NodeName(string id) => Node(id) is { } node ? NameSearch.NameOf(node) : id;
+    /// <summary>Whether the node can run tasks. A node that a rollback has paused is resumed later.</summary>
+    public static bool IsAvailable(NodeDto node) => node.Status.State == "ready"
+        && (node.Spec.Availability == "active" || node.Spec.Labels?.ContainsKey(ObjectPlan.PausedLabel) == true);
 
     public NetworkDto? Network(string? target) =>
         Networks.FirstOrDefault(net => net.Id == target) ?? Networks.FirstOrDefault(net => net.Name == target);
 
     public IEnumerable<TaskDto> TasksOf(OldService service) => Tasks.Where(task => task.ServiceId == service.Id);
+
+    /// <summary>The tasks that Swarm runs or is about to start.</summary>
+    public IEnumerable<TaskDto> DesiredOf(OldService service) =>
+        TasksOf(service).Where(task => task.DesiredState is "ready" or "running");
 
     /// <summary>The newest task of each slot, or of each node, that has a live container.</summary>
     public IReadOnlyList<TaskDto> RunningOf(OldService service) =>
@@ -90,6 +84,8 @@ internal sealed class OldService
     public string Id => Current.Id;
 
     public string Name => Spec.Name ?? Id;
+
+    public string Subject => $"service {Name}"; // of an ImportFinding
 
     /// <summary>A stack's services are cut over together. This is the stack's name, or else the service's.</summary>
     public string CutoverUnit => StackNames.Of(Spec.Labels) ?? Name;

@@ -5,11 +5,11 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 internal sealed record RemainingTask(string Text, bool IsStuck);
 
 /// <summary>Finds the tasks that may still be running after an import has stopped their service.</summary>
-/// <param name="nodes">the nodes of the orchestrator that owns the tasks: either Docker Swarm or swarmnet</param>
+/// <param name="owner">the orchestrator that owns the tasks: either Docker Swarm or swarmnet</param>
 /// <param name="hostnameOfNode">maps a node ID to its machine's host name; null if it is not in swarmnet</param>
 /// <param name="isAssumedDown">whether the user has declared a node powered off, with <c>--assume-down</c></param>
 internal sealed class RemainingTasks(
-    IReadOnlyList<NodeDto> nodes, HostContainers engineReports, Func<string, string?> hostnameOfNode,
+    ClusterSnapshot owner, HostContainers engineReports, Func<string, string?> hostnameOfNode,
     Func<string, bool> isAssumedDown)
 {
     /// <param name="dataHosts">the hosts with the service's data, whose engines must confirm that no task runs</param>
@@ -34,10 +34,11 @@ internal sealed class RemainingTasks(
             return task.DesiredState is "shutdown" or "remove"
                 ? null
                 : new RemainingTask($"task {task.Id} may still be scheduled", IsStuck: false);
+        var name = owner.NodeName(node);
         if (!IsDown(node))
-            return new RemainingTask($"task {task.Id} on {NameOf(node)} has not ended", IsStuck: false);
-        var isAccountedFor = isAssumedDown(node) || isAssumedDown(NameOf(node)) || IsVisibleToEngine(task, node);
-        return isAccountedFor ? null : OfUnreachableNode(NameOf(node));
+            return new RemainingTask($"task {task.Id} on {name} has not ended", IsStuck: false);
+        var isAccountedFor = isAssumedDown(node) || isAssumedDown(name) || IsVisibleToEngine(task, node);
+        return isAccountedFor ? null : OfUnreachableNode(name);
     }
 
     private bool IsUnreachable(string host) => !engineReports.Reachable.Contains(host) && !isAssumedDown(host);
@@ -51,8 +52,5 @@ internal sealed class RemainingTasks(
     private bool IsVisibleToEngine(TaskDto task, string node) => task.Status.State is "running" or "orphaned"
         && hostnameOfNode(node) is { } host && engineReports.Reachable.Contains(host);
 
-    private bool IsDown(string id) => nodes.FirstOrDefault(node => node.Id == id) is null or { Status.State: "down" };
-
-    private string NameOf(string id) =>
-        nodes.FirstOrDefault(node => node.Id == id) is { } node ? NameSearch.NameOf(node) : id;
+    private bool IsDown(string nodeId) => owner.Node(nodeId) is null or { Status.State: "down" };
 }

@@ -11,8 +11,6 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 /// Docker swarm, and <c>state.New</c> is the swarmnet cluster.</summary>
 internal sealed class SpecTranslation(ImportState state, OldService service, List<ImportFinding> findings)
 {
-    private string Subject => $"service {service.Name}";
-
     public static string OnHosts(IReadOnlyList<string> hosts) =>
         hosts is [var host] ? $"node.hostname=={host}" : $"node.hostname in ({string.Join(", ", hosts)})";
 
@@ -55,6 +53,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
             field.Value, (kept as JsonObject)?[field.Key], path.Length == 0 ? field.Key : $"{path}.{field.Key}")),
         JsonArray items => items.SelectMany(
             (item, at) => DroppedFields(item, (kept as JsonArray)?.ElementAtOrDefault(at), path)).Distinct(),
+        // Docker marks a config that only the runtime reads with "Runtime": {}, so this empty object is a setting.
         JsonObject when kept is null && path.EndsWith(".Runtime", StringComparison.Ordinal) => [path],
         JsonValue value when kept is null && value.GetValueKind() != JsonValueKind.False
             && value.ToString() is not ("" or "0") => [path],
@@ -65,7 +64,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
     {
         if (state.Old.Network(attachment.Target) is { } network)
             return attachment with { Target = network.Name };
-        findings.Add(ImportFinding.Blocker(Subject, $"its network {attachment.Target} no longer exists"));
+        findings.Block(service.Subject, $"its network {attachment.Target} no longer exists");
         return attachment;
     }
 
@@ -87,7 +86,6 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
                     + $"opposite result on {ImportState.Join(differing)}");
             yield return text;
         }
-        // swarmnet pins tasks to their volume's node. It cannot do so for host paths, or one volume on several nodes.
         if (!data.NeedsConstraint(service))
             yield break;
         var hostConstraint = OnHosts(data.HostsOf(service));
@@ -109,7 +107,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
             return translated;
         }
         if (constraint.IsEqual)
-            findings.Add(ImportFinding.Blocker(Subject, $"the constraint {text} names a host that is not in swarmnet"));
+            findings.Block(service.Subject, $"the constraint {text} names a host that is not in swarmnet");
         else
             Note($"the constraint {text} is omitted, because that host is not in swarmnet");
         return null;
@@ -150,8 +148,8 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         var targets = anonymous.Select(storage => storage.Mount).Concat(imageVolumes).Select(mount => mount.Target);
         foreach (var target in targets.Distinct())
             if (state.Old.TaskHistoryLimit is 0 or 1 && service.Record is null) // no record: its import has not begun
-                findings.Add(ImportFinding.Blocker(Subject, $"{target} is a volume of one task, and Swarm would delete "
-                    + "it with the stopped container: run docker swarm update --task-history-limit 5 first"));
+                findings.Block(service.Subject, $"{target} is a volume of one task, and Swarm would delete "
+                    + "it with the stopped container: run docker swarm update --task-history-limit 5 first");
             else
                 Warn(ImportRisks.AnonymousVolume, $"{target} is a volume of one task, so the new tasks start with it "
                     + "empty; its data stays with the stopped container");
@@ -174,7 +172,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
             Note($"bind mounts are not copied, and must exist on its nodes: {ImportState.Join(paths)}");
     }
 
-    private void Note(string text) => findings.Add(new(Subject, text));
+    private void Note(string text) => findings.Note(service.Subject, text);
 
-    private void Warn(string risk, string text) => findings.Add(ImportFinding.Warning(risk, Subject, text));
+    private void Warn(string risk, string text) => findings.Warn(risk, service.Subject, text);
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
 using Orchestrator.Client.Commands.Stacks;
 
@@ -19,7 +18,7 @@ internal enum StorageKind
     Anonymous,
 
     /// <summary>The name has a template whose value is different in swarmnet, or unknown.</summary>
-    Renamed,
+    UnknownName,
 }
 
 /// <summary>A mount that may hold the data of a Docker Swarm task, classified for the import into swarmnet.</summary>
@@ -50,14 +49,16 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
             if (UsesPlaceholder(name, ".Task.ID") || UsesPlaceholder(name, ".Task.Name"))
                 yield return new(StorageKind.Anonymous, name, mount);
             else if (HostnamePlaceholder().Replace(name, "").Contains("{{", StringComparison.Ordinal)) // unexpanded
-                yield return new(StorageKind.Renamed, name, mount);
+                yield return new(StorageKind.UnknownName, name, mount);
             else if (!isBind)
                 yield return new(KindOf(name, mount, cluster), name, mount);
-            else if (!mount.ReadOnly && !name.EndsWith(".sock", StringComparison.Ordinal)
-                && !SystemPaths.Any(path => $"{name}/".StartsWith(path, StringComparison.Ordinal)))
+            else if (!mount.ReadOnly && !IsSocketOrSystemPath(name)) // other bind mounts hold no data of the task
                 yield return new(StorageKind.HostPath, name, mount);
         }
     }
+
+    private static bool IsSocketOrSystemPath(string path) => path.EndsWith(".sock", StringComparison.Ordinal)
+        || SystemPaths.Any(prefix => $"{path}/".StartsWith(prefix, StringComparison.Ordinal));
 
     /// <summary>Classifies a named volume. An engine ignores a mount's options if the volume exists, so existing
     /// volumes take precedence. If they differ between nodes, the lowest <see cref="StorageKind"/> wins.</summary>
@@ -66,13 +67,14 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
         var kind = cluster.EngineVolumes.Where(volume => volume.Name == name).Select(volume => volume.Driver)
             .DefaultIfEmpty(mount.VolumeOptions?.DriverConfig).Min(KindOf);
         // A node that lacks the volume creates it from the mount, which may describe an empty local one.
+        // HostPath keeps the tasks on their present hosts. It does the same for a volume that is named after its host.
         if (kind == StorageKind.Remote && KindOf(mount.VolumeOptions?.DriverConfig) != StorageKind.Remote
             && cluster.Nodes.Any(node => !cluster.HostsWith(name).Contains(node.Description.Hostname)))
             return StorageKind.HostPath;
         if (kind != StorageKind.Local)
             return kind;
         if (name.Length == 0)
-            return StorageKind.Anonymous; // an anonymous volume
+            return StorageKind.Anonymous;
         return UsesPlaceholder(name, ".Node.Hostname") ? StorageKind.HostPath : StorageKind.Local;
     }
 
@@ -91,10 +93,13 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
         && text.Contains("{{", StringComparison.Ordinal) && text.Contains(field, StringComparison.Ordinal);
 
     private static string Expand(string source, OldService service, int slot) => Placeholder().Replace(source, match =>
-        match.Groups["label"] is { Success: true } label ? service.Spec.Labels?.GetValueOrDefault(label.Value) ?? ""
-        : match.Groups["name"].Success ? service.Name
-        : slot == 0 ? ""
-        : slot.ToString(CultureInfo.InvariantCulture));
+    {
+        if (match.Groups["label"].Success)
+            return service.Spec.Labels?.GetValueOrDefault(match.Groups["label"].Value) ?? "";
+        if (match.Groups["name"].Success)
+            return service.Name;
+        return slot == 0 ? "" : $"{slot}";
+    });
 
     [GeneratedRegex("""\{\{\s*(\.Task\.Slot|(?<name>\.Service\.Name)|index\s+\.Service\.Labels\s+"(?<label>[^"\\]*)")"""
         + @"\s*\}\}")]

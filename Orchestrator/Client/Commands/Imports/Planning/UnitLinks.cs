@@ -43,36 +43,38 @@ internal static partial class UnitLinks
 
     private static IEnumerable<UnitLink> NetworkLinks(OldSwarm old, List<OldService> services)
     {
-        var members =
+        var networks =
             from service in services
             from attachment in service.Networks
             let network = old.Network(attachment.Target)
             where network?.Driver == "overlay"
-            group (Service: service, Names: (attachment.Aliases ?? []).Append(service.Name)) by network.Name;
-        foreach (var network in members)
-        {
-            foreach (var link in LinkAllPairs(network.Select(member => member.Service.CutoverUnit),
-                ImportRisks.SharedNetwork, $"they share network {network.Key}"))
-                yield return link;
-            foreach (var (caller, _) in network)
-            {
-                // A word in a service's env, command or configs that names another unit's service is a dependency.
-                var words = WordsOf(caller, old);
-                var inCallersUnit = network.ToLookup(member => member.Service.CutoverUnit == caller.CutoverUnit);
-                words.ExceptWith(inCallersUnit[true].SelectMany(member => member.Names));
-                foreach (var (other, names) in inCallersUnit[false])
-                    if (names.FirstOrDefault(words.Contains) is { } name)
-                        yield return new(caller.CutoverUnit, other.CutoverUnit, ImportRisks.Dependency,
-                            $"{caller.Name} refers to {name} on network {network.Key}");
-            }
-        }
+            group new Member(service, [.. attachment.Aliases ?? [], service.Name]) by network.Name;
+        return networks.SelectMany(network =>
+            LinkAllPairs(network.Select(member => member.Service.CutoverUnit), ImportRisks.SharedNetwork,
+                    $"they share network {network.Key}")
+                .Concat(network.SelectMany(member => DependenciesOf(member.Service, network, old))));
     }
 
-    /// <summary>Links the units that share a local volume, or that share other storage with a writer.</summary>
+    /// <summary>A word in the caller's env, command or configs is a dependency if it names a service of another unit
+    /// on the network, and none of the caller's own unit.</summary>
+    private static IEnumerable<UnitLink> DependenciesOf(
+        OldService caller, IGrouping<string, Member> network, OldSwarm old)
+    {
+        var words = WordsOf(caller, old);
+        var ownUnit = network.Where(member => member.Service.CutoverUnit == caller.CutoverUnit);
+        words.ExceptWith(ownUnit.SelectMany(member => member.DnsNames));
+        foreach (var (other, names) in network) // the names of the caller's own unit no longer match
+            if (names.FirstOrDefault(words.Contains) is { } name)
+                yield return new(caller.CutoverUnit, other.CutoverUnit, ImportRisks.Dependency,
+                    $"{caller.Name} refers to {name} on network {network.Key}");
+    }
+
+    /// <summary>Units that share a local volume must move together. A shared host path or remote volume links them
+    /// only if one of them writes to it, and the user may accept that risk.</summary>
     private static IEnumerable<UnitLink> DataLinks(NewCluster cluster, List<OldService> services) =>
         from service in services
         from storage in TaskStorage.Of(service, cluster)
-        where storage.Name.Length > 0 && (storage.IsOnHost || storage.Kind == StorageKind.Remote)
+        where storage.Name.Length > 0 && storage.Kind is StorageKind.Local or StorageKind.HostPath or StorageKind.Remote
         group (service.CutoverUnit, Storage: storage) by storage.Name into users
         let first = users.First().Storage
         where first.Kind == StorageKind.Local || users.Any(user => !user.Storage.Mount.ReadOnly)
@@ -99,4 +101,6 @@ internal static partial class UnitLinks
 
     [GeneratedRegex("[^A-Za-z0-9_-]+")]
     private static partial Regex Separator();
+
+    private sealed record Member(OldService Service, string[] DnsNames);
 }
