@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace Orchestrator.Contracts;
 
 /// <summary>Serializes all contracts with Docker's names. Null members are omitted unless Docker always includes them.
-/// Unknown members are ignored.</summary>
+/// Unknown members are ignored. Listing a type also lists its members' and elements' types.</summary>
 [JsonSourceGenerationOptions(
     GenerationMode = JsonSourceGenerationMode.Metadata, // with converters, generated writers are never called
     PropertyNameCaseInsensitive = true,
@@ -18,14 +18,11 @@ namespace Orchestrator.Contracts;
         typeof(LenientBoolConverter),
     ])]
 [JsonSerializable(typeof(ErrorDto))]
-[JsonSerializable(typeof(ServiceDto))]
 [JsonSerializable(typeof(IReadOnlyList<ServiceDto>))]
 [JsonSerializable(typeof(ServiceSpecDto))]
 [JsonSerializable(typeof(ServiceCreateResponseDto))]
 [JsonSerializable(typeof(ServiceUpdateResponseDto))]
-[JsonSerializable(typeof(TaskDto))]
 [JsonSerializable(typeof(IReadOnlyList<TaskDto>))]
-[JsonSerializable(typeof(NodeDto))]
 [JsonSerializable(typeof(IReadOnlyList<NodeDto>))]
 [JsonSerializable(typeof(NodeSpecDto))]
 [JsonSerializable(typeof(SwarmDto))]
@@ -39,7 +36,6 @@ namespace Orchestrator.Contracts;
 [JsonSerializable(typeof(RebalanceRequestDto))]
 [JsonSerializable(typeof(RebalanceDto))]
 [JsonSerializable(typeof(UsageDto))]
-[JsonSerializable(typeof(FindingDto))]
 [JsonSerializable(typeof(IReadOnlyList<FindingDto>))]
 [JsonSerializable(typeof(IReadOnlyList<ProblemDto>))]
 [JsonSerializable(typeof(ServiceExplanationDto))]
@@ -50,12 +46,10 @@ namespace Orchestrator.Contracts;
 [JsonSerializable(typeof(ServiceChangeDto))]
 [JsonSerializable(typeof(InfoDto))]
 [JsonSerializable(typeof(EngineVersionDto))]
-[JsonSerializable(typeof(NetworkDto))]
 [JsonSerializable(typeof(IReadOnlyList<NetworkDto>))]
 [JsonSerializable(typeof(NetworkCreateDto))]
 [JsonSerializable(typeof(NetworkCreateResponseDto))]
 [JsonSerializable(typeof(NetworkPruneResponseDto))]
-[JsonSerializable(typeof(TaskFileDto))]
 [JsonSerializable(typeof(IReadOnlyList<TaskFileDto>))]
 [JsonSerializable(typeof(TaskFileSpecDto))]
 [JsonSerializable(typeof(TaskFileCreateResponseDto))]
@@ -64,18 +58,15 @@ namespace Orchestrator.Contracts;
 [JsonSerializable(typeof(WatchDto))]
 [JsonSerializable(typeof(LogLevelDto))]
 [JsonSerializable(typeof(PageTokenRequestDto))]
-[JsonSerializable(typeof(PageTokenDto))]
 [JsonSerializable(typeof(IReadOnlyList<PageTokenDto>))]
 [JsonSerializable(typeof(PageSessionDto))]
 [JsonSerializable(typeof(CommandRequestDto))]
 [JsonSerializable(typeof(CommandOutputDto))]
-[JsonSerializable(typeof(HookDto))]
 [JsonSerializable(typeof(IReadOnlyList<HookDto>))]
 [JsonSerializable(typeof(HookSpecDto))]
 [JsonSerializable(typeof(HookCreateResponseDto))]
 [JsonSerializable(typeof(IReadOnlyList<HookDeliveryDto>))]
 [JsonSerializable(typeof(CloudEventDto))]
-[JsonSerializable(typeof(ServiceHookDto))]
 [JsonSerializable(typeof(IReadOnlyList<ServiceHookDto>))]
 [JsonSerializable(typeof(ServiceHookAnswerDto))]
 [JsonSerializable(typeof(DistributionDto))]

@@ -94,7 +94,5 @@ internal sealed class RecordMember(IPropertySymbol property, int slot)
     }
 
     private static TypedConstant? KeyOf(IPropertySymbol property) => property.GetAttributes()
-        .Where(attribute => attribute.AttributeClass?.Name == "KeyAttribute")
-        .Select(attribute => (TypedConstant?)attribute.ConstructorArguments[0])
-        .FirstOrDefault();
+        .FirstOrDefault(attribute => attribute.AttributeClass?.Name == "KeyAttribute")?.ConstructorArguments[0];
 }

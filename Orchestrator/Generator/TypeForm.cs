@@ -47,21 +47,13 @@ internal static class TypeForm
     }
 
     /// <summary>The suffix of the reader method for a number, enum or bool; null for other types.</summary>
-    public static string? NumberOf(ITypeSymbol type) =>
-        ((type as INamedTypeSymbol)?.EnumUnderlyingType ?? type).SpecialType switch
-        {
-            SpecialType.System_Boolean => "Boolean",
-            SpecialType.System_SByte => "SByte",
-            SpecialType.System_Int16 => "Int16",
-            SpecialType.System_Int32 => "Int32",
-            SpecialType.System_Int64 => "Int64",
-            SpecialType.System_Byte => "Byte",
-            SpecialType.System_UInt16 => "UInt16",
-            SpecialType.System_UInt32 => "UInt32",
-            SpecialType.System_UInt64 => "UInt64",
-            SpecialType.System_Double => "Double",
-            _ => null,
-        };
+    public static string? NumberOf(ITypeSymbol type)
+    {
+        var number = (type as INamedTypeSymbol)?.EnumUnderlyingType ?? type;
+        var isInteger = number.SpecialType is >= SpecialType.System_SByte and <= SpecialType.System_UInt64;
+        var isBoolOrDouble = number.SpecialType is SpecialType.System_Boolean or SpecialType.System_Double;
+        return isInteger || isBoolOrDouble ? number.Name : null; // such as "Int32", for ReadInt32
+    }
 
     /// <summary>The default for a missing required member; null if the type has none.</summary>
     public static string? EmptyOf(ITypeSymbol type)

@@ -28,16 +28,16 @@ internal sealed class ClientSessions(
         if (!_byClient.TryGetValue(envelope.Client, out var known))
         {
             if (envelope.IsRetry && envelope.StartIndex < _expiredThrough)
-                return DedupResult.Expired;
+                return new DedupResult(DedupKind.Expired);
             AddSession(envelope.Client, index).DropBelow(envelope.LowestOutstanding);
-            return DedupResult.New;
+            return new DedupResult(DedupKind.New);
         }
         var session = known.Value;
         Touch(known, index);
         session.DropBelow(envelope.LowestOutstanding);
         if (session.TryGet(envelope.Sequence, out var result))
             return new DedupResult(DedupKind.Repeated, result);
-        return envelope.Sequence < session.LowWatermark ? DedupResult.Expired : DedupResult.New;
+        return new DedupResult(envelope.Sequence < session.LowWatermark ? DedupKind.Expired : DedupKind.New);
     }
 
     /// <summary>Stores the result of a command that was <see cref="DedupKind.New"/>.</summary>
@@ -84,13 +84,8 @@ internal sealed class ClientSessions(
     }
 }
 
-/// <param name="Result">the first copy's result, for <see cref="DedupKind.Repeated"/></param>
-internal readonly record struct DedupResult(DedupKind Kind, Applied Result = default)
-{
-    public static DedupResult New { get; } = new(DedupKind.New);
-
-    public static DedupResult Expired { get; } = new(DedupKind.Expired);
-}
+/// <param name="Result">the first copy's result for <see cref="DedupKind.Repeated"/>; otherwise null</param>
+internal readonly record struct DedupResult(DedupKind Kind, Applied? Result = null);
 
 internal enum DedupKind
 {

@@ -9,7 +9,7 @@ internal sealed class LogApplier(
     NodeLoopContext context, LeadershipTracker leadership, OutstandingProposals proposals,
     OutstandingChanges membershipChanges)
 {
-    private readonly SnapshotTaker _snapshots = new(context.Options, context.Disk);
+    private readonly SnapshotTaker _snapshots = new(context.Options, context.Disk, context.Core);
     private AppliedState _applied = context.Start;
 
     public ulong Index => _applied.Position.Index;
@@ -32,7 +32,7 @@ internal sealed class LogApplier(
         return ready.Committed.Sum(entry => (long)entry.Payload.Length);
     }
 
-    public void TakeSnapshotIfDue() => _snapshots.TakeIfDue(_applied, context.State, SnapshotTaken);
+    public void TakeSnapshotIfDue() => _snapshots.TakeIfDue(_applied, context.State);
 
     /// <summary>Restores the state from a leader's snapshot that has replaced the log.</summary>
     public void Install(InstalledSnapshot snapshot)
@@ -58,7 +58,4 @@ internal sealed class LogApplier(
         if (command is { } done)
             proposals.Complete(done);
     }
-
-    private void SnapshotTaken(AppliedState snapshot, ulong keepFrom) =>
-        context.Core.SnapshotTaken(snapshot.Position, snapshot.Membership, keepFrom);
 }

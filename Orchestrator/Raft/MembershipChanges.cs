@@ -1,3 +1,4 @@
+using Orchestrator.Core.Primitives;
 using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
@@ -64,11 +65,10 @@ public sealed class MembershipChanges(RaftNode node)
             if (core.TransferLeadership(to) is var result and not ProposeResult.Accepted)
                 throw ErrorFor(core, result);
         }, ct);
-        using var timeout = new CancellationTokenSource(node.TransferTimeout, node.Time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(node.TransferTimeout, node.Time, ct);
         try
         {
-            await foreach (var status in node.WatchAsync(linked.Token))
+            await foreach (var status in node.WatchAsync(deadline.Token))
                 if (status.Term > before.Term && !status.Leader.IsNone && status.Leader != before.Self)
                     return;
         }

@@ -19,8 +19,7 @@ public static class NewGroup
     public static void FromMember(
         RaftNodeOptions options, RaftContext context, Func<ReadOnlyMemory<byte>> command)
     {
-        var storageOptions = NodeOpener.StorageOptions(options, context);
-        var opened = RaftStorage.Open(storageOptions, context.Disk, context.Ids.Fill, context.Logger);
+        var opened = NodeOpener.OpenStorage(options, context);
         using var storage = opened.Storage;
         var state = StoredState.Replay(opened, context);
         var applied = context.Machine.Apply(storage.LastIndex + 1, command());

@@ -12,16 +12,17 @@ namespace Orchestrator.Raft;
 /// Runs storage calls in the background, and reports their completion in a later iteration of the node's loop. Flushes,
 /// snapshot writes and snapshot reads have separate queues. Used by the node's loop only.
 /// </summary>
-/// <param name="read">parses a snapshot from the leader; see <see cref="ReplicatedState.ReadSnapshot"/></param>
+/// <param name="parse">parses a snapshot from the leader; see <see cref="ReplicatedState.ReadSnapshot"/></param>
 /// <param name="wake">called on another thread when an operation has completed</param>
 internal sealed partial class NodeDisk(
-    RaftStorage storage, Func<ulong, ReadOnlyMemory<byte>, Action> read, Action wake, ILogger logger) : IAsyncDisposable
+    RaftStorage storage, Func<ulong, ReadOnlyMemory<byte>, Action> parse, Action wake, ILogger logger)
+    : IAsyncDisposable
 {
     private readonly DiskQueue _log = new();
     private readonly DiskQueue _snapshots = new();
     private readonly DiskQueue _chunks = new();
     private readonly ConcurrentQueue<CompletedWork> _completions = new();
-    private readonly Queue<Action> _waitingChunks = [];
+    private readonly Queue<(SnapshotRead Read, Action<ChunkData?> OnDone)> _waitingChunks = [];
     private readonly List<Task> _inFlight = [];
     private bool _isReadingChunk;
 
@@ -85,16 +86,7 @@ internal sealed partial class NodeDisk(
     /// <param name="onDone">called with the chunk; null if the snapshot cannot be read</param>
     public void ReadChunk(SnapshotRead read, Action<ChunkData?> onDone)
     {
-        _waitingChunks.Enqueue(() =>
-        {
-            ChunkData? chunk = null;
-            Run(_chunks, () => chunk = TryRead(read), () =>
-            {
-                _isReadingChunk = false;
-                onDone(chunk);
-                ReadNextChunk();
-            });
-        });
+        _waitingChunks.Enqueue((read, onDone));
         ReadNextChunk();
     }
 
@@ -119,7 +111,7 @@ internal sealed partial class NodeDisk(
     }
 
     private InstalledSnapshot Read(StoredSnapshot snapshot) => new(
-        new AppliedState(snapshot.Position, snapshot.Membership), read(snapshot.Position.Index, snapshot.State));
+        new AppliedState(snapshot.Position, snapshot.Membership), parse(snapshot.Position.Index, snapshot.State));
 
     /// <summary>An unreadable snapshot is not fatal: at worst it causes a leadership transfer.</summary>
     private ChunkData? TryRead(SnapshotRead read)
@@ -135,12 +127,19 @@ internal sealed partial class NodeDisk(
         }
     }
 
+    /// <summary>Submits one read at a time, because a full <see cref="DiskQueue"/> would block the loop.</summary>
     private void ReadNextChunk()
     {
         if (_isReadingChunk || !_waitingChunks.TryDequeue(out var next))
             return;
         _isReadingChunk = true;
-        next();
+        ChunkData? chunk = null;
+        Run(_chunks, () => chunk = TryRead(next.Read), () =>
+        {
+            _isReadingChunk = false;
+            next.OnDone(chunk);
+            ReadNextChunk();
+        });
     }
 
     /// <summary>The worker thread reports completion itself, which saves a thread switch per commit.</summary>

@@ -28,9 +28,8 @@ internal sealed class NodeLoop
     private readonly StatusPublisher _status;
     private readonly Predicate<MemberId> _isHostUp;
     private (Membership? Now, Membership? Before) _connectedMemberships;
-    private LeaderInTerm _leader;
+    private (MemberId Id, ulong Term) _leader;
     private long _now;
-    private bool _isFlushing;
 
     public NodeLoop(NodeLoopContext context)
     {
@@ -52,11 +51,10 @@ internal sealed class NodeLoop
         using var clock = new TickClock(_context.Time, _options.Tick, _context.Wake.Set);
         try
         {
-            RunIteration(clock);
             while (true)
             {
-                await _context.Wake.WaitAsync(ct);
                 RunIteration(clock);
+                await _context.Wake.WaitAsync(ct);
             }
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
@@ -132,6 +130,7 @@ internal sealed class NodeLoop
         _reads.Request(_core, _now);
     }
 
+    /// <summary>A sole voter has nobody to wait for, so its election timeout is skipped with extra ticks.</summary>
     private void ElectIfOnlyVoter()
     {
         if (_core.Membership.Voters() != 1 || !_core.Membership.IsVoter(_context.Self))
@@ -171,9 +170,11 @@ internal sealed class NodeLoop
 
     private void TakeProposals()
     {
-        // Proposals cannot be applied before the next flush anyway, and waiting lets them share one append. During a
-        // disk stall they are replicated, which shows whether the followers' disks are faster.
-        if (_isFlushing && !_core.DiskIsStalled && _core.Role == RaftRole.Leader && _core.Membership.Voters() > 1)
+        // A proposal cannot be applied before the next flush anyway. The leader therefore leaves it in the inbox during
+        // a flush, so that waiting proposals share one append. It does not wait for a stalled disk: replicating the
+        // proposals then shows whether the followers' disks are faster.
+        var leadsOtherVoters = _core.Role == RaftRole.Leader && _core.Membership.Voters() > 1;
+        if (leadsOtherVoters && _disk.IsWriting && !_core.DiskIsStalled)
             return;
         while (_proposals.HasCapacity && _context.Inbox.TryTake(out Proposal? proposal))
         {
@@ -199,10 +200,7 @@ internal sealed class NodeLoop
             foreach (var message in ready.Messages)
                 _context.Transport.Send(message);
             if (ready.Flush is { } flush)
-            {
-                _isFlushing = true;
                 _disk.Save(flush, installed => Flushed(flush, installed));
-            }
             foreach (var rejected in ready.Rejected)
                 _proposals.Reject(rejected.RequestId, rejected.Reason);
             applied += _applier.Apply(ready);
@@ -218,7 +216,7 @@ internal sealed class NodeLoop
     private void CheckLeader()
     {
         _leadership.EndIfSteppedDown(_core);
-        var leader = new LeaderInTerm(_core.Leader, _core.Term);
+        var leader = (_core.Leader, _core.Term);
         if (leader == _leader)
             return;
         _leader = leader;
@@ -240,7 +238,6 @@ internal sealed class NodeLoop
     {
         if (installed is not null)
             _applier.Install(installed);
-        _isFlushing = false;
         _core.Flushed(flush);
     }
 
@@ -251,6 +248,4 @@ internal sealed class NodeLoop
         else
             _core.SendChunk(read, chunk.Bytes, chunk.Total, chunk.Membership);
     }
-
-    private readonly record struct LeaderInTerm(MemberId Leader, ulong Term);
 }

@@ -9,7 +9,7 @@ internal static class NodeOpener
     /// <exception cref="LogException">the directory cannot be used</exception>
     public static NodeLoopContext Open(RaftNodeOptions options, RaftContext context)
     {
-        var opened = RaftStorage.Open(StorageOptions(options, context), context.Disk, context.Ids.Fill, context.Logger);
+        var opened = OpenStorage(options, context);
         try
         {
             return Assemble(options, context, opened);
@@ -20,6 +20,9 @@ internal static class NodeOpener
             throw;
         }
     }
+
+    public static OpenedStorage OpenStorage(RaftNodeOptions options, RaftContext context) =>
+        RaftStorage.Open(StorageOptions(options, context), context.Disk, context.Ids.Fill, context.Logger);
 
     public static NewMember BootstrapMember(RaftNodeOptions options, RaftContext context)
     {

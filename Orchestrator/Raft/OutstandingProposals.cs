@@ -4,7 +4,9 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft;
 
 /// <summary>This member's pending proposals. Each is resent to the current leader until it is applied; client sessions
-/// deduplicate the copies. Used by the node's loop only.</summary>
+/// deduplicate the copies. Used by the node's loop only. Times are in ticks.</summary>
+/// <remarks><see cref="Proposal.PendingSends"/> counts the copies that were sent and not rejected. While there is one,
+/// the proposal may still commit: a resend is marked as a retry, and a failure reports an unknown outcome.</remarks>
 /// <param name="client">the client ID, which is new at each start of the node</param>
 /// <param name="startIndex">the applied index at that start</param>
 internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 client, ulong startIndex)
@@ -151,7 +153,6 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         return proposal;
     }
 
-    /// <summary>A copy that was sent and not rejected may still be committed, so the outcome is unknown.</summary>
     private static ProposalException ExceptionFor(ProposalFailure failure, string reason, Proposal proposal) => new(
         failure,
         proposal.PendingSends == 0

@@ -32,7 +32,7 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstReque
     {
         if (_new.Count == 0 || core.Leader.IsNone)
             return;
-        _inFlight.Add(++_requestId, new ReadBatch([.. _new]) { SentAt = now });
+        _inFlight.Add(++_requestId, new ReadBatch([.. _new], SentAt: now));
         _new.Clear();
         core.Read(_requestId);
     }
@@ -104,10 +104,5 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstReque
     private static ProposalException Failed(ProposalFailure failure, string reason) =>
         new(failure, $"the cluster state could not be confirmed: {reason}. Try again.");
 
-    private sealed record ReadBatch(ImmutableArray<NodeRequest.Read> Reads)
-    {
-        public long SentAt { get; init; }
-
-        public ulong Index { get; init; }
-    }
+    private sealed record ReadBatch(ImmutableArray<NodeRequest.Read> Reads, long SentAt, ulong Index = 0);
 }

@@ -89,18 +89,13 @@ internal sealed class ReplicatedState(IStateMachine machine)
     private AppliedCommand Apply(LogEntry entry, in CommandEnvelope envelope)
     {
         var dedup = _sessions.Begin(envelope, entry.Index);
-        var result = dedup.Result;
-        if (dedup.Kind == DedupKind.New)
-        {
-            result = envelope.FenceTerm != 0 && envelope.FenceTerm != entry.Term
-                ? new Applied(entry.Index, new Rejection(RefusalKind.Stale, FencedProposer.Subject))
-                : machine.Apply(entry.Index, envelope.Command);
-            _sessions.End(envelope, result);
-        }
-        return new AppliedCommand(envelope.Client, envelope.Sequence)
-        {
-            Result = dedup.Kind == DedupKind.Expired ? null : result,
-        };
+        if (dedup.Kind != DedupKind.New)
+            return new AppliedCommand(envelope.Client, envelope.Sequence, dedup.Result);
+        var result = envelope.FenceTerm != 0 && envelope.FenceTerm != entry.Term
+            ? new Applied(entry.Index, new Rejection(RefusalKind.Stale, FencedProposer.Subject))
+            : machine.Apply(entry.Index, envelope.Command);
+        _sessions.End(envelope, result);
+        return new AppliedCommand(envelope.Client, envelope.Sequence, result);
     }
 
     /// <summary>The size of the session data in bytes; null if the snapshot has none.</summary>
@@ -128,8 +123,5 @@ internal sealed class ReplicatedState(IStateMachine machine)
 }
 
 /// <summary>The outcome of an applied command, for its proposer.</summary>
-internal readonly record struct AppliedCommand(UInt128 Client, ulong Sequence)
-{
-    /// <summary>Null if it is no longer known whether an earlier copy was applied; this one was not.</summary>
-    public Applied? Result { get; init; }
-}
+/// <param name="Result">null if it is no longer known whether an earlier copy was applied; this one was not</param>
+internal readonly record struct AppliedCommand(UInt128 Client, ulong Sequence, Applied? Result);

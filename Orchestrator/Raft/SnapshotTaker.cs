@@ -7,7 +7,7 @@ namespace Orchestrator.Raft;
 /// rotation of the disk encryption key, these entries are kept in memory only, and any new entry triggers a snapshot.
 /// The old key's files can be deleted once the last two snapshots and the log after the older one use the new key.
 /// </remarks>
-internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
+internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk, RaftCore core)
 {
     /// <summary>Caps the snapshots per key rotation. Two suffice, or three if one was already in progress.</summary>
     private const int MaxPerKey = 4;
@@ -59,8 +59,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
     }
 
     /// <summary>Captures the state if a snapshot is due. It is serialized and written in the background.</summary>
-    /// <param name="onDone">called on the loop with the first log index to keep</param>
-    public void TakeIfDue(AppliedState applied, ReplicatedState state, Action<AppliedState, ulong> onDone)
+    public void TakeIfDue(AppliedState applied, ReplicatedState state)
     {
         if (disk.KeyId != _keyId)
             (_keyId, _snapshotsForKey) = (disk.KeyId, 0);
@@ -74,7 +73,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
         disk.WriteSnapshot(applied, state.CaptureSnapshot(), bytes =>
         {
             _stateBytes = bytes;
-            onDone(applied, keepFrom);
+            core.SnapshotTaken(applied.Position, applied.Membership, keepFrom);
             disk.RemoveThrough(
                 disk.HasOldKeys ? applied.Position.Index : keepFrom - 1, () => _inProgress = false);
         });

@@ -11,8 +11,7 @@ public static class StoredState
     /// <exception cref="LogException">the directory is unusable, or an entry cannot be applied</exception>
     public static void Read(RaftNodeOptions options, RaftContext context)
     {
-        var opened = RaftStorage.Open(
-            NodeOpener.StorageOptions(options, context), context.Disk, context.Ids.Fill, context.Logger);
+        var opened = NodeOpener.OpenStorage(options, context);
         using var storage = opened.Storage;
         Replay(opened, context);
     }

@@ -66,7 +66,7 @@ internal sealed class RecoveredMemberTests
     }
 
     private static AppliedCommand Outcome(ulong sequence, ulong index) =>
-        new(1, sequence) { Result = new Applied(index, null) };
+        new(1, sequence, new Applied(index, null));
 
     private void AssertDifferent()
     {

@@ -211,7 +211,6 @@ public sealed record BackupResponseDto
     public IReadOnlyList<string> Warnings { get; set; } = [];
 }
 
-[JsonSerializable(typeof(BackupPolicyDto))]
 [JsonSerializable(typeof(IReadOnlyList<BackupPolicyDto>))]
 [JsonSerializable(typeof(IReadOnlyList<BackupRunDto>))]
 [JsonSerializable(typeof(IReadOnlyList<VolumeSnapshotDto>))]

@@ -95,7 +95,6 @@ public sealed record DnsDomainDto
     public IReadOnlyList<string> Resolvers { get; set; } = [];
 }
 
-[JsonSerializable(typeof(CertificateDto))]
 [JsonSerializable(typeof(IReadOnlyList<CertificateDto>))]
 [JsonSerializable(typeof(InternalCaDto))]
 [JsonSerializable(typeof(AcmeSettingsDto))]

@@ -71,7 +71,6 @@ public sealed record NodeImageResultDto
 [JsonSerializable(typeof(IReadOnlyList<PushedImageDto>))]
 [JsonSerializable(typeof(ImagePushRequestDto))]
 [JsonSerializable(typeof(ImagePushPlanDto))]
-[JsonSerializable(typeof(NodeImageResultDto))]
 [JsonSerializable(typeof(IReadOnlyList<NodeImageResultDto>))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class ClusterImageJson : JsonSerializerContext

@@ -99,7 +99,6 @@ public sealed record PluginUpdateResponseDto
     public IReadOnlyList<string> Warnings { get; set; } = [];
 }
 
-[JsonSerializable(typeof(ClusterPluginDto))]
 [JsonSerializable(typeof(IReadOnlyList<ClusterPluginDto>))]
 [JsonSerializable(typeof(PluginUpdateDto))]
 [JsonSerializable(typeof(PluginUpdateResponseDto))]

@@ -67,7 +67,6 @@ public sealed record QueueResourceDto
     public long Borrowed { get; set; }
 }
 
-[JsonSerializable(typeof(QueueDto))]
 [JsonSerializable(typeof(IReadOnlyList<QueueDto>))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class QueueJson : JsonSerializerContext

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
@@ -28,11 +27,9 @@ public sealed record RestoreResponseDto
     /// <summary>When the backup was taken. Later changes are lost.</summary>
     public DateTimeOffset TakenAt { get; set; }
 
-    [JsonIgnore(Condition = Never)]
     public int Services { get; set; }
 
     /// <summary>The number of managers that were demoted to workers.</summary>
-    [JsonIgnore(Condition = Never)]
     public int FormerManagers { get; set; }
 
     /// <summary>Autolock is on, with the unlock key from the time of the backup.</summary>

@@ -3,6 +3,8 @@ using System.Text.Json.Serialization;
 namespace Orchestrator.Contracts;
 
 /// <summary>A dry run of the placement of a new service's tasks.</summary>
+/// <remarks>The names in this file are a released API. "Pushed out" means preempted, "alike" means tied, a "refusal"
+/// is a filter's rejection of a node, a "wish" is a soft constraint, and a "branch" is a topology domain.</remarks>
 public sealed record PlacementPlanDto
 {
     /// <summary>The number of simulated tasks: all of them, up to a limit.</summary>

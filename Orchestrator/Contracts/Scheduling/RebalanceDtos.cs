@@ -1,6 +1,3 @@
-using System.Text.Json.Serialization;
-using static System.Text.Json.Serialization.JsonIgnoreCondition;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>A request to move tasks to the nodes where they would be placed now.</summary>
@@ -15,6 +12,7 @@ public sealed record RebalanceRequestDto
     public bool? DryRun { get; set; }
 }
 
+/// <summary>The planned or started moves. The names in this file are a released API.</summary>
 public sealed record RebalanceDto
 {
     public IReadOnlyList<MoveDto> Moves { get; set; } = [];
@@ -23,7 +21,6 @@ public sealed record RebalanceDto
     public IReadOnlyList<LeftAloneDto> LeftAlone { get; set; } = [];
 
     /// <summary>The number of moves that were already in progress.</summary>
-    [JsonIgnore(Condition = Never)]
     public int UnderWay { get; set; }
 
     /// <summary>The most loaded nodes still overloaded after these moves; only with the usage strategy.</summary>
@@ -45,7 +42,6 @@ public sealed record MoveDto
 
     public string Service { get; set; } = "";
 
-    [JsonIgnore(Condition = Never)]
     public int Slot { get; set; }
 
     /// <summary>A hostname, like <see cref="To"/>.</summary>
@@ -56,6 +52,7 @@ public sealed record MoveDto
     public string Why { get; set; } = "";
 }
 
+/// <summary>A service that the rebalancing skipped, and the reason.</summary>
 public sealed record LeftAloneDto
 {
     public string Service { get; set; } = "";

@@ -136,11 +136,9 @@ public sealed record FileVersionDto
     public DateTimeOffset CreatedAt { get; set; }
 
     /// <summary>The name currently refers to this version.</summary>
-    [JsonIgnore(Condition = Never)]
     public bool Current { get; set; }
 
     /// <summary>The number of tasks that run with this version, including those about to be replaced.</summary>
-    [JsonIgnore(Condition = Never)]
     public int Running { get; set; }
 
     /// <summary>The stack that deploys it; absent if there is none.</summary>

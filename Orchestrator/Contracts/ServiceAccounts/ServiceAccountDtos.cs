@@ -28,7 +28,6 @@ public sealed record ServiceAccountDto
 }
 
 [JsonSerializable(typeof(ServiceAccountRequestDto))]
-[JsonSerializable(typeof(ServiceAccountDto))]
 [JsonSerializable(typeof(IReadOnlyList<ServiceAccountDto>))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class ServiceAccountJson : JsonSerializerContext

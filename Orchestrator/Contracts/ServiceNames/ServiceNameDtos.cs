@@ -78,7 +78,6 @@ public sealed record ServiceNameDto
 }
 
 [JsonSerializable(typeof(ServiceNameSpecDto))]
-[JsonSerializable(typeof(ServiceNameDto))]
 [JsonSerializable(typeof(IReadOnlyList<ServiceNameDto>))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class ServiceNameJson : JsonSerializerContext

@@ -1,6 +1,3 @@
-using System.Text.Json.Serialization;
-using static System.Text.Json.Serialization.JsonIgnoreCondition;
-
 namespace Orchestrator.Contracts;
 
 public sealed record RevisionDto
@@ -9,7 +6,6 @@ public sealed record RevisionDto
 
     public DateTimeOffset CreatedAt { get; set; }
 
-    [JsonIgnore(Condition = Never)]
     public bool Current { get; set; }
 
     public string Image { get; set; } = "";
@@ -18,7 +14,6 @@ public sealed record RevisionDto
     public string? MadeBy { get; set; }
 
     /// <summary>The number of tasks that run this revision's template.</summary>
-    [JsonIgnore(Condition = Never)]
     public int Running { get; set; }
 
     /// <summary>Changes from the previous revision; absent for the oldest stored revision.</summary>
@@ -48,14 +43,11 @@ public sealed record ServiceChangeDto
 {
     public IReadOnlyList<SpecChangeDto> Changes { get; set; } = [];
 
-    [JsonIgnore(Condition = Never)]
     public int Replaced { get; set; }
 
-    [JsonIgnore(Condition = Never)]
     public int Tasks { get; set; }
 
     /// <summary>Whether the service is a job that would run again.</summary>
-    [JsonIgnore(Condition = Never)]
     public bool RunsAgain { get; set; }
 
     public IReadOnlyList<string>? Warnings { get; set; }

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
@@ -11,7 +10,6 @@ public sealed record StackRevisionDto
     public DateTimeOffset CreatedAt { get; set; }
 
     /// <summary>It is the newest revision.</summary>
-    [JsonIgnore(Condition = Never)]
     public bool Current { get; set; }
 
     /// <summary>One of: deployed, failed, superseded, unfinished, external (changes by other commands).</summary>

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
@@ -42,17 +41,13 @@ public sealed record CallerTrafficDto
 /// <summary>Per second, over the last 1 to 30 seconds.</summary>
 public sealed record RequestRatesDto
 {
-    [JsonIgnore(Condition = Never)]
     public double Requests { get; set; }
 
     /// <summary>Responses with a status of 5xx.</summary>
-    [JsonIgnore(Condition = Never)]
     public double Errors { get; set; }
 
-    [JsonIgnore(Condition = Never)]
     public double Retries { get; set; }
 
-    [JsonIgnore(Condition = Never)]
     public double Limited { get; set; }
 
     /// <summary>The median time to the response headers. Percentiles are absent without requests.</summary>

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
@@ -18,11 +17,9 @@ public sealed record NodeCapacityDto
 
     public string Hostname { get; set; } = "";
 
-    [JsonIgnore(Condition = Never)]
     [JsonPropertyName("NanoCPUs")]
     public long NanoCpus { get; set; }
 
-    [JsonIgnore(Condition = Never)]
     public long MemoryBytes { get; set; }
 }
 
@@ -40,11 +37,9 @@ public sealed record TaskUsageDto
     public string NodeId { get; set; } = "";
 
     /// <summary>The task's reservation; 0 = none.</summary>
-    [JsonIgnore(Condition = Never)]
     public AmountsDto Reserved { get; set; } = new();
 
     /// <summary>The task's limit; 0 = unlimited.</summary>
-    [JsonIgnore(Condition = Never)]
     public AmountsDto Limit { get; set; } = new();
 
     /// <summary>Absent if the task's node reported no usage.</summary>
@@ -58,10 +53,8 @@ public sealed record ContainerUsageDto
 {
     public string Name { get; set; } = "";
 
-    [JsonIgnore(Condition = Never)]
     public AmountsDto Reserved { get; set; } = new();
 
-    [JsonIgnore(Condition = Never)]
     public AmountsDto Limit { get; set; } = new();
 
     /// <summary>Absent if the container is not running. Network traffic is counted for the main container.</summary>
@@ -70,11 +63,9 @@ public sealed record ContainerUsageDto
 
 public sealed record AmountsDto
 {
-    [JsonIgnore(Condition = Never)]
     [JsonPropertyName("NanoCPUs")]
     public long NanoCpus { get; set; }
 
-    [JsonIgnore(Condition = Never)]
     public long MemoryBytes { get; set; }
 }
 
@@ -84,14 +75,11 @@ public sealed record TaskReadingDto
     /// <summary>By the node's clock.</summary>
     public DateTimeOffset ReadAt { get; set; }
 
-    [JsonIgnore(Condition = Never)]
     [JsonPropertyName("CPUNanoseconds")]
     public long CpuNanoseconds { get; set; }
 
-    [JsonIgnore(Condition = Never)]
     public long MemoryBytes { get; set; }
 
-    [JsonIgnore(Condition = Never)]
     public long Processes { get; set; }
 
     /// <summary>Absent if not reported, like the other I/O counters.</summary>

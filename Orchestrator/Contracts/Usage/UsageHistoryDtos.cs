@@ -100,7 +100,6 @@ public sealed record TaskSizingDto
 }
 
 [JsonSerializable(typeof(UsageHistoryDto))]
-[JsonSerializable(typeof(RecommendationDto))]
 [JsonSerializable(typeof(IReadOnlyList<RecommendationDto>))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class UsageHistoryJson : JsonSerializerContext

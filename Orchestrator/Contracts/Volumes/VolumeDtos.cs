@@ -134,7 +134,6 @@ public sealed record VolumeCopyDto
     public string? OlderNodeWarning { get; set; }
 }
 
-[JsonSerializable(typeof(ClusterVolumeDto))]
 [JsonSerializable(typeof(NodeVolumeMovesDto))]
 [JsonSerializable(typeof(VolumeMoveDto))]
 [JsonSerializable(typeof(IReadOnlyList<ClusterVolumeDto>))]

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
@@ -75,7 +74,6 @@ public sealed record CommandOutputDto
 /// <summary>A snapshot of the cluster, or the changes since the previous message.</summary>
 public sealed record WatchDto
 {
-    [JsonIgnore(Condition = Never)]
     public ulong Index { get; set; }
 
     /// <summary>Whether this is a full snapshot, which replaces all earlier messages.</summary>

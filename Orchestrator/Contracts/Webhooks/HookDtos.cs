@@ -1,9 +1,10 @@
 using System.Text.Json.Serialization;
-using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>An event webhook, which receives cluster events. The JSON names in this file are a released API.</summary>
+/// <summary>An event webhook, which receives cluster events.</summary>
+/// <remarks>The names in this file are a released API. A "hook" is an event webhook, and a "service hook" is a deploy
+/// webhook. "Place" and "Done" are cursors: positions in the stream of events, such as <c>48123-0</c>.</remarks>
 public sealed record HookDto
 {
     [JsonPropertyName("ID")]
@@ -96,7 +97,6 @@ public sealed record HookDeliveryDto
     /// <summary><c>waiting</c> (pending), <c>delivered</c> or <c>given up</c> (failed permanently).</summary>
     public string State { get; set; } = "";
 
-    [JsonIgnore(Condition = Never)]
     public int Tries { get; set; }
 
     public DateTimeOffset LastTry { get; set; }
@@ -166,7 +166,6 @@ public sealed record ServiceHookAnswerDto
     public string Image { get; set; } = "";
 
     /// <summary>False if the service already had this image.</summary>
-    [JsonIgnore(Condition = Never)]
     public bool Changed { get; set; }
 
     public string? Warning { get; set; }

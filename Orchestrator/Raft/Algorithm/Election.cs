@@ -1,7 +1,8 @@
 namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>Leader election with pre-vote: requests and grants votes.</summary>
-/// <remarks>A leader is "busy" if its heartbeat is late but its host acknowledges data. It gets extra time.</remarks>
+/// <remarks>A leader is "busy" if its heartbeat is late but its host still acknowledges TCP data. Followers give
+/// it a grace period before they campaign, and meanwhile probe it with ReadIndex requests.</remarks>
 internal sealed class Election(RaftState state)
 {
     /// <summary>The ID of a ReadIndex request that only probes a late leader. Every version responds to it.</summary>
@@ -43,7 +44,7 @@ internal sealed class Election(RaftState state)
             state.ForgetLeader();
     }
 
-    /// <summary>A deposed leader rejects the probe with index 0, and then gets no more extra time.</summary>
+    /// <summary>A deposed leader rejects the probe with index 0, which ends its grace period.</summary>
     public void OnProbeReply(Message.ReadIndexReply reply)
     {
         if (reply.Index == 0 && reply.From == state.Leader)

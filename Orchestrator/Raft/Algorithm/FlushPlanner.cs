@@ -47,7 +47,7 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
         var installs = IsInstalling && mayInstall;
         var chunk = IsInstalling && !mayInstall ? null : Chunk;
         var changed = _submitted != Current;
-        if (!changed && chunk is null && (installs || !log.HasUnflushed))
+        if (!changed && chunk is null && !log.HasUnflushed)
             return null;
         var hardState = changed ? Current : (HardState?)null;
         _submitted = Current;

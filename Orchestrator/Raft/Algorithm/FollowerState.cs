@@ -13,7 +13,7 @@ internal sealed class FollowerState(RaftState state)
     /// <summary>The leader's latest ReadIndex sequence number. Echoing it confirms the leadership for reads.</summary>
     private ulong _round;
 
-    /// <summary>An acknowledgement is due once the entries are durable.</summary>
+    /// <summary>An acknowledgement is deferred until the entries or the term are durable.</summary>
     private bool _isAckPending;
 
     /// <summary>The log matches the leader's up to here. Committed entries always do: every leader has them.</summary>
@@ -56,6 +56,7 @@ internal sealed class FollowerState(RaftState state)
         _matched = Math.Max(_matched, Math.Min(end, state.Log.Last.Index));
         state.CommitTo(Math.Min(append.Commit, KnownMatch));
         _isAckPending |= append.Entries.Length > 0 && state.Log.Durable < KnownMatch;
+        // A heartbeat is acknowledged at once. Entries wait for their flush, after which OnDurable acknowledges them.
         if (append.Entries.IsEmpty || !_isAckPending)
             Accept();
     }

@@ -16,7 +16,8 @@ internal sealed class LeaderState
 
     private long _uncommittedBytes;
 
-    /// <summary>The latest ReadIndex round. Followers echo it, which proves contact after the round began.</summary>
+    /// <summary>The latest round number. Followers echo it, which proves contact after the round began. A round
+    /// begins to confirm reads (ReadIndex), or to confirm that a removed member has seen its removal commit.</summary>
     private ulong _round;
 
     private int _ticksSinceHeartbeat;

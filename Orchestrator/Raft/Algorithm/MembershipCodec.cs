@@ -4,8 +4,9 @@ using System.Text;
 namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>
-/// A membership as bytes, little-endian: version, incarnation (8), count (4) and members, count (4) and removed ids (8
-/// each). A member: id (8), votes (1), node and address, each with its length (2) in UTF-8.
+/// A membership as bytes, little-endian: version (1), incarnation (8), which is the ID of the Raft group, count (4) and
+/// members, count (4) and removed IDs (8 each). A member: ID (8), voter flag (1), then node and address, each as a
+/// length (2) and UTF-8 text.
 /// </summary>
 internal static class MembershipCodec
 {
@@ -85,9 +86,9 @@ internal static class MembershipCodec
             for (var left = Count(MinMemberBytes); left > 0 && !_failed; left--)
             {
                 var id = new MemberId(UInt64());
-                var votes = Byte();
-                _failed |= votes > 1;
-                members.Add(new Member(id, String(), String(), votes == 1));
+                var voterFlag = Byte();
+                _failed |= voterFlag > 1;
+                members.Add(new Member(id, String(), String(), voterFlag == 1));
             }
             return members.ToImmutable();
         }

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.InteropServices;
 
@@ -10,6 +11,14 @@ internal static class Crc32C
     public const uint Start = uint.MaxValue;
 
     public static uint Of(ReadOnlySpan<byte> bytes) => Finish(Add(Start, bytes));
+
+    /// <summary>Writes the checksum of the first <paramref name="length"/> bytes directly after them.</summary>
+    public static void WriteAfter(Span<byte> bytes, int length) =>
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes[length..], Of(bytes[..length]));
+
+    /// <summary>Whether the first <paramref name="length"/> bytes are directly followed by their checksum.</summary>
+    public static bool IsIntact(ReadOnlySpan<byte> bytes, int length) =>
+        BinaryPrimitives.ReadUInt32LittleEndian(bytes[length..]) == Of(bytes[..length]);
 
     public static uint Finish(uint state) => ~state;
 

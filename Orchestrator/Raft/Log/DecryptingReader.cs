@@ -3,22 +3,13 @@ using Orchestrator.Core.Security;
 namespace Orchestrator.Raft.Log;
 
 /// <summary>Decrypts any range of an <see cref="EncryptedFile"/>, made of authenticated 64 KiB frames.</summary>
-internal sealed class DecryptingReader : IDisposable
+internal sealed class DecryptingReader(FileWindow window, AtRestCipher cipher, long length) : IDisposable
 {
-    private readonly FileWindow _window;
-    private readonly AtRestCipher _cipher;
     private readonly byte[] _nonce = new byte[AtRestCipher.NonceSize];
     private readonly byte[] _frame = new byte[EncryptedFile.FrameSize];
 
-    private DecryptingReader(FileWindow window, AtRestCipher cipher, long length)
-    {
-        _window = window;
-        _cipher = cipher;
-        Length = length;
-    }
-
     /// <summary>The plaintext length.</summary>
-    public long Length { get; }
+    public long Length { get; } = length;
 
     /// <summary>Null if the header is damaged or the length is wrong. The reader owns the window.</summary>
     /// <exception cref="LogException">the key is missing</exception>
@@ -50,19 +41,20 @@ internal sealed class DecryptingReader : IDisposable
 
     public void Dispose()
     {
-        _cipher.Dispose();
-        _window.Dispose();
+        cipher.Dispose();
+        window.Dispose();
     }
 
     private bool TryReadFrame(long number, out ReadOnlySpan<byte> plain)
     {
-        var length = (int)Math.Min(EncryptedFile.FrameSize, Length - (number * EncryptedFile.FrameSize));
-        var stored = _window.Peek(
-            EncryptedHeader.Size + (number * EncryptedFile.StoredFrameSize), length + AtRestCipher.TagSize);
+        var left = Length - (number * EncryptedFile.FrameSize);
+        var size = (int)Math.Min(EncryptedFile.FrameSize, left);
+        var stored = window.Peek(
+            EncryptedHeader.Size + (number * EncryptedFile.StoredFrameSize), size + AtRestCipher.TagSize);
         EncryptedFile.Nonce(_nonce, number);
-        plain = _frame.AsSpan(0, length);
-        var isLast = Length - (number * EncryptedFile.FrameSize) <= EncryptedFile.FrameSize;
-        return _cipher.TryOpen(_nonce, stored, _frame.AsSpan(0, length), EncryptedFile.Associated(isLast));
+        plain = _frame.AsSpan(0, size);
+        var isLast = left <= EncryptedFile.FrameSize;
+        return cipher.TryOpen(_nonce, stored, _frame.AsSpan(0, size), EncryptedFile.Associated(isLast));
     }
 
     private static long StoredLength(long plain)

@@ -26,7 +26,7 @@ internal sealed record EncryptedHeader(ulong Number, ulong KeyId, ReadOnlyMemory
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(FileHeader.Size), number);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(PurposeSize), id);
         keys.Random(bytes.AsSpan(SaltOffset, AtRestCipher.SaltSize));
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(CheckedSize), Crc32C.Of(bytes.AsSpan(0, CheckedSize)));
+        Crc32C.WriteAfter(bytes, CheckedSize);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(CheckedSize + sizeof(uint)), EndMark);
         return new EncryptedHeader(number, id, bytes);
     }
@@ -35,16 +35,18 @@ internal sealed record EncryptedHeader(ulong Number, ulong KeyId, ReadOnlyMemory
     /// <exception cref="LogException">a newer program wrote it</exception>
     public static EncryptedHeader? Read(ReadOnlySpan<byte> source, ReadOnlySpan<byte> kind, string path)
     {
-        if (FileHeader.ReadVersion(source, kind, path) != FileHeader.Version || source.Length < Size)
-            return null;
-        if (BinaryPrimitives.ReadUInt32LittleEndian(source[CheckedSize..]) != Crc32C.Of(source[..CheckedSize])
-            || BinaryPrimitives.ReadUInt32LittleEndian(source[(CheckedSize + sizeof(uint))..]) != EndMark)
+        if (FileHeader.ReadVersion(source, kind, path) != FileHeader.Version || !IsIntact(source, CheckedSize))
             return null;
         return new EncryptedHeader(
             BinaryPrimitives.ReadUInt64LittleEndian(source[FileHeader.Size..]),
             BinaryPrimitives.ReadUInt64LittleEndian(source[PurposeSize..]),
             source[..Size].ToArray());
     }
+
+    /// <summary>Whether the checked bytes are followed by their checksum and the end mark.</summary>
+    public static bool IsIntact(ReadOnlySpan<byte> header, int checkedSize) =>
+        header.Length >= checkedSize + (2 * sizeof(uint)) && Crc32C.IsIntact(header, checkedSize)
+        && BinaryPrimitives.ReadUInt32LittleEndian(header[(checkedSize + sizeof(uint))..]) == EndMark;
 
     /// <exception cref="LogException">the key is missing</exception>
     public AtRestCipher Cipher(LogKeys keys, string path) => new(

@@ -24,16 +24,14 @@ internal static class FileHeader
     {
         kind.CopyTo(target);
         BinaryPrimitives.WriteUInt32LittleEndian(target[8..], Version);
-        BinaryPrimitives.WriteUInt32LittleEndian(target[CheckedSize..], Crc32C.Of(target[..CheckedSize]));
+        Crc32C.WriteAfter(target, CheckedSize);
     }
 
     /// <summary>The format version, from 1; null when the bytes are not such a header.</summary>
     /// <exception cref="LogException">when a newer program wrote it</exception>
     public static uint? ReadVersion(ReadOnlySpan<byte> source, ReadOnlySpan<byte> kind, string path)
     {
-        if (source.Length < Size || !source[..8].SequenceEqual(kind))
-            return null;
-        if (BinaryPrimitives.ReadUInt32LittleEndian(source[CheckedSize..]) != Crc32C.Of(source[..CheckedSize]))
+        if (source.Length < Size || !source[..8].SequenceEqual(kind) || !Crc32C.IsIntact(source, CheckedSize))
             return null;
         var version = BinaryPrimitives.ReadUInt32LittleEndian(source[8..]);
         if (version > Version)

@@ -107,7 +107,7 @@ public sealed class LogKeys
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(FileHeader.Size), keys.Length);
         for (var i = 0; i < keys.Length; i++)
             keys[i].Bytes.CopyTo(bytes.AsSpan(KeysOffset + (i * AtRestCipher.KeySize)));
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan()[^4..], Crc32C.Of(bytes.AsSpan()[..^4]));
+        Crc32C.WriteAfter(bytes, bytes.Length - sizeof(uint));
         return bytes;
     }
 
@@ -115,7 +115,7 @@ public sealed class LogKeys
     {
         var intact = FileHeader.ReadVersion(bytes, FileHeader.Keys, path) is not null
             && bytes.Length > KeysOffset + sizeof(uint)
-            && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan()[^4..]) == Crc32C.Of(bytes.AsSpan()[..^4]);
+            && Crc32C.IsIntact(bytes, bytes.Length - sizeof(uint));
         var count = intact ? BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(FileHeader.Size)) : 0;
         if (count is < 1 or > MaxKeys || bytes.Length != KeysOffset + (count * AtRestCipher.KeySize) + sizeof(uint))
             throw Corruption.At(path, 0, "the key file is damaged, and the log cannot be read without it");

@@ -4,20 +4,12 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft.Log;
 
 /// <summary>Reads the segments at startup and prepares the last one for appending.</summary>
-internal sealed partial class LogRecovery
+internal sealed partial class LogRecovery(LogEnv env)
 {
-    private readonly LogEnv _env;
-    private readonly ILogger _logger;
-    private readonly List<ulong> _found;
+    private readonly ILogger _logger = env.Logger;
+    private readonly List<ulong> _found = [.. DataFiles.Indexes(env.Directory, DataFiles.SegmentSuffix)];
     private readonly List<Segment> _segments = [];
     private ulong? _termAtSnapshot;
-
-    private LogRecovery(LogEnv env)
-    {
-        _env = env;
-        _logger = env.Logger;
-        _found = [.. DataFiles.Indexes(env.Directory, DataFiles.SegmentSuffix)];
-    }
 
     /// <summary>The segments kept, oldest first.</summary>
     public IReadOnlyList<Segment> Segments => _segments;
@@ -47,7 +39,7 @@ internal sealed partial class LogRecovery
     {
         if (_found.Count == 0)
             return;
-        var path = DataFiles.Segment(_env.Directory, _found[^1]);
+        var path = DataFiles.Segment(env.Directory, _found[^1]);
         using (var window = new FileWindow(path))
         {
             if (!SegmentHeader.IsTorn(window))
@@ -61,7 +53,7 @@ internal sealed partial class LogRecovery
     private void RequireStart(LogPosition snapshot)
     {
         if (_found is [var first, ..] && first > snapshot.Index + 1)
-            throw Corruption.In(_env.Directory, snapshot.Index == 0
+            throw Corruption.In(env.Directory, snapshot.Index == 0
                 ? $"the oldest entry has index {first}, and no snapshot covers the earlier entries"
                 : $"the oldest entry has index {first}, and the snapshot ends at {snapshot.Index}");
     }
@@ -69,13 +61,13 @@ internal sealed partial class LogRecovery
     private void RequireEnd(LogStart start)
     {
         if (Math.Max(LastIndex, start.Snapshot.Index) < start.MustReach)
-            throw Corruption.In(_env.Directory,
+            throw Corruption.In(env.Directory,
                 $"the snapshot at index {start.MustReach} is damaged, and the log ends at index {LastIndex}");
     }
 
     private void ReadSegment(ulong first, LogPosition snapshot, Action<LogEntry> replay)
     {
-        using var file = SegmentFile.Open(_env, first);
+        using var file = SegmentFile.Open(env, first);
         if (_segments.Count > 0 && first != LastIndex + 1)
             throw Corruption.At(file.Window.Path, 0,
                 $"the segment begins with index {first}, expected {LastIndex + 1}");
@@ -101,7 +93,7 @@ internal sealed partial class LogRecovery
     {
         if (!isIntact)
             LogTorn(file.Window.Path, scan.End, file.Window.Length - scan.End, LastIndex);
-        Active = SegmentWriter.Reopen(_env, file, scan.End);
+        Active = SegmentWriter.Reopen(env, file, scan.End);
         var from = scan.LastBatch == file.RecordsOffset ? 0 : scan.LastBatch;
         Active.Rewrite(from, file.Window.Peek(from, scan.End - from));
         Active.Flush();
@@ -121,7 +113,7 @@ internal sealed partial class LogRecovery
     private void DropSegments(LogPosition snapshot)
     {
         if (_segments.Count > 0)
-            LogSuperseded(_env.Directory, snapshot.Index, snapshot.Term);
+            LogSuperseded(env.Directory, snapshot.Index, snapshot.Term);
         Active?.Dispose();
         Active = null;
         for (; _segments.Count > 0; _segments.RemoveAt(_segments.Count - 1))
@@ -130,8 +122,8 @@ internal sealed partial class LogRecovery
 
     private void Delete(ulong first)
     {
-        _env.Disk.Delete(DataFiles.Segment(_env.Directory, first));
-        _env.Disk.FlushDirectory(_env.Directory);
+        env.Disk.Delete(DataFiles.Segment(env.Directory, first));
+        env.Disk.FlushDirectory(env.Directory);
     }
 
     [LoggerMessage(LogLevel.Warning, "Deleted {Path}, which was left by a crash and contains no entries")]

@@ -15,7 +15,8 @@ public sealed record StoredMember
 
     internal HardState HardState { get; init; }
 
-    /// <summary>The membership before the first entry. Its incarnation stays valid permanently.</summary>
+    /// <summary>The membership before the first entry. Later entries change the members, but never its
+    /// <see cref="Membership.Incarnation"/>, which is the ID of the Raft group.</summary>
     public required Membership Initial { get; init; }
 }
 
@@ -63,15 +64,14 @@ public sealed class MemberFile(string directory, ILogDisk disk)
         BinaryPrimitives.WriteInt32LittleEndian(body[28..], initial.Length);
         node.CopyTo(bytes, TextOffset);
         initial.CopyTo(bytes.AsSpan(TextOffset + node.Length));
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan()[^4..], Crc32C.Of(bytes.AsSpan()[..^4]));
+        Crc32C.WriteAfter(bytes, bytes.Length - sizeof(uint));
         return bytes;
     }
 
     private LoadedMember? Parse(byte[] bytes, StoredMember assumed)
     {
         var version = FileHeader.ReadVersion(bytes, FileHeader.HardState, _path);
-        if (version is null
-            || BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan()[^4..]) != Crc32C.Of(bytes.AsSpan()[..^4]))
+        if (version is null || !Crc32C.IsIntact(bytes, bytes.Length - sizeof(uint)))
             return null;
         return version == 1 ? ParseFirstFormat(bytes, assumed) : ParseCurrentFormat(bytes);
     }
@@ -81,17 +81,17 @@ public sealed class MemberFile(string directory, ILogDisk disk)
         if (bytes.Length < TextOffset + sizeof(uint))
             return null;
         var body = bytes.AsSpan(FileHeader.Size);
-        var node = BinaryPrimitives.ReadUInt32LittleEndian(body[24..]);
-        var initial = BinaryPrimitives.ReadUInt32LittleEndian(body[28..]);
-        if (bytes.Length != (long)TextOffset + node + initial + sizeof(uint))
+        var nodeLength = BinaryPrimitives.ReadUInt32LittleEndian(body[24..]);
+        var initialLength = BinaryPrimitives.ReadUInt32LittleEndian(body[28..]);
+        if (bytes.Length != (long)TextOffset + nodeLength + initialLength + sizeof(uint))
             return null;
         var vote = new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(body[8..]));
         return new LoadedMember(IsFirstFormat: false, new StoredMember
         {
             Id = new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(body[16..])),
-            Node = Encoding.UTF8.GetString(bytes, TextOffset, (int)node),
+            Node = Encoding.UTF8.GetString(bytes, TextOffset, (int)nodeLength),
             HardState = new HardState(BinaryPrimitives.ReadUInt64LittleEndian(body), vote),
-            Initial = MembershipCodec.Decode(bytes.AsSpan(TextOffset + (int)node, (int)initial)),
+            Initial = MembershipCodec.Decode(bytes.AsSpan(TextOffset + (int)nodeLength, (int)initialLength)),
         });
     }
 
@@ -101,15 +101,15 @@ public sealed class MemberFile(string directory, ILogDisk disk)
         if (bytes.Length < FirstFormatTextOffset + sizeof(uint))
             return null;
         var body = bytes.AsSpan(FileHeader.Size);
-        var node = BinaryPrimitives.ReadUInt16LittleEndian(body[8..]);
-        var vote = BinaryPrimitives.ReadUInt16LittleEndian(body[10..]);
-        if (bytes.Length != FirstFormatTextOffset + node + vote + sizeof(uint))
+        var nodeLength = BinaryPrimitives.ReadUInt16LittleEndian(body[8..]);
+        var voteLength = BinaryPrimitives.ReadUInt16LittleEndian(body[10..]);
+        if (bytes.Length != FirstFormatTextOffset + nodeLength + voteLength + sizeof(uint))
             return null;
         return new LoadedMember(IsFirstFormat: true, assumed with
         {
-            Node = Encoding.UTF8.GetString(bytes, FirstFormatTextOffset, node),
+            Node = Encoding.UTF8.GetString(bytes, FirstFormatTextOffset, nodeLength),
             HardState = new HardState(
-                BinaryPrimitives.ReadUInt64LittleEndian(body), vote == 0 ? MemberId.None : assumed.Id),
+                BinaryPrimitives.ReadUInt64LittleEndian(body), voteLength == 0 ? MemberId.None : assumed.Id),
         });
     }
 }

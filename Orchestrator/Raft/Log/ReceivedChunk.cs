@@ -28,7 +28,7 @@ internal readonly record struct ReceivedChunk(ulong Term, long Total, long Offse
         cipher.Seal(bytes, stored, target[..AssociatedSize]);
         BinaryPrimitives.WriteInt32LittleEndian(target[AssociatedSize..], stored.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(target[28..], Crc32C.Of(stored));
-        BinaryPrimitives.WriteUInt32LittleEndian(target[CheckedSize..], Crc32C.Of(target[..CheckedSize]));
+        Crc32C.WriteAfter(target, CheckedSize);
     }
 
     /// <summary>Reads the next chunk; false if no intact one follows.</summary>
@@ -37,8 +37,7 @@ internal readonly record struct ReceivedChunk(ulong Term, long Total, long Offse
     {
         received = default;
         var header = window.Peek(at, HeaderSize);
-        if (header.Length < HeaderSize
-            || BinaryPrimitives.ReadUInt32LittleEndian(header[CheckedSize..]) != Crc32C.Of(header[..CheckedSize]))
+        if (header.Length < HeaderSize || !Crc32C.IsIntact(header, CheckedSize))
             return false;
         var length = BinaryPrimitives.ReadInt32LittleEndian(header[AssociatedSize..]);
         if (length < 0 || length > window.Length - at - HeaderSize)

@@ -14,19 +14,21 @@ public sealed class ReceivedSnapshot : IDisposable
     private readonly RecordCipher _cipher;
     private long _end;
 
-    private ReceivedSnapshot(LogEnv env, DiskFile file, EncryptedHeader header)
+    private ReceivedSnapshot(LogEnv env, DiskFile file, EncryptedHeader header, LogPosition position, long total)
     {
         _env = env;
         _file = file;
         _cipher = RecordCipher.ForWriting(header.Cipher(env.Keys, file.Path), env.Keys.Random);
         _end = EncryptedHeader.Size;
         KeyId = header.KeyId;
+        Position = position;
+        Total = total;
     }
 
-    public required LogPosition Position { get; init; }
+    public LogPosition Position { get; }
 
     /// <summary>Bytes of the whole snapshot.</summary>
-    public required long Total { get; init; }
+    public long Total { get; }
 
     /// <summary>Bytes that are durable here.</summary>
     public long Length { get; private set; }
@@ -39,10 +41,7 @@ public sealed class ReceivedSnapshot : IDisposable
         var path = DataFiles.Receive(env.Directory, chunk.Position.Index);
         env.Disk.Delete(path);
         var header = EncryptedHeader.Create(FileHeader.Received, chunk.Position.Index, env.Keys);
-        var received = new ReceivedSnapshot(env, env.Disk.Create(path), header)
-        {
-            Position = chunk.Position, Total = chunk.Total,
-        };
+        var received = new ReceivedSnapshot(env, env.Disk.Create(path), header, chunk.Position, chunk.Total);
         env.Disk.Write(received._file, 0, header.Bytes.Span);
         env.Disk.FlushDirectory(env.Directory);
         return received;
@@ -118,10 +117,8 @@ public sealed class ReceivedSnapshot : IDisposable
         }
         while (ReceivedChunk.TryRead(window, ref at, cipher, out next)
             && next.Chunk == first with { Offset = length });
-        var found = new ReceivedSnapshot(env, env.Disk.Open(window.Path), header)
-        {
-            Position = new LogPosition(index, first.Term), Total = first.Total,
-        };
+        var position = new LogPosition(index, first.Term);
+        var found = new ReceivedSnapshot(env, env.Disk.Open(window.Path), header, position, first.Total);
         found.Truncate(end, length);
         return found;
     }

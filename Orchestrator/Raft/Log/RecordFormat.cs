@@ -39,26 +39,22 @@ internal static class RecordFormat
         BinaryPrimitives.WriteUInt64LittleEndian(target[16..], entry.Index);
         BinaryPrimitives.WriteInt64LittleEndian(target[24..], batchOffset);
         BinaryPrimitives.WriteUInt32LittleEndian(target[32..], Crc32C.Of(stored));
-        BinaryPrimitives.WriteUInt32LittleEndian(target[CheckedSize..], Crc32C.Of(target[..CheckedSize]));
+        Crc32C.WriteAfter(target, CheckedSize);
         target[^1] = EndMark;
     }
 
     public static bool TryReadHeader(ReadOnlySpan<byte> source, out RecordHeader header)
     {
         header = default;
-        if (source.Length < HeaderSize || source[0] != Mark)
+        if (source.Length < HeaderSize || source[0] != Mark || !Crc32C.IsIntact(source, CheckedSize))
             return false;
-        if (BinaryPrimitives.ReadUInt32LittleEndian(source[CheckedSize..]) != Crc32C.Of(source[..CheckedSize]))
-            return false;
-        header = new RecordHeader
-        {
-            Kind = (EntryKind)source[1],
-            StoredLength = BinaryPrimitives.ReadInt32LittleEndian(source[4..]),
-            Term = BinaryPrimitives.ReadUInt64LittleEndian(source[8..]),
-            Index = BinaryPrimitives.ReadUInt64LittleEndian(source[16..]),
-            BatchOffset = BinaryPrimitives.ReadInt64LittleEndian(source[24..]),
-            StoredCrc = BinaryPrimitives.ReadUInt32LittleEndian(source[32..]),
-        };
+        header = new RecordHeader(
+            Kind: (EntryKind)source[1],
+            StoredLength: BinaryPrimitives.ReadInt32LittleEndian(source[4..]),
+            Term: BinaryPrimitives.ReadUInt64LittleEndian(source[8..]),
+            Index: BinaryPrimitives.ReadUInt64LittleEndian(source[16..]),
+            BatchOffset: BinaryPrimitives.ReadInt64LittleEndian(source[24..]),
+            StoredCrc: BinaryPrimitives.ReadUInt32LittleEndian(source[32..]));
         return header.StoredLength >= 0;
     }
 
@@ -83,17 +79,9 @@ internal static class RecordFormat
     }
 }
 
-internal readonly record struct RecordHeader
+/// <param name="BatchOffset">everything before this segment offset was flushed before the record was written</param>
+internal readonly record struct RecordHeader(
+    EntryKind Kind, int StoredLength, ulong Term, ulong Index, long BatchOffset, uint StoredCrc)
 {
-    public required EntryKind Kind { get; init; }
-    public required int StoredLength { get; init; }
-    public required ulong Term { get; init; }
-    public required ulong Index { get; init; }
-
-    /// <summary>Everything before this offset of the segment was flushed before the record was written.</summary>
-    public required long BatchOffset { get; init; }
-
-    public required uint StoredCrc { get; init; }
-
     public long RecordSize => (long)RecordFormat.Overhead + StoredLength;
 }

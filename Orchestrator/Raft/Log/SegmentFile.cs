@@ -1,19 +1,12 @@
 namespace Orchestrator.Raft.Log;
 
-internal sealed class SegmentFile : IDisposable
+internal sealed class SegmentFile(FileWindow window, EncryptedHeader header, RecordCipher cipher) : IDisposable
 {
-    private SegmentFile(FileWindow window, EncryptedHeader header, RecordCipher cipher)
-    {
-        Window = window;
-        Header = header;
-        Cipher = cipher;
-    }
+    public FileWindow Window { get; } = window;
 
-    public FileWindow Window { get; }
+    public EncryptedHeader Header { get; } = header;
 
-    public EncryptedHeader Header { get; }
-
-    public RecordCipher Cipher { get; }
+    public RecordCipher Cipher { get; } = cipher;
 
     public Segment Segment => new(Header.Number, Header.KeyId);
 

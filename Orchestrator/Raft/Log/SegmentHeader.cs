@@ -9,7 +9,6 @@ internal static class SegmentHeader
     public const int FirstFormatSize = 32;
 
     private const int CheckedSize = 24;
-    private const uint EndMark = 0x7B7B7B7B;
 
     /// <summary>Null if the header is damaged or belongs to another segment. Key id 0 means format 1.</summary>
     public static EncryptedHeader? Read(FileWindow window, ulong firstIndex)
@@ -33,9 +32,7 @@ internal static class SegmentHeader
 
     private static EncryptedHeader? ReadFirstFormat(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length < FirstFormatSize
-            || BinaryPrimitives.ReadUInt32LittleEndian(bytes[CheckedSize..]) != Crc32C.Of(bytes[..CheckedSize])
-            || BinaryPrimitives.ReadUInt32LittleEndian(bytes[(CheckedSize + sizeof(uint))..]) != EndMark)
+        if (!EncryptedHeader.IsIntact(bytes, CheckedSize))
             return null;
         var first = BinaryPrimitives.ReadUInt64LittleEndian(bytes[FileHeader.Size..]);
         return new EncryptedHeader(first, KeyId: 0, bytes[..FirstFormatSize].ToArray());

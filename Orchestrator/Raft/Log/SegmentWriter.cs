@@ -3,23 +3,18 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft.Log;
 
 /// <summary>The segment at the end of the log, opened for appending.</summary>
-internal sealed class SegmentWriter : IDisposable
+internal sealed class SegmentWriter(LogEnv env, DiskFile file, EncryptedHeader header) : IDisposable
 {
-    private readonly ILogDisk _disk;
-    private readonly DiskFile _file;
-    private readonly RecordCipher _cipher;
-    private readonly long _reserve;
+    private readonly ILogDisk _disk = env.Disk;
+    private readonly long _reserve = env.ReserveBytes;
+    private readonly DiskFile _file = file;
+    private readonly RecordCipher _cipher = header.KeyId == 0
+        ? new RecordCipher(null)
+        : RecordCipher.ForWriting(header.Cipher(env.Keys, file.Path), env.Keys.Random);
+
     private long _length;
 
-    private SegmentWriter(LogEnv env, DiskFile file, RecordCipher cipher)
-    {
-        _disk = env.Disk;
-        _reserve = env.ReserveBytes;
-        _file = file;
-        _cipher = cipher;
-    }
-
-    public required Segment Segment { get; init; }
+    public Segment Segment { get; } = new(header.Number, header.KeyId);
 
     /// <summary>The offset of the next record; all earlier bytes are durable.</summary>
     public long End { get; private set; }
@@ -29,7 +24,7 @@ internal sealed class SegmentWriter : IDisposable
     {
         var path = DataFiles.Segment(env.Directory, first);
         var header = EncryptedHeader.Create(FileHeader.Segment, first, env.Keys);
-        var writer = ForFile(env, env.Disk.Create(path), header);
+        var writer = new SegmentWriter(env, env.Disk.Create(path), header);
         env.Disk.Write(writer._file, 0, header.Bytes.Span);
         env.Disk.Flush(writer._file);
         env.Disk.FlushDirectory(env.Directory);
@@ -40,8 +35,7 @@ internal sealed class SegmentWriter : IDisposable
     /// <param name="end">the end of the last record to keep; the file is truncated there</param>
     public static SegmentWriter Reopen(LogEnv env, SegmentFile file, long end)
     {
-        var writer = ForFile(env, env.Disk.Open(file.Window.Path), file.Header);
-        writer.End = end;
+        var writer = new SegmentWriter(env, env.Disk.Open(file.Window.Path), file.Header) { End = end };
         writer.Trim();
         return writer;
     }
@@ -69,14 +63,6 @@ internal sealed class SegmentWriter : IDisposable
     {
         _cipher.Dispose();
         _file.Dispose();
-    }
-
-    private static SegmentWriter ForFile(LogEnv env, DiskFile file, EncryptedHeader header)
-    {
-        var cipher = header.KeyId == 0
-            ? new RecordCipher(null)
-            : RecordCipher.ForWriting(header.Cipher(env.Keys, file.Path), env.Keys.Random);
-        return new SegmentWriter(env, file, cipher) { Segment = new Segment(header.Number, header.KeyId) };
     }
 
     private void SetLength(long length)

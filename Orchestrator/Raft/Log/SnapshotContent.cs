@@ -32,7 +32,7 @@ internal static class SnapshotContent
         BinaryPrimitives.WriteInt32LittleEndian(header.AsSpan(40), members.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(44), Crc32C.Of(members));
         BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(48), crc);
-        BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(CheckedSize), Crc32C.Of(header.AsSpan(0, CheckedSize)));
+        Crc32C.WriteAfter(header, CheckedSize);
         return new StreamedContent(HeaderSize + members.Length + length, sink =>
         {
             sink(header);
@@ -48,7 +48,7 @@ internal static class SnapshotContent
     {
         var bytes = content.Span;
         if (FileHeader.ReadVersion(bytes, FileHeader.SnapshotContent, path) is null || bytes.Length < HeaderSize
-            || BinaryPrimitives.ReadUInt32LittleEndian(bytes[CheckedSize..]) != Crc32C.Of(bytes[..CheckedSize]))
+            || !Crc32C.IsIntact(bytes, CheckedSize))
             return null;
         var membersLength = BinaryPrimitives.ReadUInt32LittleEndian(bytes[40..]);
         var stateLength = BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]);
@@ -84,8 +84,7 @@ internal static class SnapshotContent
         if (bytes.Length < FirstFormatHeaderSize)
             return null;
         var state = file[FirstFormatHeaderSize..];
-        var header = bytes[..FirstFormatCheckedSize];
-        var intact = BinaryPrimitives.ReadUInt32LittleEndian(bytes[FirstFormatCheckedSize..]) == Crc32C.Of(header)
+        var intact = Crc32C.IsIntact(bytes, FirstFormatCheckedSize)
             && BinaryPrimitives.ReadInt64LittleEndian(bytes[32..]) == state.Length
             && BinaryPrimitives.ReadUInt32LittleEndian(bytes[40..]) == Crc32C.Of(state.Span);
         return intact ? new StoredSnapshot(ReadPosition(bytes), membership, state) : null;

@@ -19,8 +19,10 @@ internal sealed class SnapshotReads(LogEnv env) : IDisposable
     {
         lock (_lock)
         {
-            if ((Take(position.Index) ?? Open(position.Index)) is not { } snapshot)
+            var snapshot = _open.Find(open => open.Index == position.Index) ?? Open(position.Index);
+            if (snapshot is null)
                 return null;
+            _open.Remove(snapshot);
             _open.Add(snapshot);
             var reader = snapshot.Reader;
             if (offset < 0 || offset > reader.Length)
@@ -37,14 +39,6 @@ internal sealed class SnapshotReads(LogEnv env) : IDisposable
     {
         foreach (var snapshot in _open)
             snapshot.Reader.Dispose();
-    }
-
-    private OpenSnapshot? Take(ulong index)
-    {
-        var found = _open.Find(snapshot => snapshot.Index == index);
-        if (found is not null)
-            _open.Remove(found);
-        return found;
     }
 
     private OpenSnapshot? Open(ulong index)

@@ -84,7 +84,7 @@ internal static class PeerCodec
             },
             PeerFrameKind.AppendReply => new Message.AppendReply(
                 from, to, term, frame.Flag, position, frame.ReadRound) { Rejected = frame.Rejected },
-            PeerFrameKind.SnapshotChunk => ChunkOf(frame, from, to),
+            PeerFrameKind.SnapshotChunk => ChunkOf(frame, from, to, position),
             PeerFrameKind.SnapshotReply => new Message.SnapshotReply(
                 from, to, term, position, AtLeastZero(frame.Offset), frame.Flag),
             PeerFrameKind.TimeoutNow => new Message.TimeoutNow(from, to, term),
@@ -126,13 +126,12 @@ internal static class PeerCodec
         return entries.MoveToImmutable();
     }
 
-    private static Message.SnapshotChunk ChunkOf(PeerFrame frame, MemberId from, MemberId to)
+    private static Message.SnapshotChunk ChunkOf(PeerFrame frame, MemberId from, MemberId to, LogPosition position)
     {
         var total = AtLeastZero(frame.Total);
         if (AtLeastZero(frame.Offset) > total - frame.Bytes.Length)
             throw new InvalidDataException(
                 $"invalid chunk of {frame.Bytes.Length} bytes at offset {frame.Offset} in a snapshot of {total} bytes");
-        var position = new LogPosition(frame.Index, frame.IndexTerm);
         return new Message.SnapshotChunk(from, to, frame.Term, position, frame.Offset, total, frame.Bytes)
         {
             Membership = MembershipCodec.Decode(frame.Membership.Span),

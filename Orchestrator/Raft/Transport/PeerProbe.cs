@@ -1,4 +1,4 @@
-using System.Net;
+using Orchestrator.Core.Primitives;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
 
@@ -13,21 +13,15 @@ public sealed class PeerProbe(ClusterConnector connector, TimeProvider time)
     /// <returns>null on a timeout, an error or an invalid response</returns>
     public async Task<ProbedPeer?> QueryAsync(string address, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(ProbeTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(ProbeTimeout, time, ct);
         try
         {
-            using var client = new HttpClient(connector.CreateHandler())
-            {
-                BaseAddress = new Uri($"https://{address}"),
-                DefaultRequestVersion = HttpVersion.Version20,
-                DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
-                MaxResponseContentBufferSize = PeerLinks.MaxBytes,
-            };
+            using var client = connector.CreateClient(Timeout.InfiniteTimeSpan, PeerLinks.MaxBytes);
+            client.BaseAddress = new Uri($"https://{address}");
             // The first request includes the handshake, so only the second is timed.
-            await client.GetByteArrayAsync(new Uri(PeerLinks.Path, UriKind.Relative), linked.Token);
+            await client.GetByteArrayAsync(new Uri(PeerLinks.Path, UriKind.Relative), deadline.Token);
             var start = time.GetTimestamp();
-            var body = await client.GetByteArrayAsync(new Uri(PeerLinks.Path, UriKind.Relative), linked.Token);
+            var body = await client.GetByteArrayAsync(new Uri(PeerLinks.Path, UriKind.Relative), deadline.Token);
             var roundTrip = time.GetElapsedTime(start);
             var links = RecordSerializer.Deserialize<PeerLinks>(body);
             return new ProbedPeer(links, links.Now - (time.GetUtcNow() - (roundTrip / 2)), roundTrip);

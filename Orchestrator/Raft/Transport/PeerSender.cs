@@ -8,9 +8,8 @@ namespace Orchestrator.Raft.Transport;
 /// <summary>Keeps a stream to one member open, for as long as it is a member.</summary>
 internal sealed partial class PeerSender : IAsyncDisposable
 {
-    private readonly PeerRoute _route;
+    private readonly PeerHello _hello;
     private readonly PeerContext _context;
-    private readonly PeerQueue _queue;
     private readonly Signal _retry;
     private readonly CancellationTokenSource _lifetime;
     private readonly Task _loop;
@@ -22,11 +21,11 @@ internal sealed partial class PeerSender : IAsyncDisposable
     private volatile string _problem = "";
 
     /// <param name="addresses">tried round-robin; at least one</param>
-    public PeerSender(PeerRoute route, string[] addresses, PeerContext context)
+    public PeerSender(PeerHello hello, string[] addresses, PeerContext context)
     {
-        (_route, _context) = (route, context);
+        (_hello, _context) = (hello, context);
         (_addresses, _address) = (addresses, addresses[0]);
-        _queue = new PeerQueue(context.Options);
+        Queue = new PeerQueue(context.Options);
         _retry = new Signal(context.Time);
         _lifetime = new CancellationTokenSource(Timeout.InfiniteTimeSpan, context.Time);
         _loop = LoopAsync(_lifetime.Token);
@@ -37,12 +36,14 @@ internal sealed partial class PeerSender : IAsyncDisposable
     /// <inheritdoc cref="IPeerTransport.IsHostUp"/>
     public bool IsHostUp => _isUp && _stream?.IsHostUp == true;
 
-    public PeerQueue Queue => _queue;
+    public PeerQueue Queue { get; }
 
     /// <summary>The sender is scheduled to stop, or has stopped.</summary>
     public bool IsLeaving { get; private set; }
 
     public bool HasEnded => _loop.IsCompleted;
+
+    private MemberId Peer => new(_hello.To);
 
     /// <summary>Uses these addresses from the next connection on, if they include the current one.</summary>
     public bool TrySetAddresses(string[] addresses)
@@ -84,9 +85,9 @@ internal sealed partial class PeerSender : IAsyncDisposable
             failures = wasUp ? 1 : failures + 1;
             var addresses = _addresses;
             _address = addresses[(Array.IndexOf(addresses, _address) + 1) % addresses.Length];
-            _queue.Clear();
+            Queue.Clear();
             if (wasUp)
-                _context.Lost(_route.To);
+                _context.Lost(Peer);
             var delay = _context.Options.Retry.Delay(failures, _context.Randomness.Next());
             await _retry.WaitAsync(delay, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (Interlocked.Exchange(ref _announced, null) is { } announced && _addresses.Contains(announced))
@@ -101,8 +102,8 @@ internal sealed partial class PeerSender : IAsyncDisposable
         var wasUp = false;
         try
         {
-            var end = new CallWatchdog(_context.Time);
-            await end.RunAsync(token => RunAsync(end, () => wasUp = Opened(), token), ct);
+            var watchdog = new CallWatchdog(_context.Time);
+            await watchdog.RunAsync(token => RunAsync(watchdog, () => wasUp = Opened(), token), ct);
             LogOnce("the remote manager closed the connection");
         }
         catch (Exception) when (ct.IsCancellationRequested)
@@ -117,25 +118,25 @@ internal sealed partial class PeerSender : IAsyncDisposable
         return wasUp;
     }
 
-    private async Task RunAsync(CallWatchdog end, Action opened, CancellationToken ct)
+    private async Task RunAsync(CallWatchdog watchdog, Action opened, CancellationToken ct)
     {
         using var stream = new PeerStream(_address, _context.Connector, _context.Options);
         _stream = stream;
-        await stream.RunAsync(_route.Hello with { Address = _context.Address }, _queue, end, opened, ct);
+        await stream.RunAsync(_hello, Queue, watchdog, opened, ct);
     }
 
     private bool Opened()
     {
         _problem = "";
         _isUp = true;
-        LogUp(_context.Logger, _route.To, _address);
+        LogUp(_context.Logger, Peer, _address);
         return true;
     }
 
     private void LogOnce(string problem)
     {
         if (problem != _problem)
-            LogDown(_context.Logger, _route.To, _address, problem);
+            LogDown(_context.Logger, Peer, _address, problem);
         _problem = problem;
     }
 
@@ -144,19 +145,4 @@ internal sealed partial class PeerSender : IAsyncDisposable
 
     [LoggerMessage(LogLevel.Warning, "No connection to manager {Member} at {Address}: {Problem}")]
     private static partial void LogDown(ILogger logger, MemberId member, string address, string problem);
-}
-
-internal sealed record PeerRoute(MemberId From, MemberId To, ulong Incarnation)
-{
-    /// <inheritdoc cref="PeerHello.Format"/>
-    public int Format { get; init; }
-
-    public PeerHello Hello => new()
-    {
-        Protocol = PeerHello.CurrentProtocol,
-        From = From.Value,
-        To = To.Value,
-        Incarnation = Incarnation,
-        Format = Format,
-    };
 }

@@ -32,11 +32,9 @@ internal sealed class PeerStream : IDisposable
         PeerHello hello, PeerQueue queue, CallWatchdog watchdog, Action opened, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        using var reading = new CancellationTokenSource();
-        var writing = Task.CompletedTask;
-        var content = new PushContent((body, bodyClosed) => writing = watchdog.WatchBodyAsync(
-            PushContent.WriteBodyAsync(
-                token => WriteAsync(body, hello, queue, token), reading, bodyClosed, lifetime.Token)));
+        using var reading = new CancellationTokenSource(); // WriteBodyAsync cancels it after the body has ended
+        var writing = Task.CompletedTask; // until the HTTP client requests the body
+        var content = new PushContent(StartBody);
         try
         {
             using var response = await OpenAsync(content, EndBodyAsync, lifetime.Token);
@@ -53,6 +51,13 @@ internal sealed class PeerStream : IDisposable
         finally
         {
             await EndBodyAsync();
+        }
+
+        Task StartBody(Stream body, CancellationToken bodyClosed)
+        {
+            var written = PushContent.WriteBodyAsync(
+                token => WriteAsync(body, hello, queue, token), reading, bodyClosed, lifetime.Token);
+            return writing = watchdog.WatchBodyAsync(written);
         }
 
         async Task EndBodyAsync()

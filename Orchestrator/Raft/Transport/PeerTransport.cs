@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Primitives;
@@ -18,8 +19,7 @@ public sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyncD
         ImmutableSortedDictionary<MemberId, PeerSender>.Empty;
 
     // The newest stream of each member that is connected to this one.
-    private volatile ImmutableSortedDictionary<MemberId, Connection> _connected =
-        ImmutableSortedDictionary<MemberId, Connection>.Empty;
+    private readonly ConcurrentDictionary<MemberId, Connection> _connected = new();
 
     private ImmutableSortedDictionary<MemberId, string> _announced = ImmutableSortedDictionary<MemberId, string>.Empty;
     private Membership _membership = new() { Incarnation = 0 };
@@ -72,13 +72,8 @@ public sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyncD
     /// <summary>Registers an incoming stream. Its format replaces the old one, as the peer may be upgraded.</summary>
     /// <param name="format">the latest command format that the peer reads</param>
     /// <returns>dispose when the stream ends; the peer's format is then unknown</returns>
-    public IDisposable Connect(MemberId member, int format)
-    {
-        var connection = new Connection(this, member, format);
-        lock (_lock)
-            _connected = _connected.SetItem(member, connection);
-        return connection;
-    }
+    public IDisposable Connect(MemberId member, int format) =>
+        _connected[member] = new Connection(this, member, format);
 
     public void Send(Message message) => _senders.GetValueOrDefault(message.To)?.Queue.Add(message);
 
@@ -151,8 +146,16 @@ public sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyncD
             sender.StopAfter(TimeSpan.Zero);
             _replaced.Add(sender);
         }
-        var route = new PeerRoute(_self, member, _incarnation) { Format = _format };
-        next[member] = new PeerSender(route, addresses, context);
+        var hello = new PeerHello
+        {
+            Protocol = PeerHello.CurrentProtocol,
+            From = _self.Value,
+            To = member.Value,
+            Incarnation = _incarnation,
+            Address = context.Address,
+            Format = _format,
+        };
+        next[member] = new PeerSender(hello, addresses, context);
     }
 
     private sealed class Connection(PeerTransport transport, MemberId member, int format) : IDisposable
@@ -160,12 +163,7 @@ public sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyncD
         public int Format => format;
 
         /// <summary>An earlier stream may end late, and must not unregister the current one.</summary>
-        public void Dispose()
-        {
-            lock (transport._lock)
-                if (transport._connected.GetValueOrDefault(member) == this)
-                    transport._connected = transport._connected.Remove(member);
-        }
+        public void Dispose() => transport._connected.TryRemove(KeyValuePair.Create(member, this));
     }
 }
 
