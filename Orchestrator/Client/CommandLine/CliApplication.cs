@@ -47,20 +47,20 @@ public static class CliApplication
         var options = GlobalOptions.Read(args);
         var words = options.Version ? ["version", .. options.Args] : options.Args;
         var found = CommandFinder.Find(Catalog.Root, words);
-        if (found is { Entry.Build: null, Args: ["help", _, ..] })
+        if (found is { Entry.Build: null, Args: ["help", _, ..] }) // "service help ls" means "service ls --help"
         {
             options = options with { Help = true };
             found = CommandFinder.Find(Catalog.Root, [.. words.Take(found.Depth), .. found.Args.Skip(1)]);
         }
         if (found.Entry.Build is { } build)
-            return RunAsync(build(), found, options, context, ct);
+            return RunCommandAsync(build(), found, options, context, ct);
         if (found.Depth == 0 && found.Args.Count > 0
-            && context.HostCommands.FirstOrDefault(host => host.Name == found.Args[0]) is { } command)
+            && context.HostCommands.FirstOrDefault(added => added.Name == found.Args[0]) is { } command)
             return RunExecutableCommandAsync(command, found.Args.Skip(1).ToList(), options.Help, context, ct);
         return Task.FromResult(CommandFinder.ShowGroup(found, context));
     }
 
-    private static Task<int> RunAsync(
+    private static Task<int> RunCommandAsync(
         CliCommand command, FoundCommand found, GlobalOptions options, CliContext context, CancellationToken ct)
     {
         var words = options.Help ? ["--help"] : found.Args;

@@ -34,15 +34,8 @@ public sealed class CliException(int exitCode, string message, string? where = n
     public void WriteTo(TextWriter error)
     {
         error.WriteLine($"Error: {Message}");
-        WriteDetail(error, Where);
-        WriteDetail(error, Fix);
-    }
-
-    private static void WriteDetail(TextWriter error, string? text)
-    {
-        if (string.IsNullOrEmpty(text))
-            return;
-        foreach (var line in text.Split('\n'))
+        string?[] details = [Where, Fix];
+        foreach (var line in details.Where(text => !string.IsNullOrEmpty(text)).SelectMany(text => text!.Split('\n')))
             error.WriteLine($"  {line}");
     }
 }

@@ -50,12 +50,11 @@ internal readonly partial record struct CommandHints(string Flags, bool TargetsH
         || command is "apply" or "audit" or "can-i" or "cp" or "delete" or "events" or "exec" or "explain" or "get"
             or "logs" or "port-forward" or "rebalance" or "rollout" or "top" or "whoami";
 
-    /// <summary>
-    /// Matches a suggested command up to the next command, semicolon or line end. The lookbehind skips swarmnet as a
-    /// noun ("its swarmnet version"), in a quote of the typed command, and in a command for another host.
-    /// </summary>
+    /// <summary>Matches a suggested command up to the next command, semicolon or line end.</summary>
     [GeneratedRegex("""
-        (?<![\w/.-]|(?:\b(?:[Aa]n?|[Tt]he|[Ii]ts|[Tt]his|no|older|newer|whose)|'s|\bon\san?\s\w+:)\s|\bin\s")
+        (?<![\w/.-]|\bin\s")  # not in a path, a longer word or a quote of the typed command
+        (?<!(?:\b(?:[Aa]n?|[Tt]he|[Ii]ts|[Tt]his|no|older|newer|whose)|'s)\s)  # not a noun: "its swarmnet version"
+        (?<!\bon\san?\s\w+:\s)  # not for another host: "on a manager: swarmnet node ls"
         swarmnet\s(?=[a-z])(?:(?!swarmnet\s)[^;\n])*
         """, RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex Suggestion();

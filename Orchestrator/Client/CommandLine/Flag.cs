@@ -8,14 +8,14 @@ internal static class Flag
     /// <param name="name">with its dashes</param>
     /// <param name="value">the value's placeholder in help</param>
     public static Option<string> Text(string name, string description, string value = "string", string? alias = null) =>
-        FlagSections.CreateOption<string>(name, Aliases(alias), description, value);
+        FlagSections.CreateOption<string>(name, alias, description, value);
 
     /// <summary>A repeatable flag.</summary>
     public static Option<string[]> List(string name, string description, string value = "list", string? alias = null) =>
-        FlagSections.CreateOption<string[]>(name, Aliases(alias), description, value);
+        FlagSections.CreateOption<string[]>(name, alias, description, value);
 
     public static Option<bool> Switch(string name, string description, string? alias = null) =>
-        FlagSections.CreateOption<bool>(name, Aliases(alias), description, value: null);
+        FlagSections.CreateOption<bool>(name, alias, description, value: null);
 
     public static Option<string> Format(
         string lists = "table, json, or a template like '{{.Name}}'", string? alias = null) =>
@@ -29,6 +29,4 @@ internal static class Flag
     public static Option<bool> NoTrunc() => Switch("--no-trunc", "Do not truncate output");
 
     public static Option<bool> NoResolve() => Switch("--no-resolve", "Print IDs instead of names");
-
-    private static string[] Aliases(string? alias) => alias is null ? [] : [alias];
 }

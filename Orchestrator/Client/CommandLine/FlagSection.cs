@@ -28,8 +28,8 @@ internal enum FlagSection
 internal static class FlagSections
 {
     /// <summary>Creates an option that can store a section, which System.CommandLine's options cannot.</summary>
-    public static Option<T> CreateOption<T>(string name, string[] aliases, string description, string? value) =>
-        new SectionedOption<T>(name, aliases) { Description = description, HelpName = value };
+    public static Option<T> CreateOption<T>(string name, string? alias, string description, string? value) =>
+        new SectionedOption<T>(name, alias is null ? [] : [alias]) { Description = description, HelpName = value };
 
     /// <param name="option">must come from <see cref="Flag"/></param>
     public static T In<T>(this T option, FlagSection section) where T : Option

@@ -7,8 +7,6 @@ namespace Orchestrator.Client.CommandLine;
 
 internal static class HelpWriter
 {
-    private const int Indent = 2;
-
     public static int WriteCommand(TextWriter output, Command command, string path, IReadOnlyList<string> aliases)
     {
         output.WriteLine(command.Description);
@@ -83,25 +81,13 @@ internal static class HelpWriter
 
     private static void WriteUsage(TextWriter output, string usage, IReadOnlyList<string> aliases)
     {
-        output.WriteLine();
-        output.WriteLine("Usage:");
-        output.WriteLine($"  {usage}");
-        if (aliases.Count == 0)
-            return;
-        output.WriteLine();
-        output.WriteLine("Aliases:");
-        output.WriteLine($"  {string.Join(", ", aliases.Select(alias => $"swarmnet {alias}"))}");
+        WriteSection(output, "Usage:", [usage]);
+        if (aliases.Count > 0)
+            WriteSection(output, "Aliases:", [string.Join(", ", aliases.Select(alias => $"swarmnet {alias}"))]);
     }
 
-    private static void WriteExamples(TextWriter output, IReadOnlyList<string> examples)
-    {
-        if (examples.Count == 0)
-            return;
-        output.WriteLine();
-        output.WriteLine(examples.Count == 1 ? "Example:" : "Examples:");
-        foreach (var example in examples)
-            output.WriteLine($"  {example}");
-    }
+    private static void WriteExamples(TextWriter output, IReadOnlyList<string> examples) =>
+        WriteSection(output, examples.Count == 1 ? "Example:" : "Examples:", examples);
 
     public static KeyValuePair<string, string> Describe(Option option)
     {
@@ -113,17 +99,19 @@ internal static class HelpWriter
     private static void WriteRows(TextWriter output, string title, IEnumerable<KeyValuePair<string, string>> rows)
     {
         var list = rows.ToList();
-        if (list.Count == 0)
+        var width = list.Select(row => row.Key.Length).DefaultIfEmpty().Max() + 3;
+        WriteSection(output, title, [.. list.SelectMany(row => row.Value.Split('\n').Select((line, index) =>
+            index == 0 ? (row.Key.PadRight(width) + line).TrimEnd() : new string(' ', width) + line))]);
+    }
+
+    /// <summary>Writes nothing for a section without lines.</summary>
+    private static void WriteSection(TextWriter output, string title, IReadOnlyList<string> lines)
+    {
+        if (lines.Count == 0)
             return;
         output.WriteLine();
         output.WriteLine(title);
-        var width = list.Max(row => row.Key.Length) + 3;
-        foreach (var (name, text) in list)
-        {
-            var lines = text.Split('\n');
-            output.WriteLine($"{new string(' ', Indent)}{name.PadRight(width)}{lines[0]}".TrimEnd());
-            foreach (var line in lines.Skip(1))
-                output.WriteLine(new string(' ', Indent + width) + line);
-        }
+        foreach (var line in lines)
+            output.WriteLine($"  {line}");
     }
 }

@@ -93,10 +93,9 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
 
     public IReadOnlyList<string> List(string flag) => parsed.GetValue<string[]>(flag) ?? [];
 
-    /// <summary>The key=value pairs of a repeatable flag; null when it was not given.</summary>
-    public IReadOnlyDictionary<string, string>? Map(string flag)
+    /// <summary>Adds the key=value pairs of a repeatable flag to the map; null without flag and map.</summary>
+    public IReadOnlyDictionary<string, string>? Map(string flag, IReadOnlyDictionary<string, string>? map = null)
     {
-        IReadOnlyDictionary<string, string>? map = null;
         foreach (var text in List(flag))
             map = Read(flag, text, pair => KeyValues.With(map, pair));
         return map;
@@ -106,10 +105,7 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     {
         var removed = List("--label-rm");
         ListFlag.WarnIfMissing(this, "--label-rm", removed.Where(key => labels?.ContainsKey(key) != true));
-        labels = KeyValues.Without(labels, removed);
-        foreach (var text in List("--label-add"))
-            labels = Read("--label-add", text, pair => KeyValues.With(labels, pair));
-        return labels;
+        return Map("--label-add", KeyValues.Without(labels, removed));
     }
 
     public T? Parse<T>(string flag, Func<string, T> parse)

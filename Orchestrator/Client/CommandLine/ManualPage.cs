@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text;
 
 namespace Orchestrator.Client.CommandLine;
@@ -65,8 +64,7 @@ internal static class ManualPage
     }
 
     private static void WriteRow(TextWriter output, string name, string text) =>
-        output.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $".TP\n\\fB{Escape(name)}\\fR\n{Escape(text.Replace('\n', ' '))}"));
+        output.WriteLine($".TP\n\\fB{Escape(name)}\\fR\n{Escape(text.Replace('\n', ' '))}");
 
     /// <summary>Escapes roff syntax, and the characters whose typographic form would break a copied command.</summary>
     private static string Escape(string text)

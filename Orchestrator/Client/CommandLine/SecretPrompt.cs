@@ -14,22 +14,15 @@ internal static class SecretPrompt
         while (true)
         {
             var key = Console.ReadKey(intercept: true);
-            switch (key.Key)
+            if (key.Key is ConsoleKey.Enter or ConsoleKey.Escape)
             {
-                case ConsoleKey.Enter:
-                    Console.Error.WriteLine();
-                    return line.ToString();
-                case ConsoleKey.Escape:
-                    Console.Error.WriteLine();
-                    return null;
-                case ConsoleKey.Backspace:
-                    line.Length = Math.Max(0, line.Length - 1);
-                    break;
-                default:
-                    if (!char.IsControl(key.KeyChar))
-                        line.Append(key.KeyChar);
-                    break;
+                Console.Error.WriteLine();
+                return key.Key == ConsoleKey.Enter ? line.ToString() : null;
             }
+            if (key.Key == ConsoleKey.Backspace)
+                line.Length = Math.Max(0, line.Length - 1);
+            else if (!char.IsControl(key.KeyChar))
+                line.Append(key.KeyChar);
         }
     }
 }

@@ -110,7 +110,9 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext cli)
 
     private ApiAddress Connect(string name, ClusterContext? context)
     {
-        var hosts = options.Host ?? (context is null && options.Context is null ? Variable(ApiAddress.Variable) : null);
+        // Any context overrides the variable, even the built-in one that "--context default" selects.
+        var usesVariable = context is null && options.Context is null;
+        var hosts = options.Host ?? (usesVariable ? Variable(ApiAddress.Variable) : null);
         var settings = context ?? new ClusterContext { Hosts = [ApiAddress.Default] };
         if (hosts is not null)
             settings = settings with { Hosts = SplitHosts(hosts) };
@@ -150,9 +152,13 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext cli)
         }
         return settings;
 
-        void AddSource(string variable, bool isSetInContext, string what) => sources.Add(isSetInContext
-            ? throw CliException.Usage($"{variable} is set, but context {name} has {what}", null, $"Unset {variable}.")
-            : variable);
+        void AddSource(string variable, bool isSetInContext, string what)
+        {
+            if (isSetInContext)
+                throw CliException.Usage(
+                    $"{variable} is set, but context {name} has {what}", null, $"Unset {variable}.");
+            sources.Add(variable);
+        }
     }
 
     private string? VariableToken() => (Variable(TokenVariable), Variable(TokenFileVariable)) switch

@@ -31,22 +31,22 @@ internal sealed class CredentialStore(CliContext context)
     public async Task SaveAsync(string registry, RegistryCredentials credentials, CancellationToken ct)
     {
         var server = ServerOf(registry);
-        if (_config.HelperOf(server) is not { } helper)
-        {
-            _config.Put(server, credentials);
-            _config.Save();
-            return;
-        }
+        var helper = _config.HelperOf(server);
+        if (helper is not null)
+            await CallHelperAsync(helper, "store", HelperEntry(server, credentials), ct);
+        _config.Put(server, helper is null ? credentials : null);
+        _config.Save();
+    }
+
+    private static string HelperEntry(string server, RegistryCredentials credentials)
+    {
         var isToken = credentials.IdentityToken is { Length: > 0 };
-        var entry = new JsonObject
+        return JsonText.Compact(new JsonObject
         {
             ["ServerURL"] = server,
             ["Username"] = isToken ? TokenUser : credentials.User,
             ["Secret"] = isToken ? credentials.IdentityToken : credentials.Password,
-        };
-        await CallHelperAsync(helper, "store", JsonText.Compact(entry), ct);
-        _config.Put(server, null);
-        _config.Save();
+        });
     }
 
     /// <returns>whether any credentials were stored</returns>

@@ -1,24 +1,18 @@
 using System.Text;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Orchestrator.Client.Rendering;
 using Orchestrator.Core.Images;
 using static Orchestrator.Core.Images.RegistryLogins;
 
 namespace Orchestrator.Client.Credentials;
 
 /// <summary>The credentials in Docker's <c>config.json</c>. Other settings are preserved for docker itself.</summary>
-internal sealed class DockerConfig
+internal sealed class DockerConfig(CliContext context, string path, JsonObject content)
 {
     private const string Logins = "auths";
 
-    private readonly CliContext _context;
-    private readonly JsonObject _content;
-
-    private DockerConfig(CliContext context, string path, JsonObject content) =>
-        (_context, Path, _content) = (context, path, content);
-
-    public string Path { get; }
+    public string Path => path;
 
     /// <summary>Empty when there is no such file.</summary>
     /// <exception cref="CliException">the file cannot be read or parsed</exception>
@@ -50,9 +44,9 @@ internal sealed class DockerConfig
     /// <summary>The server's credential helper; null if this file stores its credentials.</summary>
     public string? HelperOf(string server)
     {
-        var registryHelper = (_content["credHelpers"] as JsonObject)?
+        var registryHelper = (content["credHelpers"] as JsonObject)?
             .FirstOrDefault(entry => IsSame(entry.Key, server)).Value;
-        return Text(registryHelper) ?? Text(_content["credsStore"]);
+        return Text(registryHelper) ?? Text(content["credsStore"]);
     }
 
     /// <summary>null if the file has no credentials for the server.</summary>
@@ -60,7 +54,7 @@ internal sealed class DockerConfig
     {
         try
         {
-            return RegistryLogins.Find(_content[Logins], server);
+            return RegistryLogins.Find(content[Logins], server);
         }
         catch (FormatException)
         {
@@ -74,8 +68,8 @@ internal sealed class DockerConfig
     public void Put(string server, RegistryCredentials? login)
     {
         Remove(server);
-        if (_content[Logins] is not JsonObject logins)
-            _content[Logins] = logins = [];
+        if (content[Logins] is not JsonObject logins)
+            content[Logins] = logins = [];
         var entry = new JsonObject();
         if (login is not null)
             entry["auth"] = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{login.User}:{login.Password}"));
@@ -87,7 +81,7 @@ internal sealed class DockerConfig
     /// <returns>whether the server had an entry</returns>
     public bool Remove(string server)
     {
-        if (_content[Logins] is not JsonObject logins)
+        if (content[Logins] is not JsonObject logins)
             return false;
         var known = logins.Select(entry => entry.Key).Where(key => IsSame(key, server)).ToArray();
         foreach (var key in known)
@@ -99,17 +93,9 @@ internal sealed class DockerConfig
     /// <exception cref="CliException">the write failed; the old file is unchanged</exception>
     public void Save()
     {
-        using var buffer = new MemoryStream();
-        var options = new JsonWriterOptions
-        {
-            Indented = true, IndentCharacter = '\t', IndentSize = 1, NewLine = "\n",
-            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-        };
-        using (var writer = new Utf8JsonWriter(buffer, options))
-            _content.WriteTo(writer);
         try
         {
-            _context.WriteSecretFile(Path, buffer.ToArray());
+            context.WriteSecretFile(Path, Encoding.UTF8.GetBytes(JsonText.TabIndented(content)));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -79,10 +79,12 @@ internal static class LogView
         Invocation cli, IAsyncEnumerable<ReceivedLogLine> frames, LogPrefixes? prefixes, CancellationToken ct)
     {
         var flush = cli.IsOn("--follow") || cli.Context.OutIsTerminal;
-        await using var output = new LogOutput(cli.Context);
+        await using var errors = new BufferedStream(cli.Context.OpenErrorOutput());
+        await using var output = new BufferedStream(cli.Context.OpenOutput());
         await foreach (var frame in frames.WithCancellation(ct))
         {
-            var stream = await output.SelectAsync(error: frame.Stream != ReceivedStream.Out, ct);
+            var (stream, other) = frame.Stream == ReceivedStream.Out ? (output, errors) : (errors, output);
+            await other.FlushAsync(ct); // preserves the order of the lines, since both streams may be one file
             if (frame.Stream == ReceivedStream.Gap)
             {
                 await stream.WriteAsync((byte[])[.. "Warning: "u8, .. frame.Text.Span, (byte)'\n'], ct);

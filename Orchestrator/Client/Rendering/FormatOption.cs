@@ -6,42 +6,29 @@ namespace Orchestrator.Client.Rendering;
 /// <summary>Parses and renders --format templates. Errors point at their position.</summary>
 internal static class FormatOption
 {
-    public static TextTemplate Parse(string format)
+    /// <returns>a function that renders one value</returns>
+    public static Func<JsonNode?, string> Parse(string format, TemplateSchema schema)
     {
-        var text = Unescape(format);
-        try
-        {
-            return TextTemplate.Parse(text);
-        }
-        catch (TemplateException e)
-        {
-            throw Explain(e, text);
-        }
+        // The shell passes \t and \n as two characters each.
+        var text = format.Replace("\\t", "\t", StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal);
+        var template = Guard(text, () => TextTemplate.Parse(text));
+        return value => Guard(text, () => template.Render(value, schema));
     }
 
-    public static string Render(TextTemplate template, string format, JsonNode? value, TemplateSchema schema)
+    private static T Guard<T>(string text, Func<T> step)
     {
         try
         {
-            return template.Render(value, schema);
+            return step();
         }
-        catch (TemplateException e)
+        catch (TemplateException error)
         {
-            throw Explain(e, Unescape(format));
+            var line = text.Replace('\t', ' ').Replace('\n', ' ');
+            var pointer = new string(' ', Math.Clamp(error.Position, 0, line.Length));
+            throw CliException.Usage(
+                $"invalid --format: {error.Problem}",
+                $"{line}\n{pointer}^ here (character {error.Position + 1})",
+                "See all fields of a row: --format json");
         }
-    }
-
-    /// <summary>The shell passes <c>\t</c> and <c>\n</c> as two characters each.</summary>
-    private static string Unescape(string format) =>
-        format.Replace("\\t", "\t", StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal);
-
-    private static CliException Explain(TemplateException error, string text)
-    {
-        var line = text.Replace('\t', ' ').Replace('\n', ' ');
-        var pointer = new string(' ', Math.Clamp(error.Position, 0, line.Length));
-        return CliException.Usage(
-            $"invalid --format: {error.Problem}",
-            $"{line}\n{pointer}^ here (character {error.Position + 1})",
-            "See all fields of a row: --format json");
     }
 }

@@ -7,25 +7,23 @@ namespace Orchestrator.Client.Rendering;
 
 public static class JsonText
 {
-    public static string Compact(JsonNode? node) => Write(node, indented: false);
+    public static string Compact(JsonNode? node) => Write(node, new());
 
-    public static string Indented(JsonNode? node) => Write(node, indented: true);
+    public static string Indented(JsonNode? node) => Write(node, new() { Indented = true, IndentSize = 4 });
+
+    public static string TabIndented(JsonNode node) =>
+        Write(node, new() { Indented = true, IndentSize = 1, IndentCharacter = '\t' });
 
     /// <typeparam name="T">a type that <see cref="WireJson"/> lists</typeparam>
     public static JsonNode? NodeOf<T>(T dto) => JsonSerializer.SerializeToNode(dto, typeof(T), WireJson.Default);
 
-    private static string Write(JsonNode? node, bool indented)
+    private static string Write(JsonNode? node, JsonWriterOptions options)
     {
         if (node is null)
             return "null";
         using var buffer = new MemoryStream();
-        var options = new JsonWriterOptions
-        {
-            Indented = indented,
-            IndentSize = 4,
-            NewLine = "\n",
-            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-        };
+        options.NewLine = "\n";
+        options.Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping;
         using (var writer = new Utf8JsonWriter(buffer, options))
             node.WriteTo(writer);
         return Encoding.UTF8.GetString(buffer.ToArray());

@@ -45,22 +45,21 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
 
     private void WriteTable(TextWriter output, IReadOnlyList<T> rows, string format)
     {
-        var template = FormatOption.Parse(format);
-        var table = new TextTable();
-        table.Add(FormatOption.Render(template, format, ToJson(column => column.Header), _schema).Split('\t'));
+        var render = FormatOption.Parse(format, _schema);
+        var table = new TextTable(render(ToJson(column => column.Header)).Split('\t'));
         foreach (var row in rows)
-            table.Add(FormatOption.Render(template, format, ToJson(column => column.Value(row)), _schema).Split('\t'));
+            table.Add(render(ToJson(column => column.Value(row))).Split('\t'));
         table.WriteListTo(output);
     }
 
     private void WriteLines(TextWriter output, IReadOnlyList<T> rows, string format)
     {
-        var template = FormatOption.Parse(format);
+        var render = FormatOption.Parse(format, _schema);
         // A misspelt field is an error in an empty list, too.
         if (rows.Count == 0)
-            FormatOption.Render(template, format, ToJson(_ => ""), _schema);
+            render(ToJson(_ => ""));
         foreach (var row in rows)
-            output.WriteLine(FormatOption.Render(template, format, ToJson(column => column.Value(row)), _schema));
+            output.WriteLine(render(ToJson(column => column.Value(row))));
     }
 
     private JsonObject ToJson(Func<Column<T>, string> valueOf)

@@ -13,8 +13,8 @@ public static class ObjectView
             output.WriteLine(format == "json" ? JsonText.Compact(list) : JsonText.Indented(list));
             return;
         }
-        var template = FormatOption.Parse(format);
+        var render = FormatOption.Parse(format, schema);
         foreach (var obj in objects)
-            output.WriteLine(FormatOption.Render(template, format, obj, schema));
+            output.WriteLine(render(obj));
     }
 }

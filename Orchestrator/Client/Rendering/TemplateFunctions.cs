@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Orchestrator.Client.Commands;
 using Orchestrator.Core.Primitives.Templates;
 
 namespace Orchestrator.Client.Rendering;
@@ -34,7 +35,7 @@ internal static class TemplateFunctions
             "json" => JsonText.Compact(Argument(0)),
             "upper" => Text(0).ToUpperInvariant(),
             "lower" => Text(0).ToLowerInvariant(),
-            "title" => Title(Text(0)),
+            "title" => TextFormat.Capitalize(Text(0)),
             "join" => string.Join(Text(1), TemplateValues.Elements(Argument(0)).Select(TemplateValues.ToText)),
             "split" => new JsonArray([.. Text(0).Split(Text(1)).Select(part => (JsonNode?)part)]),
             "len" => TemplateValues.Count(Argument(0)),
@@ -51,8 +52,6 @@ internal static class TemplateFunctions
             _ => throw new UnreachableException(),
         };
     }
-
-    private static string Title(string text) => text.Length == 0 ? "" : char.ToUpperInvariant(text[0]) + text[1..];
 
     private static JsonNode? Index(JsonNode? value, string key, int position) => value switch
     {

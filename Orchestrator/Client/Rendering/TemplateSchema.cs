@@ -3,22 +3,17 @@ using System.Text.Json.Serialization.Metadata;
 namespace Orchestrator.Client.Rendering;
 
 /// <summary>The valid fields of a value. Distinguishes a misspelt field from an absent one.</summary>
-public sealed class TemplateSchema
+public sealed class TemplateSchema(IReadOnlyList<string> fields, Func<string, TemplateSchema?> member)
 {
-    private readonly Func<string, TemplateSchema?> _member;
-
-    private TemplateSchema(IReadOnlyList<string> fields, Func<string, TemplateSchema?> member) =>
-        (Fields, _member) = (fields, member);
-
     /// <summary>Allows any field. Used for string maps and scalar values.</summary>
     public static TemplateSchema Open { get; } = new([], _ => Open);
 
-    public IReadOnlyList<string> Fields { get; }
+    public IReadOnlyList<string> Fields => fields;
 
     public TemplateSchema? Element { get; private init; }
 
     /// <summary>null when there is no such field.</summary>
-    public TemplateSchema? Member(string field) => _member(field);
+    public TemplateSchema? Member(string field) => member(field);
 
     /// <summary>The columns of a list.</summary>
     public static TemplateSchema Of(IReadOnlyList<string> fields) =>

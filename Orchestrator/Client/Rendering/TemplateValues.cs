@@ -10,22 +10,14 @@ internal static class TemplateValues
     public static string ToText(JsonNode? value) => value switch
     {
         null => NoValue,
-        JsonValue leaf => LeafText(leaf),
+        JsonValue leaf when leaf.GetValueKind() == JsonValueKind.String => leaf.GetValue<string>(),
         JsonArray list => $"[{string.Join(' ', list.Select(ToText))}]",
         JsonObject map => $"map[{string.Join(' ', map.Select(pair => $"{pair.Key}:{ToText(pair.Value)}"))}]",
         _ => JsonText.Compact(value),
     };
 
-    private static string LeafText(JsonValue leaf) =>
-        leaf.GetValueKind() == JsonValueKind.String ? leaf.GetValue<string>() : JsonText.Compact(leaf);
-
-    public static bool IsTrue(JsonNode? value) => value switch
-    {
-        null => false,
-        JsonArray list => list.Count > 0,
-        JsonObject map => map.Count > 0,
-        _ => LeafText(value.AsValue()) is not ("" or "false" or "0"),
-    };
+    public static bool IsTrue(JsonNode? value) =>
+        value is JsonValue ? ToText(value) is not ("" or "false" or "0") : Count(value) > 0;
 
     public static int Count(JsonNode? value) => value switch
     {

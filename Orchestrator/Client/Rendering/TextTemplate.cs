@@ -4,18 +4,14 @@ using Orchestrator.Core.Primitives.Templates;
 namespace Orchestrator.Client.Rendering;
 
 /// <summary>A parsed <c>--format</c> template, which is applied to JSON values.</summary>
-public sealed class TextTemplate
+public sealed class TextTemplate(ImmutableArray<TemplateNode> nodes)
 {
-    private readonly ImmutableArray<TemplateNode> _nodes;
-
-    private TextTemplate(ImmutableArray<TemplateNode> nodes) => _nodes = nodes;
-
     public static TextTemplate Parse(string template) =>
         new(TemplateParser.Parse(template, isPortable: false, TemplateFunctions.Check));
 
     /// <exception cref="TemplateException">a field that <paramref name="schema"/> does not have</exception>
     public string Render(JsonNode? value, TemplateSchema schema) =>
-        new TemplateEvaluator<TypedJson>(new JsonData(new(value, schema))).Render(_nodes);
+        new TemplateEvaluator<TypedJson>(new JsonData(new(value, schema))).Render(nodes);
 
     private readonly record struct TypedJson(JsonNode? Node, TemplateSchema Schema);
 

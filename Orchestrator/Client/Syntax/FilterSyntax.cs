@@ -1,5 +1,4 @@
-using System.Text;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Orchestrator.Client.Syntax;
 
@@ -8,22 +7,10 @@ public static class FilterSyntax
 {
     public static string? ToJson(IReadOnlyList<KeyValuePair<string, string>> filters)
     {
-        if (filters.Count == 0)
-            return null;
-        using var buffer = new MemoryStream();
-        using (var writer = new Utf8JsonWriter(buffer))
-        {
-            writer.WriteStartObject();
-            foreach (var group in filters.GroupBy(pair => pair.Key, StringComparer.Ordinal))
-            {
-                writer.WriteStartObject(group.Key);
-                foreach (var value in group.Select(pair => pair.Value).Distinct(StringComparer.Ordinal))
-                    writer.WriteBoolean(value, true);
-                writer.WriteEndObject();
-            }
-            writer.WriteEndObject();
-        }
-        return Encoding.UTF8.GetString(buffer.ToArray());
+        var json = new JsonObject(); // {"name":{"web":true,"db":true}}
+        foreach (var (key, value) in filters)
+            (json[key] ??= new JsonObject())[value] = true;
+        return filters.Count == 0 ? null : json.ToJsonString();
     }
 
     /// <param name="allowed">keys this list understands; empty = leave that to the server</param>

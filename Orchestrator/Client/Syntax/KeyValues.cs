@@ -9,23 +9,17 @@ public static class KeyValues
         var key = KeyOf(text);
         if (string.IsNullOrWhiteSpace(key))
             throw new FormatException($"\"{text}\" has no key: write key=value");
-        var result = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (name, value) in map ?? ImmutableDictionary<string, string>.Empty)
-            result[name] = value;
+        var result = Sorted(map ?? ImmutableDictionary<string, string>.Empty);
         result[key] = text.Length > key.Length ? text[(key.Length + 1)..] : "";
         return result;
     }
 
     public static IReadOnlyDictionary<string, string>? Without(
-        IReadOnlyDictionary<string, string>? map, IReadOnlyList<string> keys)
-    {
-        if (map is null || keys.Count == 0)
-            return map;
-        var result = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (name, value) in map.Where(pair => !keys.Contains(pair.Key, StringComparer.Ordinal)))
-            result[name] = value;
-        return result;
-    }
+        IReadOnlyDictionary<string, string>? map, IReadOnlyList<string> keys) =>
+        map is null || keys.Count == 0 ? map : Sorted(map.ExceptBy(keys, pair => pair.Key, StringComparer.Ordinal));
+
+    private static SortedDictionary<string, string> Sorted(IEnumerable<KeyValuePair<string, string>> pairs) =>
+        new(pairs.ToDictionary(), StringComparer.Ordinal);
 
     public static string KeyOf(string text) =>
         text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var at ? text[..at] : text;

@@ -47,9 +47,8 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     public async Task<(JsonNode Json, string? Header)> GetWithHeaderAsync(
         string path, string header, CancellationToken ct)
     {
-        using var timeout = new Deadline(Timeout, clock, ct);
         using var request = new HttpRequestMessage(HttpMethod.Get, Url(path));
-        return await GuardAsync(token => OnThreadAsync(() => Fetch(token), token), timeout.Token, ct);
+        return await GuardAsync(token => OnThreadAsync(() => Fetch(token), token), ct);
 
         (JsonNode, string?) Fetch(CancellationToken token)
         {
@@ -84,30 +83,19 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     /// <summary>For a streaming response. The timeout applies only until the headers arrive.</summary>
     public async Task<Stream> StreamAsync(string path, CancellationToken ct)
     {
-        using var timeout = new Deadline(Timeout, clock, ct);
         using var request = new HttpRequestMessage(HttpMethod.Get, Url(path));
-        request.Options.Set(FailoverHandler.IsStream, true);
-        var response = await GuardAsync(token => Http.SendAsync(request, token), timeout.Token, ct);
-        if (response.IsSuccessStatusCode)
-            return await response.Content.ReadAsStreamAsync(ct);
-        throw await GuardAsync(token => OnThreadAsync(() => ErrorOf(response, token), token), timeout.Token, ct);
+        return await OpenStreamAsync(request, response => response.IsSuccessStatusCode, ct);
     }
 
-    public async Task DownloadAsync(string path, ApiBody body, Stream target, CancellationToken ct)
-    {
-        using var timeout = new Deadline(Timeout, clock, ct);
-        await GuardAsync(
-            async token =>
-            {
-                using var response = await Http.SendAsync(Post(path, body), token);
-                if (!response.IsSuccessStatusCode)
-                    throw await OnThreadAsync(() => ErrorOf(response, token), token);
-                await response.Content.CopyToAsync(target, token);
-                return true;
-            },
-            timeout.Token,
-            ct);
-    }
+    public Task DownloadAsync(string path, ApiBody body, Stream target, CancellationToken ct) =>
+        GuardAsync(async token =>
+        {
+            using var response = await Http.SendAsync(Post(path, body), token);
+            if (!response.IsSuccessStatusCode)
+                throw await OnThreadAsync(() => ErrorOf(response, token), token);
+            await response.Content.CopyToAsync(target, token);
+            return true;
+        }, ct);
 
     public async Task<T> UploadAsync<T>(string path, HttpContent body, JsonTypeInfo<T> type, CancellationToken ct)
     {
@@ -128,13 +116,20 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
                 { "Sec-WebSocket-Protocol", protocol }, { "Sec-WebSocket-Key", WebSocketKey },
             },
         };
+        var stream = await OpenStreamAsync(request, reply => reply.StatusCode == HttpStatusCode.SwitchingProtocols, ct);
+        return WebSocket.CreateFromStream(stream, isServer: false, protocol, keepAliveInterval: TimeSpan.Zero);
+    }
+
+    private async Task<Stream> OpenStreamAsync(
+        HttpRequestMessage request, Func<HttpResponseMessage, bool> isAccepted, CancellationToken ct)
+    {
         request.Options.Set(FailoverHandler.IsStream, true);
-        using var timeout = new Deadline(Timeout, clock, ct);
-        var response = await GuardAsync(token => Http.SendAsync(request, token), timeout.Token, ct);
-        if (response.StatusCode != HttpStatusCode.SwitchingProtocols)
-            throw await GuardAsync(token => OnThreadAsync(() => ErrorOf(response, token), token), timeout.Token, ct);
-        return WebSocket.CreateFromStream(
-            await response.Content.ReadAsStreamAsync(ct), isServer: false, protocol, keepAliveInterval: TimeSpan.Zero);
+        var accepted = await GuardAsync(async token =>
+        {
+            var response = await Http.SendAsync(request, token);
+            return isAccepted(response) ? response : throw await OnThreadAsync(() => ErrorOf(response, token), token);
+        }, ct);
+        return await accepted.Content.ReadAsStreamAsync(ct);
     }
 
     private Uri Url(string path) =>
@@ -153,11 +148,8 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     }
 
     /// <summary>Sends synchronously on a pool thread. That path loads less code, which speeds up startup.</summary>
-    private async Task<ReadOnlyMemory<byte>> SendAsync(HttpRequestMessage request, CancellationToken ct)
-    {
-        using var timeout = new Deadline(Timeout, clock, ct);
-        return await GuardAsync(token => OnThreadAsync(() => Send(request, token), token), timeout.Token, ct);
-    }
+    private Task<ReadOnlyMemory<byte>> SendAsync(HttpRequestMessage request, CancellationToken ct) =>
+        GuardAsync(token => OnThreadAsync(() => Send(request, token), token), ct);
 
     /// <summary>A stalled response blocks its thread, but cancellation does not wait for that thread.</summary>
     private static Task<T> OnThreadAsync<T>(Func<T> work, CancellationToken ct) => Task.Run(work, ct).WaitAsync(ct);
@@ -179,14 +171,15 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
             : error;
     }
 
-    private async Task<T> GuardAsync<T>(
-        Func<CancellationToken, Task<T>> work, CancellationToken deadline, CancellationToken caller)
+    /// <summary>Applies <see cref="Timeout"/>, and translates transport errors.</summary>
+    private async Task<T> GuardAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken ct)
     {
+        using var deadline = new Deadline(Timeout, clock, ct);
         try
         {
-            return await work(deadline);
+            return await work(deadline.Token);
         }
-        catch (Exception e) when (Translate(e, caller) is { } translated)
+        catch (Exception e) when (Translate(e, ct) is { } translated)
         {
             throw translated;
         }
@@ -219,35 +212,24 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         return buffer.AsMemory(0, length);
     }
 
-    private JsonNode Parse(ReadOnlyMemory<byte> body)
+    private JsonNode Parse(ReadOnlyMemory<byte> body) => Decode(() => JsonNode.Parse(body.Span));
+
+    private T Read<T>(ReadOnlyMemory<byte> body, JsonTypeInfo<T> type) =>
+        Decode(() => JsonSerializer.Deserialize(body.Span, type));
+
+    private T Decode<T>(Func<T?> parse)
     {
         try
         {
-            return JsonNode.Parse(body.Span) ?? throw new JsonException("null");
+            return parse() ?? throw new JsonException("null");
         }
         catch (JsonException e)
         {
-            throw ParseError(e);
+            throw new CliException(
+                ExitCode.Failed, "cannot parse the daemon's response", $"at {address}: {e.Message}",
+                "Check that this is a swarmnet daemon of a compatible version: swarmnet version");
         }
     }
-
-    private T Read<T>(ReadOnlyMemory<byte> body, JsonTypeInfo<T> type)
-    {
-        try
-        {
-            return JsonSerializer.Deserialize(body.Span, type) ?? throw new JsonException("null");
-        }
-        catch (JsonException e)
-        {
-            throw ParseError(e);
-        }
-    }
-
-    private CliException ParseError(JsonException error) => new(
-        ExitCode.Failed,
-        "cannot parse the daemon's response",
-        $"at {address}: {error.Message}",
-        "Check that this is a swarmnet daemon of a compatible version: swarmnet version");
 
     public void Dispose()
     {

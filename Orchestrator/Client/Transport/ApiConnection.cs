@@ -15,9 +15,7 @@ internal static class ApiConnection
     {
         if (address.Transport is { } shared)
             return new HttpMessageInvoker(shared, disposeHandler: false);
-        var handler = NewHandler();
-        if (address.SocketPath is { } path)
-            handler.ConnectCallback = (_, _) => new(Connect(path));
+        var handler = address.SocketPath is { } path ? OverStream(() => Connect(path)) : NewHandler(connect: null);
         return new HttpMessageInvoker(address.Decorate(handler));
     }
 
@@ -34,17 +32,11 @@ internal static class ApiConnection
         }
     }
 
-    public static HttpMessageHandler OverStream(Func<Stream> connect)
-    {
-        var handler = NewHandler();
-        handler.ConnectCallback = (_, _) => new(connect());
-        return handler;
-    }
+    public static HttpMessageHandler OverStream(Func<Stream> connect) => NewHandler((_, _) => new(connect()));
 
     public static HttpMessageHandler OverTls(TlsTarget target, TimeProvider clock)
     {
-        var handler = NewHandler();
-        handler.ConnectCallback = (request, ct) => ConnectAsync(request.DnsEndPoint, ct);
+        var handler = NewHandler((request, ct) => ConnectAsync(request.DnsEndPoint, ct));
         handler.SslOptions.CertificateChainPolicy = TrustPolicy(target.CaCertificate);
         handler.SslOptions.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
             errors == SslPolicyErrors.None ? true : throw Untrusted(chain, errors);
@@ -63,8 +55,7 @@ internal static class ApiConnection
         chain.ImportFromPem(certificate);
         var identity = SslStreamCertificateContext.Create(
             X509Certificate2.CreateFromPem(certificate, key), chain, offline: true);
-        var handler = NewHandler();
-        handler.ConnectCallback = async (request, ct) =>
+        return NewHandler(async (request, ct) =>
         {
             var stream = new SslStream(await ConnectAsync(request.DnsEndPoint, ct));
             try
@@ -83,8 +74,7 @@ internal static class ApiConnection
                 await stream.DisposeAsync();
                 throw;
             }
-        };
-        return handler;
+        });
     }
 
     private static X509ChainPolicy TrustPolicy(string caCertificate)
@@ -108,8 +98,10 @@ internal static class ApiConnection
             : new("the manager's certificate is signed by an unknown CA");
     }
 
-    private static SocketsHttpHandler NewHandler() => new()
+    private static SocketsHttpHandler NewHandler(
+        Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>>? connect) => new()
     {
+        ConnectCallback = connect,
         UseProxy = false,
         UseCookies = false,
         AllowAutoRedirect = false,

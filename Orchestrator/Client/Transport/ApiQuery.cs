@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 
 namespace Orchestrator.Client.Transport;
 
@@ -14,15 +13,9 @@ internal static class ApiQuery
 
     public static string With(string path, params (string Name, string? Value)[] parameters)
     {
-        var text = new StringBuilder(path);
+        var query = string.Join('&', parameters.Where(parameter => parameter.Value is not null)
+            .Select(parameter => $"{parameter.Name}={Uri.EscapeDataString(parameter.Value!)}"));
         var separator = path.Contains('?', StringComparison.Ordinal) ? '&' : '?';
-        foreach (var (name, value) in parameters)
-        {
-            if (value is null)
-                continue;
-            text.Append(separator).Append(name).Append('=').Append(Uri.EscapeDataString(value));
-            separator = '&';
-        }
-        return text.ToString();
+        return query.Length == 0 ? path : $"{path}{separator}{query}";
     }
 }

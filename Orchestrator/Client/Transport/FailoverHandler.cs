@@ -35,12 +35,13 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
         var (ct, path) = (cancellationToken, request.RequestUri!.PathAndQuery);
         var token = await target.Token(ct);
         var isRead = request.Method == HttpMethod.Get;
-        if (!isRead) // the HTTP client repeats a request without content when its connection closes
+        // The HTTP client itself repeats a request without content when its connection closes, so give a write content.
+        if (!isRead)
             request.Content ??= new ByteArrayContent([]);
-        for (var attempt = 1; ; attempt++)
+        for (var retries = 0; ; retries++)
         {
             var host = await _managers.ChooseAsync(!isRead, (peer, stop) => ProbeAsync(peer, token, stop), ct);
-            var isLast = target.Hosts.Count == 1 || attempt > target.Hosts.Count;
+            var isLast = target.Hosts.Count == 1 || retries >= target.Hosts.Count;
             SetDestination(request, host, path, token);
             var (response, failure) = await TrySendAsync(request, host, token, hasWatchdog: isRead && !isLast, ct);
             if (failure is null)

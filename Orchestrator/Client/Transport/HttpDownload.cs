@@ -12,8 +12,7 @@ internal static class HttpDownload
     public static async Task<byte[]> GetAsync(Uri url, CancellationToken ct)
     {
         using var client = new HttpClient { Timeout = ResponseTimeout };
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        timeout.CancelAfter(TransferTimeout);
+        using var timeout = new Deadline(TransferTimeout, TimeProvider.System, ct);
         try
         {
             using var response = await client.GetAsync(url, HttpCompletionOption.ResponseHeadersRead, timeout.Token);

@@ -17,6 +17,7 @@ internal sealed class SshLogins
     /// Arguments: the control socket, the PID of the ssh that is opening the master connection (either may be empty),
     /// and the arguments of ssh. A ControlPath in the user's configuration takes precedence. The script ignores Ctrl-C,
     /// which reaches the whole process group, because <c>swarmnet exec</c> must forward it over the connection.
+    /// <c>ssh -G</c> prints the effective configuration: always "controlmaster", but "controlpath" only if one is set.
     /// </summary>
     private const string Launcher = """
         trap '' INT QUIT

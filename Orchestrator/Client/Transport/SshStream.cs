@@ -1,10 +1,12 @@
+using System.Buffers;
 using System.Text;
 using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Client.Transport;
 
 /// <summary>A connection through the standard input and output of the system's ssh.</summary>
-internal sealed class SshStream : Stream
+internal sealed class SshStream : ForwardStream
 {
     private const int MaxErrorLength = 2000;
     private const int CommandNotFound = 127;
@@ -26,20 +28,6 @@ internal sealed class SshStream : Stream
         _readingErrors = ReadErrorsAsync();
     }
 
-    public override bool CanRead => true;
-
-    public override bool CanWrite => true;
-
-    public override bool CanSeek => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
-
     public int ProcessId { get; }
 
     public bool IsRunning
@@ -57,8 +45,13 @@ internal sealed class SshStream : Stream
         }
     }
 
-    public override int Read(byte[] buffer, int offset, int count) =>
-        ReadAsync(buffer.AsMemory(offset, count)).AsTask().GetAwaiter().GetResult();
+    public override int Read(Span<byte> buffer)
+    {
+        using var block = MemoryPool<byte>.Shared.Rent(buffer.Length);
+        var count = ReadAsync(block.Memory[..buffer.Length]).AsTask().GetAwaiter().GetResult();
+        block.Memory.Span[..count].CopyTo(buffer);
+        return count;
+    }
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -77,8 +70,8 @@ internal sealed class SshStream : Stream
         return count;
     }
 
-    public override void Write(byte[] buffer, int offset, int count) =>
-        WriteAsync(buffer.AsMemory(offset, count)).AsTask().GetAwaiter().GetResult();
+    public override void Write(ReadOnlySpan<byte> buffer) =>
+        WriteAsync(buffer.ToArray()).AsTask().GetAwaiter().GetResult();
 
     public override async ValueTask WriteAsync(
         ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
@@ -94,15 +87,7 @@ internal sealed class SshStream : Stream
         }
     }
 
-    public override void Flush()
-    {
-    }
-
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

@@ -58,12 +58,11 @@ internal static class AdvertisedAddress
     private static async Task<bool> ReachesNodeAsync(
         IPEndPoint address, LiveIdentity identity, TimeProvider time, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(ConnectTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(ConnectTimeout, time, ct);
         try
         {
             await using var stream = await ClusterConnector.ForNode(identity, time)
-                .ConnectAsync(new DnsEndPoint(address.Address.ToString(), address.Port), linked.Token);
+                .ConnectAsync(new DnsEndPoint(address.Address.ToString(), address.Port), deadline.Token);
             return PeerIdentity.Of(stream.RemoteCertificate as X509Certificate2)?.NodeId == identity.Current.NodeId;
         }
         catch (Exception e) when (e is PeerException or OperationCanceledException && !ct.IsCancellationRequested)

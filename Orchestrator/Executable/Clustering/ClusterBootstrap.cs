@@ -1,6 +1,7 @@
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Security;
+using Orchestrator.Executable.Composition;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Api;
 using Orchestrator.NodeAgent.Networks.Linux;
@@ -26,7 +27,6 @@ internal sealed class ClusterBootstrap(
         return new ClusterBootstrap(ca, request.Complete(certificate, ca.CertificatePem), spec, unlockKey);
     }
 
-    /// <param name="runtime">this host's runtime; the agent reports the rest of the node description later</param>
     public Transaction FirstTransaction(
         InitCommand command, string managerAddress, string runtime, HostContext context)
     {
@@ -41,15 +41,8 @@ internal sealed class ClusterBootstrap(
             WorkerToken = JoinToken.Create(ca.Certificate, context.Ids).Reveal(),
             ManagerToken = JoinToken.Create(ca.Certificate, context.Ids).Reveal(),
         };
-        var node = new Node
-        {
-            Id = Identity.NodeId,
-            Meta = ObjectMeta.New(context.Now),
-            Spec = new NodeSpec { Role = NodeRole.Manager, Availability = command.Availability },
-            Description = new NodeDescription { Hostname = context.Options.Hostname, Runtime = runtime },
-            Status = new NodeStatus { Since = context.Now },
-            ManagerAddress = managerAddress,
-        };
+        var node = NodeSetup.FirstManager(Identity.NodeId, managerAddress, runtime, context);
+        node = node with { Spec = node.Spec with { Availability = command.Availability } };
         var routed = new NodeDescription { Networking = new NodeNetworking { Routes = HostRoutes.Read() } };
         var ingress = IngressNetwork.New(
             StateSnapshot.Empty, cluster, new NetworkId(context.Ids.Next()), context.Now,

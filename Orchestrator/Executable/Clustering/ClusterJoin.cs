@@ -43,13 +43,12 @@ internal static class ClusterJoin
     /// <summary>Notifies the managers that this worker is leaving. Best effort: they also detect its absence.</summary>
     public static async Task NotifyLeaveAsync(RunningNode membership, HostContext context, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(LeaveTimeout, context.Time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(LeaveTimeout, context.Time, ct);
         foreach (var manager in membership.KnownManagers)
         {
             try
             {
-                await new JoinClient(context.Time).LeaveAsync(manager, membership.Identity, linked.Token);
+                await new JoinClient(context.Time).LeaveAsync(manager, membership.Identity, deadline.Token);
                 return;
             }
             catch (JoinException)

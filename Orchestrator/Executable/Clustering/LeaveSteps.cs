@@ -32,11 +32,10 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
     public async Task StopTasksAsync(RunningNode current, bool force, CancellationToken ct)
     {
         var timeout = force ? ForcedStopTimeout : StopTasksTimeout;
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        limit.CancelAfter(timeout);
+        using var limit = new Deadline(timeout, context.Time, ct);
         try
         {
-            await current.StopTasksAsync(limit.Token);
+            await current.Agent.StopAllTasksAsync(limit.Token);
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
@@ -52,7 +51,7 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
                 LogTasksLeft(logger, why);
                 return;
             }
-            current.ResumeSessions();
+            current.Agent.ResumeSessions();
             throw ApiException.Unavailable($"this node's tasks could not be stopped: {why}; the node stays in the "
                 + "cluster. Start the engine again, or use --force to leave the tasks running");
         }
@@ -62,10 +61,8 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
     public async Task RemoveTasksAsync(StoredNode state, CancellationToken ct)
     {
         using var network = RunningNode.NetworkOf(state, context);
-        await using var runtime = RuntimeFactory.Create(
-            state.Runtime, new ClusterId(state.ClusterId), context, network);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        limit.CancelAfter(ForcedStopTimeout);
+        await using var runtime = RuntimeFactory.Create(state, context, network);
+        using var limit = new Deadline(ForcedStopTimeout, context.Time, ct);
         try
         {
             await Task.WhenAll((await runtime.ListAsync(limit.Token)).Select(async task =>
@@ -106,17 +103,16 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
     /// <exception cref="ApiException">the cluster has a quorum, and would lose it</exception>
     public async Task StepDownAsync(ManagerContext manager, ManagerReplica replica, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(StepDownTimeout, context.Time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(StepDownTimeout, context.Time, ct);
         var why = "the other managers did not commit its removal in time";
         try
         {
-            while (await TryDemoteAsync(manager, replica, linked.Token) is { } problem)
+            while (await TryDemoteAsync(manager, replica, deadline.Token) is { } problem)
             {
                 why = problem;
-                await Task.Delay(StepDownRetryDelay, context.Time, linked.Token);
+                await Task.Delay(StepDownRetryDelay, context.Time, deadline.Token);
             }
-            await replica.WaitForRemovalAsync(linked.Token);
+            await replica.WaitForRemovalAsync(deadline.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {

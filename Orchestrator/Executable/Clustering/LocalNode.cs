@@ -132,7 +132,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public async Task UnlockAsync(byte[] key, CancellationToken ct)
     {
-        using var scope = await SerializeCommandAsync(ct);
+        using var scope = await _commandLock.AcquireAsync(ct);
         if (_lockedState is null)
             throw ApiException.Conflict("swarm is not locked");
         if (!_context.Encryption.TryUnlock(key))
@@ -143,7 +143,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public async Task ApplyUnlockKeyAsync(CancellationToken ct)
     {
-        using var scope = await SerializeCommandAsync(ct);
+        using var scope = await _commandLock.AcquireAsync(ct);
         if (_runningNode?.Manager?.Replica.Store is not { Current.Cluster: not null } store)
             return;
         try
@@ -161,7 +161,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
-        using var scope = await SerializeCommandAsync(ct);
+        using var scope = await _commandLock.AcquireAsync(ct);
         if (command.ForceNewCluster)
             return await ForceNewClusterAsync(command);
         NodeRoleErrors.RequireNotMember(Status);
@@ -186,7 +186,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
-        using var scope = await SerializeCommandAsync(ct);
+        using var scope = await _commandLock.AcquireAsync(ct);
         if (_runningNode is { } member)
         {
             await RejoinAsync(member, command, ct);
@@ -199,8 +199,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private async Task RejoinAsync(RunningNode member, JoinCommand command, CancellationToken ct)
     {
         using var renewed = await _rejoin.RenewAsync(member, command, ct);
-        var state = member.State.Copy();
-        state.Managers = [.. command.RemoteAddresses];
+        var state = member.State with { Managers = [.. command.RemoteAddresses] };
         _runningNode = null;
         try
         {
@@ -220,7 +219,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task JoinUnattendedAsync(
         JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
     {
-        using var scope = await SerializeCommandAsync(ct);
+        using var scope = await _commandLock.AcquireAsync(ct);
         // Check the file, not the status: a member that failed to restart is inactive, and a join would erase its log.
         if (_stateFile.IsNewHost)
             await JoinAsNonMemberAsync(command, managers, ct);
@@ -281,7 +280,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <remarks>Runs to completion even if the client disconnects, so that a node never leaves partially.</remarks>
     public async Task LeaveAsync(bool force, CancellationToken aborted)
     {
-        using var scope = await SerializeCommandAsync(aborted);
+        using var scope = await _commandLock.AcquireAsync(aborted);
         var ct = _shutdown.Token;
         if (_lockedState is { } locked)
         {
@@ -309,7 +308,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
-        using var scope = await SerializeCommandAsync(ct);
+        using var scope = await _commandLock.AcquireAsync(ct);
         NodeRoleErrors.RequireNotMember(Status);
         var addresses = NodeSetup.ChooseAddresses(command.ListenAddress, command.AdvertiseAddress, _context);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
@@ -329,7 +328,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     }
 
     public async Task<ImmutableArray<TaskResourceUsage>> ReadUsageAsync(CancellationToken ct) =>
-        _runningNode is { } current ? await current.ReadUsageAsync(ct) : [];
+        _runningNode is { } current ? await current.Agent.ReadUsageAsync(ct) : [];
 
     public async Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct) =>
         _runningNode is { } current ? await current.Traffic.ReadTotalsAsync(ct) : null;
@@ -356,8 +355,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         if (current.Manager?.Replica.Group.Status is { Leader: not null, FaultTolerance: >= 0, ReachableVoters: > 1 })
             throw ApiException.Conflict("the cluster has a quorum, so its other managers would continue as a second "
                 + "cluster: nothing was changed. To keep only this manager, use swarmnet node demote on the others");
-        var state = current.State.Copy();
-        state.Managers = []; // the former managers might report this node as removed
+        var state = current.State with { Managers = [] }; // the former managers might report this node as removed
         if (ForcedAddress.Of(command, state, _context) is { } chosen)
             (state.ListenAddress, state.AdvertiseAddress) = (chosen.Listen.ToString(), chosen.Advertise.ToString());
         if (command.DataPathAddress.Length > 0)
@@ -431,12 +429,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     private async Task<bool> TryFenceAsync(LockedFence fence, CancellationToken ct)
     {
-        using var scope = await SerializeCommandAsync(ct);
+        using var scope = await _commandLock.AcquireAsync(ct);
         if (_lockedState is not { } state)
             return true;
         using var network = RunningNode.NetworkOf(state, _context);
-        await using var runtime = RuntimeFactory.Create(
-            state.Runtime, new ClusterId(state.ClusterId), _context, network);
+        await using var runtime = RuntimeFactory.Create(state, _context, network);
         return await fence.TryStopAsync(runtime, ct);
     }
 
@@ -454,7 +451,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>Stops the tasks first, because nothing would stop them after the membership ends.</summary>
     private async Task<bool> TryLeaveAsync(RunningNode removed, CancellationToken ct)
     {
-        using var scope = await SerializeCommandAsync(ct);
+        using var scope = await _commandLock.AcquireAsync(ct);
         if (_runningNode != removed)
             return true;
         if (!await _leaveSteps.TryStopTasksAsync(removed, ct))
@@ -471,11 +468,13 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
     }
 
+    /// <summary>Restarts the node if it is a clone or has an invalid certificate; else updates its role.</summary>
+    /// <returns>false after a failure, which the role loop retries with backoff</returns>
     private async Task<bool> TryReconcileRoleAsync(CancellationToken ct)
     {
         // Probe before taking the lock, so that commands do not wait seconds for the result.
         var clone = _runningNode is { } probed && await _identityWatch.IsCloneAsync(probed, ct) ? probed : null;
-        using var scope = await SerializeCommandAsync(ct);
+        using var scope = await _commandLock.AcquireAsync(ct);
         if (_runningNode is not { } current)
             return true;
         if (current == clone)
@@ -603,19 +602,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
     }
 
-    private async Task<LockScope> SerializeCommandAsync(CancellationToken ct)
-    {
-        await _commandLock.WaitAsync(ct);
-        return new LockScope(_commandLock);
-    }
-
     private sealed record FirstManager(
         NodeIdentity Identity, AddressChoice Addresses, string Runtime, string DataAddress = "");
-
-    private readonly struct LockScope(SemaphoreSlim semaphore) : IDisposable
-    {
-        public void Dispose() => semaphore.Release();
-    }
 
     [LoggerMessage(LogLevel.Information, "created the cluster {Cluster}; this node is {Node}, its first manager")]
     private static partial void LogCreated(ILogger logger, string cluster, string node);

@@ -44,7 +44,7 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
         DurableFile.DeleteDirectory(context.Paths.Log);
     }
 
-    public async Task StopAsync(RunningManager running)
+    public async Task StopAndDeleteDataAsync(RunningManager running)
     {
         await running.DisposeAsync();
         DeleteData();

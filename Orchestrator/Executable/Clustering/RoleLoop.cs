@@ -60,7 +60,8 @@ internal sealed partial class RoleLoop(
                     await DiscardLogAsync(node);
                     break;
             }
-            // Workers have no autolock (empty key). Disabling it exposes the Raft log's key, so delete the log first.
+            // A worker must not use autolock; the empty unlock key means that it is off.
+            // Turning it off would expose the key of a remaining Raft log, so that log is deleted first.
             if (!node.State.Manager && !context.Encryption.HasApplied(unlockKey: ""))
             {
                 _promotion.DeleteData();
@@ -88,9 +89,7 @@ internal sealed partial class RoleLoop(
             _clonedNode = state.NodeId;
             LogClone(logger, state.AdvertiseAddress);
             // Connect the agent to the original manager. The leader rejects its sessions, and so reports the clone.
-            var copy = state.Copy();
-            copy.Managers = [state.AdvertiseAddress, .. state.Managers];
-            return (copy, null);
+            return (state with { Managers = [state.AdvertiseAddress, .. state.Managers] }, null);
         }
         var log = context.Paths.Log;
         if (!RaftStorage.HasMemberState(log))
@@ -116,24 +115,19 @@ internal sealed partial class RoleLoop(
         var addresses = await _promotion.FindAddressesAsync(node, managers, ct);
         var manager = await _promotion.StartAsync(OptionsOf(addresses, managers), identity, ct);
         var state = NodeSetup.StateOf(identity.Current, addresses, manager.EndPoint, node.Runtime);
-        state.Managers = [.. managers];
-        state.DataAddress = node.DataAddress;
-        return (state, manager);
+        return (state with { Managers = [.. managers], DataAddress = node.DataAddress }, manager);
     }
 
     /// <param name="managers">the addresses to use until the agent is running</param>
-    public ManagerOptions OptionsOf(AddressChoice addresses, IReadOnlyList<string> managers) => new(addresses)
-    {
-        Managers = () => runningNode()?.KnownManagers ?? managers, Removed = Wake,
-    };
+    public ManagerOptions OptionsOf(AddressChoice addresses, IReadOnlyList<string> managers) =>
+        new(addresses, Managers: () => runningNode()?.KnownManagers ?? managers, Removed: Wake);
 
     /// <summary>Stores a changed manager address. The manager reports it to the Raft group itself.</summary>
     private StoredNode StoreAddress(StoredNode state, RunningManager manager)
     {
         if (state.AdvertiseAddress == manager.Address)
             return state;
-        var updated = state.Copy();
-        (updated.ListenAddress, updated.AdvertiseAddress) = (manager.EndPoint.ToString(), manager.Address);
+        var updated = state with { ListenAddress = manager.EndPoint.ToString(), AdvertiseAddress = manager.Address };
         stateFile.Save(updated);
         LogMoved(logger, state.AdvertiseAddress, updated.AdvertiseAddress);
         return updated;
@@ -163,19 +157,17 @@ internal sealed partial class RoleLoop(
         var manager = node.Manager!;
         LogReplacing(logger, manager.Replica.Node.Status.LostData);
         node.SetRole(node.State, null);
-        await _promotion.StopAsync(manager);
+        await _promotion.StopAndDeleteDataAsync(manager);
         Wake();
     }
 
     private async Task StopManagingAsync(RunningNode node)
     {
         var manager = node.Manager!;
-        var state = node.State.Copy();
-        state.Manager = false;
-        state.Managers = [.. node.KnownManagers];
+        var state = node.State with { Manager = false, Managers = [.. node.KnownManagers] };
         stateFile.Save(state);
         node.SetRole(state, null);
-        await _promotion.StopAsync(manager);
+        await _promotion.StopAndDeleteDataAsync(manager);
     }
 
     [LoggerMessage(LogLevel.Warning, "cannot update this host's membership in the Raft group, retrying: {Why}")]

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Orchestrator.Executable.Configuration;
 
 namespace Orchestrator.Executable.Composition;
 
@@ -17,14 +18,12 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
         var listenOn = ResolveListen(listen, defaultListen, host);
         if (advertise.Length > 0)
             return new AddressChoice(listenOn, Resolve(advertise, listenOn.Port, host, "--advertise-addr"));
-        if (!IsWildcard(listenOn.Address))
-            return new AddressChoice(listenOn, listenOn);
-        return new AddressChoice(listenOn, new IPEndPoint(SoleAddress(host), listenOn.Port));
+        return AdvertisingListener(listenOn, () => SoleAddress(host));
     }
 
     /// <exception cref="FormatException"><paramref name="listen"/> is malformed</exception>
-    public static void Check(string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host) =>
-        ResolveListen(listen, defaultListen, host);
+    public static IPEndPoint ResolveListen(string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host) =>
+        IsExplicit(listen) ? Resolve(listen, Defaults.ClusterPort, host, "--listen-addr") : defaultListen;
 
     public static bool IsWildcard(IPAddress address) =>
         address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
@@ -50,13 +49,11 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
     /// <exception cref="FormatException"><paramref name="listen"/> is malformed</exception>
     /// <exception cref="SocketException">there is no route to the manager</exception>
     public static AddressChoice FromRouteTo(
-        IPEndPoint manager, string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host)
-    {
-        var listenOn = ResolveListen(listen, defaultListen, host);
-        if (!IsWildcard(listenOn.Address))
-            return new AddressChoice(listenOn, listenOn);
-        return new AddressChoice(listenOn, new IPEndPoint(SourceOf(manager), listenOn.Port));
-    }
+        IPEndPoint manager, string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host) =>
+        AdvertisingListener(ResolveListen(listen, defaultListen, host), () => SourceOf(manager));
+
+    private static AddressChoice AdvertisingListener(IPEndPoint listen, Func<IPAddress> insteadOfWildcard) =>
+        new(listen, IsWildcard(listen.Address) ? new IPEndPoint(insteadOfWildcard(), listen.Port) : listen);
 
     private static IPAddress SourceOf(IPEndPoint remote)
     {
@@ -99,19 +96,12 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
             .OrderBy(address => address.Address.AddressFamily == AddressFamily.InterNetwork ? 0 : 1),
     ];
 
-    private static IPEndPoint ResolveListen(string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host) =>
-        IsExplicit(listen) ? Resolve(listen, Defaults.ClusterPort, host, "--listen-addr") : defaultListen;
-
     private static IPEndPoint Resolve(string text, int defaultPort, IReadOnlyList<HostAddress> host, string flag)
     {
         if (host.FirstOrDefault(address => address.Interface == text) is { } nic)
             return new IPEndPoint(nic.Address, defaultPort);
-        if (!IPEndPoint.TryParse(text, out var endPoint))
-            throw new FormatException(
-                $"{flag} '{text}': expected IP, IP:PORT, or the name of a network interface that is up");
-        var hasPort = text.EndsWith($":{endPoint.Port}", StringComparison.Ordinal)
-            && (endPoint.AddressFamily == AddressFamily.InterNetwork || text.StartsWith('['));
-        return hasPort ? endPoint : new IPEndPoint(endPoint.Address, defaultPort);
+        return OptionValues.EndPoint(
+            text, defaultPort, $"{flag} '{text}': expected IP, IP:PORT, or the name of a network interface that is up");
     }
 
     private static IPAddress SoleAddress(IReadOnlyList<HostAddress> host)

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -36,16 +35,8 @@ internal sealed class ClusterServer(WebApplication application, IPEndPoint endPo
         }, isOnlyHttp2: true);
         ClusterCall.UsePipeline(application);
         map(application);
-        try
-        {
-            await application.StartAsync();
-        }
-        catch (Exception exception) when (exception is IOException or SocketException)
-        {
-            await application.DisposeAsync();
-            throw new IOException($"cannot listen on {listen}: {exception.Message} Choose another address with "
-                + "--listen-addr, or stop the process that uses this address.", exception);
-        }
+        await application.StartAsync(cause => new IOException($"cannot listen on {listen}: {cause.Message} Choose "
+            + "another address with --listen-addr, or stop the process that uses this address.", cause));
         return new ClusterServer(application, bound!.IPEndPoint!);
     }
 

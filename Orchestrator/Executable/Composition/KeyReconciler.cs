@@ -50,7 +50,8 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
             {
                 // After a CA rotation, replacing the log key forces a snapshot without the old CA's private key.
                 // With that snapshot, this manager can update nodes that missed the rotation, even without a quorum.
-                if (!cluster.CrossSignatures.IsEmpty) // empty until the first rotation, so no snapshot is needed
+                var wasCaEverRotated = !cluster.CrossSignatures.IsEmpty;
+                if (wasCaEverRotated)
                     await ReplaceLogKeyAsync(ct);
                 _storedRoots = [.. roots];
             }

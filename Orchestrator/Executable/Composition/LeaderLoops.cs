@@ -79,7 +79,7 @@ internal sealed class LeaderLoops
 
     public Dispatcher Dispatcher { get; }
 
-    public async Task RunAsync(NodeStreams streams, CancellationToken ct)
+    public async Task RunAsync(INodeStreams streams, CancellationToken ct)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, _leadership.Lost);
         await using var loops = new LoopGroup(_context, _context.Logging.For("Roles.LeaderLoops"));
@@ -123,7 +123,7 @@ internal sealed class LeaderLoops
     }
 
     /// <summary>The first argument of <c>Start</c> only labels the loop in the log.</summary>
-    private void StartClusterLoops(LoopGroup loops, NodeStreams streams)
+    private void StartClusterLoops(LoopGroup loops, INodeStreams streams)
     {
         var (time, logs) = (_context.Time, _context.Logging);
         _remoteProbe = new RemoteDataPathProbe(streams, time);

@@ -7,6 +7,7 @@ using Orchestrator.Core.Transport;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Api.TaskAccess;
 using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Leader;
 using Orchestrator.Manager.Leader.Webhooks;
 using Orchestrator.Manager.Plugins;
 using Orchestrator.Manager.Problems;
@@ -113,15 +114,15 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     /// <exception cref="LogException">the log cannot be used</exception>
     public static ManagerReplica Start(
         StateStore store, string address, ManagerOptions options, LiveIdentity identity, HostContext context,
-        NodeStreams streams)
+        INodeStreams streams)
     {
         var replica = new ManagerReplica(store, address, options, identity, context);
         replica._raftLoops.Start("log", replica.Node.RunAsync); // Raft's main loop
-        replica._managerLoops.Start("leadership", ct => replica.LeadAsync(streams, ct));
-        replica._managerLoops.Start("entry", replica.MaintainMembershipAsync); // joins the Raft group
-        replica._managerLoops.Start(
+        replica._managerLoops.StartOnce("leadership", ct => replica.LeadAsync(streams, ct));
+        replica._managerLoops.StartOnce("entry", replica.MaintainMembershipAsync); // joins the Raft group
+        replica._managerLoops.Start( // periodically replaces the key that encrypts this manager's log
             "keys", new KeyRotation(replica.Node, context.Logging.For("Consensus.KeyRotation")).RunAsync);
-        replica._managerLoops.Start("cluster keys", replica.Keys.RunAsync);
+        replica._managerLoops.Start("cluster keys", replica.Keys.RunAsync); // applies the unlock key and the CA
         replica._managerLoops.Start("history copy", ct => replica.ReplicateUsageAsync(identity, ct));
         replica._managerLoops.Start("quorum alarm", ct => replica.ReportQuorumLossAsync(identity.Current.NodeId, ct));
         replica._managerLoops.Start("one-off jobs",
@@ -191,7 +192,6 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             WasRemoved = true;
             _onRemoved();
         }
-        await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
     }
 
     private async Task ReportQuorumLossAsync(NodeId self, CancellationToken ct)
@@ -226,7 +226,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             _leaderLoops is null ? new(IsLeader: false, [LeaderAddress]) : new(IsLeader: true, [.. OtherManagers]);
     }
 
-    private async Task LeadAsync(NodeStreams streams, CancellationToken ct)
+    /// <summary>Returns when Raft has shut down. Raft's own loop logs the cause.</summary>
+    private async Task LeadAsync(INodeStreams streams, CancellationToken ct)
     {
         while (await Node.AwaitLeadershipAsync(ct) is { } leadership)
         {
@@ -237,8 +238,6 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             ct.ThrowIfCancellationRequested();
             LogLostLeadership(_logger, leadership.Term, leadership.EndReason);
         }
-        // Raft has shut down, and its own loop logs the cause.
-        await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
     }
 
     [LoggerMessage(LogLevel.Warning, "this manager is starting before all of its state is confirmed: {Why}")]

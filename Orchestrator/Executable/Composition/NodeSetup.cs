@@ -28,11 +28,8 @@ internal static class NodeSetup
     {
         if (advertise.Length > 0)
             return ChooseAddresses(listen, advertise, context);
-        return AsBadRequest<AddressChoice?>(() =>
-        {
-            AddressChoice.Check(listen, context.Options.Listen, AddressChoice.OfThisHost());
-            return null;
-        });
+        _ = AsBadRequest(() => AddressChoice.ResolveListen(listen, context.Options.Listen, AddressChoice.OfThisHost()));
+        return null;
     }
 
     private static T AsBadRequest<T>(Func<T> parse)
@@ -72,6 +69,17 @@ internal static class NodeSetup
         ListenAddress = listening.ToString(),
         AdvertiseAddress = chosen.AdvertisedFrom(listening),
         Runtime = runtime,
+    };
+
+    /// <summary>The record of the manager that creates or restores a cluster. Its agent reports the rest.</summary>
+    public static Node FirstManager(NodeId id, string managerAddress, string runtime, HostContext context) => new()
+    {
+        Id = id,
+        Meta = ObjectMeta.New(context.Now),
+        Spec = new NodeSpec { Role = NodeRole.Manager },
+        Description = new NodeDescription { Hostname = context.Options.Hostname, Runtime = runtime },
+        Status = new NodeStatus { Since = context.Now },
+        ManagerAddress = managerAddress,
     };
 
     /// <summary>

@@ -24,7 +24,6 @@ internal sealed class RunningManager : IAsyncDisposable
     private readonly ClusterServer _server;
     private readonly HostContext _context;
     private readonly DialBackSender _dialBacks;
-    private readonly StreamBroker _streams;
     private readonly UsageRelay _usageRelay;
     private readonly CancellationTokenSource _stopping = new();
     private ManagerReplica? _replica;
@@ -35,12 +34,11 @@ internal sealed class RunningManager : IAsyncDisposable
         _dialBacks = new DialBackSender(
             identity, context.Time, () => Replica.Dispatcher, () => Replica.LeaderAddress,
             node => node == identity.Current.NodeId ? LocalAddress : Address);
-        _streams = new StreamBroker(_dialBacks.SendAsync, context.Time, context.Ids);
-        Streams = new NodeStreams(_streams);
+        Streams = new StreamBroker(_dialBacks.SendAsync, context.Time, context.Ids);
         _usageRelay = new UsageRelay(identity, context.Time, () => Replica.LeaderAddress);
         Usage = new UsageSource(() => Replica.Dispatcher, _usageRelay);
         var relay = new LogRelay(identity, context.Time, () => Replica.LeaderAddress);
-        Output = new TaskOutput(new TaskStreams(_streams, context.Time, (tasks, options, ct) =>
+        Output = new TaskOutput(new TaskStreams(Streams, context.Time, (tasks, options, ct) =>
             Replica.Dispatcher?.Logs.ReadAsync(tasks, options, ct) ?? relay.ReadAsync(tasks, options, ct)));
     }
 
@@ -49,7 +47,7 @@ internal sealed class RunningManager : IAsyncDisposable
 
     public TaskOutput Output { get; }
 
-    public NodeStreams Streams { get; }
+    public StreamBroker Streams { get; }
 
     public UsageSource Usage { get; }
 
@@ -68,17 +66,18 @@ internal sealed class RunningManager : IAsyncDisposable
         IEndpointRouteBuilder routes, StateStore store, Func<RunningManager?> self, HostContext context)
     {
         var logger = context.Logging.For("Roles.RunningManager");
-        DispatchingEndpoints.Map(routes, store, // agent sessions
-            () => self()?._replica?.Dispatcher, () => self()?._replica?.LeaderAddress ?? "", context.Time);
+        DispatchingEndpoints.Map( // agent sessions
+            routes, store, () => Replica()?.Dispatcher, () => Replica()?.LeaderAddress ?? "", context.Time);
         LeaderEndpoint.Map( // notifies agents of a new leader
-            routes, (term, ct) => self()?._replica?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderInfo?>(null));
-        StreamEndpoint.Map(routes, () => self()?._streams); // the streams that agents dial back
-        GroupEndpoints.Map(routes, () => self()?._replica?.Admission); // Raft membership changes
-        HistoryEndpoint.Map( // the history of resource usage, for other managers
-            routes, () => self()?._replica?.History, peer => self()?._replica?.IsManager(peer) ?? false);
-        PeerEndpoint.Map(routes, () => self()?._replica?.Receiver, logger); // the Raft transport
-        PeerLinksEndpoint.Map(routes, () => self()?._replica?.Node.Status, // which Raft peers this manager can reach
-            peer => self()?._replica?.IsManager(peer) ?? false, context.Time);
+            routes, (term, ct) => Replica()?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderInfo?>(null));
+        StreamEndpoint.Map(routes, () => self()?.Streams); // the streams that agents dial back
+        GroupEndpoints.Map(routes, () => Replica()?.Admission); // Raft membership changes
+        HistoryEndpoint.Map(routes, () => Replica()?.History, IsManager); // the usage history, for other managers
+        PeerEndpoint.Map(routes, () => Replica()?.Receiver, logger); // the Raft transport
+        PeerLinksEndpoint.Map(routes, () => Replica()?.Node.Status, IsManager, context.Time); // reachable Raft peers
+
+        ManagerReplica? Replica() => self()?._replica;
+        bool IsManager(PeerIdentity peer) => Replica()?.IsManager(peer) ?? false;
     }
 
     /// <exception cref="IOException">the address cannot be listened on</exception>
@@ -105,16 +104,15 @@ internal sealed class RunningManager : IAsyncDisposable
     }
 
     /// <inheritdoc cref="StreamBroker.TryConnectLocally"/>
-    public Stream? TryConnectLocally(string id, NodeId node) => _streams.TryConnectLocally(id, node, _stopping.Token);
+    public Stream? TryConnectLocally(string id, NodeId node) => Streams.TryConnectLocally(id, node, _stopping.Token);
 
     /// <summary>Waits briefly until the node is ready, so that a new cluster shows its first node as ready.</summary>
     public async Task WaitUntilReadyAsync(NodeId node, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(ReadyTimeout, _context.Time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(ReadyTimeout, _context.Time, ct);
         try
         {
-            await foreach (var change in Replica.Store.WatchAsync(0, linked.Token))
+            await foreach (var change in Replica.Store.WatchAsync(0, deadline.Token))
                 if (change.Snapshot.Node(node) is { IsReady: true })
                     return;
         }
@@ -135,14 +133,10 @@ internal sealed class RunningManager : IAsyncDisposable
     }
 }
 
-internal sealed record ManagerOptions(AddressChoice Addresses)
+/// <param name="Managers">returns the last known <c>ip:port</c> of the other managers</param>
+/// <param name="Removed">called when this member was removed from the Raft group</param>
+internal sealed record ManagerOptions(AddressChoice Addresses, Func<IEnumerable<string>> Managers, Action Removed)
 {
     /// <summary>The Raft member to create if the log is empty; null for the first member of a new group.</summary>
     public NewMember? InitialMember { get; init; }
-
-    /// <summary>Returns the last known <c>ip:port</c> of the other managers.</summary>
-    public Func<IEnumerable<string>> Managers { get; init; } = static () => [];
-
-    /// <summary>Called when this member was removed from the Raft group.</summary>
-    public Action Removed { get; init; } = static () => { };
 }

@@ -81,7 +81,7 @@ internal sealed class RunningNode : IAsyncDisposable
     public static RunningNode Start(RunningNodeContext node, HostContext context, NodeEvents events)
     {
         var network = NetworkOf(node.State, context);
-        var runtime = RuntimeFactory.Create(node.State.Runtime, new ClusterId(node.State.ClusterId), context, network);
+        var runtime = RuntimeFactory.Create(node.State, context, network);
         RunningNode? running = null; // the agent's callbacks capture it before it can be created
         var options = new AgentOptions
         {
@@ -159,18 +159,9 @@ internal sealed class RunningNode : IAsyncDisposable
         }
     }
 
-    public Task<ImmutableArray<TaskResourceUsage>> ReadUsageAsync(CancellationToken ct) => Agent.ReadUsageAsync(ct);
-
     public RoutedNetwork? FindNetwork(NetworkId id) => _network.Find(id);
 
     public Task<NetworkDiagnostics?> DiagnoseNetworksAsync(CancellationToken ct) => _network.DiagnoseAsync(ct);
-
-    /// <summary>Permanently stops this node's tasks before it leaves.</summary>
-    /// <exception cref="RuntimeException">the runtime does not respond</exception>
-    public Task StopTasksAsync(CancellationToken ct) => Agent.StopAllTasksAsync(ct);
-
-    /// <summary>Reconnects the agent after an aborted leave, so that its tasks start again.</summary>
-    public void ResumeSessions() => Agent.ResumeSessions();
 
     /// <summary>Switches between manager and worker. The agent keeps running.</summary>
     /// <param name="manager">now owned by this node; the caller takes ownership of the previous one</param>

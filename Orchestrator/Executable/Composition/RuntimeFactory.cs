@@ -29,10 +29,11 @@ internal static partial class RuntimeFactory
         return Process;
     }
 
-    public static IContainerRuntime Create(string kind, ClusterId cluster, HostContext context, INodeNetwork network)
+    public static IContainerRuntime Create(StoredNode node, HostContext context, INodeNetwork network)
     {
-        var logger = context.Logging.For($"Runtime.{kind}");
-        if (kind == Docker)
+        var cluster = new ClusterId(node.ClusterId);
+        var logger = context.Logging.For($"Runtime.{node.Runtime}");
+        if (node.Runtime == Docker)
         {
             var client = new EngineClient(DockerEndpoint.Parse(EngineOf(context)), context.Time);
             var imagesFile = Path.Combine(context.Paths.Agent, "images.json");

@@ -148,8 +148,7 @@ public sealed record DaemonOptions
             Discovery = DiscoveryOptions.Read(sources),
             JoinTokenFile = DiscoveryOptions.ReadTokenFile(sources),
             Hostname = Parse(sources, "hostname", OptionValues.Hostname) ?? defaultHostname,
-            Runtime = Parse(sources, "runtime", text => (RuntimeChoice?)OptionValues.OneOf<RuntimeChoice>(text))
-                ?? defaults.Runtime,
+            Runtime = Parse(sources, "runtime", OptionValues.OneOf<RuntimeChoice>, defaults.Runtime),
             DockerSocket = Parse(sources, "docker-host", OptionValues.DockerSocket) ?? defaults.DockerSocket,
             EngineLabels = StringMap.Empty.SetItems(ParseList(sources, "engine-labels", OptionValues.Label)),
             Reserve = ResourceOptions.Sum(ParseList(sources, "reserve", ResourceOptions.Reserve)),
@@ -157,13 +156,12 @@ public sealed record DaemonOptions
                 ResourceOptions.Checked(ParseList(sources, "generic-resources", ResourceOptions.Generic)),
             AllowedHostAccess = ParseList(sources, "allow-host-access", HostAccessSetting.Parse)
                 .Aggregate(AgentCapabilities.None, (all, capability) => all | capability),
-            MinFreeDisk = Threshold(sources, "min-free-disk") ?? defaults.MinFreeDisk,
-            MinFreeMemory = Threshold(sources, "min-free-memory") ?? defaults.MinFreeMemory,
-            ImageGcFreeDisk = Threshold(sources, "image-gc-free-disk") ?? defaults.ImageGcFreeDisk,
+            MinFreeDisk = Parse(sources, "min-free-disk", FreeSpaceThreshold.Parse, defaults.MinFreeDisk),
+            MinFreeMemory = Parse(sources, "min-free-memory", FreeSpaceThreshold.Parse, defaults.MinFreeMemory),
+            ImageGcFreeDisk = Parse(sources, "image-gc-free-disk", FreeSpaceThreshold.Parse, defaults.ImageGcFreeDisk),
             InsecureRegistries = new([.. ParseList(sources, "insecure-registries", OptionValues.InsecureRegistry)]),
             LogLevel = Parse(sources, "log-level", text => new LogLevels(text).ToString()) ?? defaults.LogLevel,
-            LogFormat = Parse(sources, "log-format", text => (LogFormat?)OptionValues.OneOf<LogFormat>(text))
-                ?? defaults.LogFormat,
+            LogFormat = Parse(sources, "log-format", OptionValues.OneOf<LogFormat>, defaults.LogFormat),
             RaftHeartbeat = Parse(sources, "raft-heartbeat", OptionValues.Duration) ?? defaults.RaftHeartbeat,
             RaftElection = Parse(sources, "raft-election", OptionValues.Duration) ?? defaults.RaftElection,
             RaftSnapshotEntries = Parse(sources, "raft-snapshot-entries", OptionValues.SnapshotEntries),
@@ -198,15 +196,12 @@ public sealed record DaemonOptions
         }
     }
 
-    private static FreeSpaceThreshold? Threshold(OptionSources sources, string name) =>
-        Parse(sources, name, text => (FreeSpaceThreshold?)FreeSpaceThreshold.Parse(text));
-
     private static string? Scalar(OptionSources sources, string name) => Parse(sources, name, text => text);
 
-    private static T? Parse<T>(OptionSources sources, string name, Func<string, T?> parse)
+    private static T? Parse<T>(OptionSources sources, string name, Func<string, T?> parse, T? fallback = default)
     {
         if (sources.Find(name) is not { } setting)
-            return default;
+            return fallback;
         if (setting.Values is not [var value])
             throw new OptionException($"{setting.Source}: expected one value, got {setting.Values.Length}");
         return ParseValue(setting, value, parse);
@@ -215,15 +210,6 @@ public sealed record DaemonOptions
     private static IEnumerable<T> ParseList<T>(OptionSources sources, string name, Func<string, T> parse) =>
         sources.Find(name) is { } setting ? setting.Values.Select(value => ParseValue(setting, value, parse)) : [];
 
-    private static T ParseValue<T>(Setting setting, string value, Func<string, T> parse)
-    {
-        try
-        {
-            return parse(value);
-        }
-        catch (FormatException exception)
-        {
-            throw new OptionException($"{setting.Source}: '{value}': {exception.Message}");
-        }
-    }
+    private static T ParseValue<T>(Setting setting, string value, Func<string, T> parse) =>
+        OptionValues.Checked($"{setting.Source}: '{value}'", () => parse(value));
 }

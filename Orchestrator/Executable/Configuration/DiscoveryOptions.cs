@@ -11,8 +11,10 @@ internal static class DiscoveryOptions
         if (sources.Find("discovery") is not { } url)
             return options is null ? null : throw new OptionException("--discovery-opt requires --discovery");
         // An environment variable is split at commas, which also separate the hosts of one URL.
-        var settings = Checked(url.Source, () => DiscoverySettings.Parse(string.Join(',', url.Values)));
-        return options is null ? settings : Checked("--discovery-opt", () => settings.WithOptions(options.Values));
+        var settings = OptionValues.Checked(url.Source, () => DiscoverySettings.Parse(string.Join(',', url.Values)));
+        return options is null
+            ? settings
+            : OptionValues.Checked("--discovery-opt", () => settings.WithOptions(options.Values));
     }
 
     public static string? ReadTokenFile(OptionSources sources)
@@ -26,17 +28,5 @@ internal static class DiscoveryOptions
         return sources.Find("discovery") is null
             ? throw new OptionException("--join-token-file requires --discovery, such as nodes://192.0.2.1:2377")
             : Path.GetFullPath(path);
-    }
-
-    private static DiscoverySettings Checked(string source, Func<DiscoverySettings> parse)
-    {
-        try
-        {
-            return parse();
-        }
-        catch (FormatException exception)
-        {
-            throw new OptionException($"{source}: {exception.Message}");
-        }
     }
 }

@@ -19,6 +19,19 @@ internal static class OptionValues
     private const int MinSnapshotEntries = 100;
     private const int MaxSnapshotEntries = 1_000_000;
 
+    /// <summary>Turns a <see cref="FormatException"/> into an <see cref="OptionException"/> with a source.</summary>
+    public static T Checked<T>(string source, Func<T> parse)
+    {
+        try
+        {
+            return parse();
+        }
+        catch (FormatException exception)
+        {
+            throw new OptionException($"{source}: {exception.Message}");
+        }
+    }
+
     public static string UnixPath(string text)
     {
         var path = text.StartsWith(UnixScheme, StringComparison.Ordinal) ? text[UnixScheme.Length..] : text;
@@ -52,9 +65,8 @@ internal static class OptionValues
     public static IPEndPoint MetricsEndPoint(string text) => EndPoint(text, MetricsPort);
 
     /// <returns>null for <see cref="Disabled"/></returns>
-    public static IPEndPoint? WebUiEndPoint(string text) => text == Disabled ? null
-        : IPEndPoint.TryParse(text, out _) ? EndPoint(text, Defaults.WebUiPort)
-        : throw new FormatException($"expected an IP address, IP:PORT, or {Disabled}");
+    public static IPEndPoint? WebUiEndPoint(string text) =>
+        text == Disabled ? null : EndPoint(text, Defaults.WebUiPort, $"expected an IP address, IP:PORT, or {Disabled}");
 
     /// <summary><c>https://swarm.example.com/</c>; always ends with a slash.</summary>
     public static Uri WebAddress(string text) =>
@@ -65,10 +77,11 @@ internal static class OptionValues
 
     public static IPEndPoint WebhookEndPoint(string text) => EndPoint(text, WebhookPort);
 
-    private static IPEndPoint EndPoint(string text, int defaultPort)
+    public static IPEndPoint EndPoint(
+        string text, int defaultPort, string error = "expected an IP address, or IP:PORT")
     {
         if (!IPEndPoint.TryParse(text, out var endPoint))
-            throw new FormatException("expected an IP address, or IP:PORT");
+            throw new FormatException(error);
         var hasPort = text.EndsWith($":{endPoint.Port}", StringComparison.Ordinal)
             && !(endPoint.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6 && !text.StartsWith('['));
         return hasPort ? endPoint : new IPEndPoint(endPoint.Address, defaultPort);

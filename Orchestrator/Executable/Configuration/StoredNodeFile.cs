@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace Orchestrator.Executable.Configuration;
 
 /// <summary>This host's membership. Written last when the host joins, and removed first when it leaves.</summary>
-public sealed class StoredNode
+public sealed record StoredNode
 {
     public const int CurrentFormat = 1;
 
@@ -30,8 +30,6 @@ public sealed class StoredNode
 
     /// <summary>The <c>ip:port</c> of the managers known when this host joined or last changed its role.</summary>
     public IReadOnlyList<string> Managers { get; set; } = [];
-
-    public StoredNode Copy() => (StoredNode)MemberwiseClone();
 }
 
 [JsonSourceGenerationOptions(WriteIndented = true)]

@@ -16,7 +16,8 @@ internal static class BinaryPages
 
     /// <summary>Makes the runtime's type descriptors read-only, so that <see cref="Release"/> covers them.</summary>
     /// <remarks>Nothing writes them, but on Linux they are in the writable segment: in one block, sorted by assembly,
-    /// with the array types last.</remarks>
+    /// with the array types last. So the range from a type of an early assembly (<c>WireJson</c>) to an array type
+    /// holds only descriptors.</remarks>
     public static void ProtectTypeDescriptors()
     {
         if (RuntimeFeature.IsDynamicCodeSupported)
@@ -61,8 +62,11 @@ internal static class BinaryPages
                 mapping = isReadOnlyBinary ? (Parse(start), Parse(end)) : null;
                 zeroCounters = 0;
             }
-            else if (fields is ["Anonymous:" or "Swap:", "0", _] && ++zeroCounters == 2 && mapping is { } clean)
-                found.Add(clean);
+            else if (fields is ["Anonymous:" or "Swap:", "0", _] && mapping is { } candidate)
+            {
+                if (++zeroCounters == 2)
+                    found.Add(candidate);
+            }
         }
         return found;
     }

@@ -18,7 +18,7 @@ internal static class HostDescription
     {
         Hostname = options.Hostname,
         DaemonVersion = Version,
-        KernelVersion = FirstLine("/proc/sys/kernel/osrelease"),
+        KernelVersion = LinesOf("/proc/sys/kernel/osrelease").FirstOrDefault(""),
         OperatingSystem = OsRelease("PRETTY_NAME"),
         OsVersion = OsRelease("VERSION_ID"),
         Architecture = RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "aarch64" : "x86_64",
@@ -44,13 +44,10 @@ internal static class HostDescription
             line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture) * KiB;
     }
 
-    private static string OsRelease(string key) =>
-        !File.Exists("/etc/os-release")
-            ? ""
-            : File.ReadLines("/etc/os-release")
-                .Where(line => line.StartsWith($"{key}=", StringComparison.Ordinal))
-                .Select(line => line[(key.Length + 1)..].Trim('"'))
-                .FirstOrDefault("");
+    private static string OsRelease(string key) => LinesOf("/etc/os-release")
+        .Where(line => line.StartsWith($"{key}=", StringComparison.Ordinal))
+        .Select(line => line[(key.Length + 1)..].Trim('"'))
+        .FirstOrDefault("");
 
-    private static string FirstLine(string path) => File.Exists(path) ? File.ReadLines(path).FirstOrDefault("") : "";
+    private static IEnumerable<string> LinesOf(string path) => File.Exists(path) ? File.ReadLines(path) : [];
 }

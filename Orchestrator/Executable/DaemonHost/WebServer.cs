@@ -85,7 +85,10 @@ internal static class WebServer
         });
 
     /// <exception cref="OptionException">listening failed; the application has been disposed</exception>
-    public static async Task StartAsync(this WebApplication application, string errorPrefix)
+    public static Task StartAsync(this WebApplication application, string errorPrefix) =>
+        application.StartAsync(cause => new OptionException($"{errorPrefix}: {cause.Message}"));
+
+    public static async Task StartAsync(this WebApplication application, Func<Exception, Exception> failure)
     {
         try
         {
@@ -94,7 +97,7 @@ internal static class WebServer
         catch (Exception exception) when (exception is IOException or SocketException)
         {
             await application.DisposeAsync();
-            throw new OptionException($"{errorPrefix}: {exception.Message}");
+            throw failure(exception);
         }
     }
 

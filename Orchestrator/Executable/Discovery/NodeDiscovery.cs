@@ -13,7 +13,7 @@ namespace Orchestrator.Executable.Discovery;
 /// registers a manager in that source. No other part of the daemon waits for these loops.</summary>
 internal sealed partial class NodeDiscovery : IAsyncDisposable
 {
-    private static readonly Backoff JoinRetry = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
+    private static readonly Backoff JoinBackoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
     private static readonly Backoff SearchBackoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5));
 
     /// <summary>The known managers are tried first for this long. Most elections end within it.</summary>
@@ -28,8 +28,8 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly IDiscoverySource _source;
     private readonly ManagerSearch _search;
-    private readonly SearchRetry _joining;
-    private readonly SearchRetry _searching;
+    private readonly SearchRetry _joinRetry;
+    private readonly SearchRetry _reconnectRetry;
     private readonly RegistrationLoop? _registration;
     private readonly LoopGroup _loops;
 
@@ -42,9 +42,9 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
         _source = DiscoverySources.Create(settings, context.Plugins, context.Time);
         _search = new ManagerSearch(_source, settings.Url, context.Time);
         ImmutableArray<string> files = settings.Scheme == "file" ? [settings.Location] : [];
-        _searching = new SearchRetry("find the managers", SearchBackoff, files, context.Time, _logger);
-        _joining = new SearchRetry(
-            "join a cluster", JoinRetry, context.Options.JoinTokenFile is { } token ? files.Add(token) : files,
+        _reconnectRetry = new SearchRetry("find the managers", SearchBackoff, files, context.Time, _logger);
+        _joinRetry = new SearchRetry(
+            "join a cluster", JoinBackoff, context.Options.JoinTokenFile is { } token ? files.Add(token) : files,
             context.Time, _logger);
         if (_source is IManagerRegistry registry)
             _registration = new RegistrationLoop(registry, Registration, settings.Ttl, context.Time, _logger);
@@ -74,7 +74,9 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
     {
         var time = _context.Time;
         var lastConnectedAt = time.GetTimestamp();
-        for (var reportedLeaving = false; ; await Task.Delay(SearchRetry.PollInterval, time, ct))
+        var reportedLeaving = false;
+        var tokenFile = _context.Options.JoinTokenFile; // only a host that has one joins automatically
+        while (true)
         {
             if (_node.Current is { } current)
             {
@@ -84,25 +86,24 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
                 else if (time.GetElapsedTime(lastConnectedAt) >= SessionGrace)
                     await SearchAsync(current, ct);
             }
-            else if (_context.Options.JoinTokenFile is not { } tokenFile)
-                continue; // only a host with a join token file joins automatically
-            else if (_stateFile.IsNewHost)
+            else if (tokenFile is not null && _stateFile.IsNewHost)
             {
                 reportedLeaving = false; // the node may join and leave again before the next check
                 LogJoining(tokenFile, _settings.Url);
                 var join = new UnattendedJoin(_node, tokenFile, _search, time);
-                await _joining.RunAsync(() => _stateFile.IsNewHost, join.TryAsync, ct);
+                await _joinRetry.RunAsync(() => _stateFile.IsNewHost, join.TryAsync, ct);
                 lastConnectedAt = time.GetTimestamp();
             }
-            else if (!reportedLeaving && _stateFile.HasLeft)
+            else if (tokenFile is not null && !reportedLeaving && _stateFile.HasLeft)
             {
                 reportedLeaving = true;
                 LogHasLeft(_stateFile.FormerPath);
             }
+            await Task.Delay(SearchRetry.PollInterval, time, ct);
         }
     }
 
-    private Task SearchAsync(RunningNode current, CancellationToken ct) => _searching.RunAsync(
+    private Task SearchAsync(RunningNode current, CancellationToken ct) => _reconnectRetry.RunAsync(
         () => _node.Current == current && !current.Agent.HasSession,
         new Rediscovery(current, _search, _context.Time, _logger).TryAsync, ct);
 
@@ -117,16 +118,15 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
         var diagnostics = new DiscoveryDiagnostics
         {
             Url = _settings.Url,
-            JoinProblem = joins && _stateFile.IsNewHost ? _joining.Problem : null,
+            JoinProblem = joins && _stateFile.IsNewHost ? _joinRetry.Problem : null,
             FormerNodeFile = joins && _stateFile.HasLeft ? _stateFile.FormerPath : null,
-            LeaderSearchProblem = _searching.Problem,
+            LeaderSearchProblem = _reconnectRetry.Problem,
             RegistrationProblem = _registration?.Problem ?? "",
         };
-        using var timer = new CancellationTokenSource(DiagnoseTimeout, _context.Time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var deadline = new Deadline(DiagnoseTimeout, _context.Time, ct);
         try
         {
-            var listed = await _source.ListAsync(linked.Token);
+            var listed = await _source.ListAsync(deadline.Token);
             return diagnostics with { AddressCount = listed.Addresses.Length, IgnoredEntries = listed.Ignored };
         }
         catch (DiscoveryException e)

@@ -39,35 +39,32 @@ internal sealed class UnattendedJoin(LocalNode node, string tokenFile, ManagerSe
         {
             try
             {
-                // A join blocks init, join and leave, so the manager is verified first.
+                // A join holds the node's command lock, which blocks init, join and leave. So verify the manager first.
                 await _probe.VerifyAsync(address, token, attemptToken);
             }
             catch (PeerException e)
             {
                 return ManagerProbe.FailureOf(e);
             }
-            await joinLock.WaitAsync(attemptToken);
+            using var permit = await joinLock.AcquireAsync(attemptToken);
+            // Once a manager has issued a certificate, that join's outcome is final: another would add a new node.
+            if (hasCertificate)
+                return failure;
             try
             {
-                // Once a manager has issued a certificate, that join's outcome is final: another would add a new node.
-                if (hasCertificate)
-                    return failure;
                 var command = new JoinCommand { JoinToken = token.Reveal(), RemoteAddresses = [address] };
                 await node.JoinUnattendedAsync(command, identity =>
                 {
                     hasCertificate = true;
                     return LeaderAddressAsync(address, identity, attemptToken);
                 }, attemptToken);
-                return failure = null;
+                failure = null;
             }
             catch (ApiException e)
             {
-                return failure = new SearchFailure(SearchStage.Verified, e.Message);
+                failure = new SearchFailure(SearchStage.Verified, e.Message);
             }
-            finally
-            {
-                joinLock.Release();
-            }
+            return failure;
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Transport;
 using Orchestrator.Executable.Clustering;
@@ -7,6 +6,7 @@ using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Runtime.Usage;
 using Orchestrator.Raft;
 using Orchestrator.Raft.Algorithm;
 using Orchestrator.Raft.Log;
@@ -118,13 +118,6 @@ internal sealed class DiagnosticsReader(HostContext context, Func<ILogDisk> open
         return Directory.Exists("/sys/fs/cgroup/memory") ? 1 : 0;
     }
 
-    private static long? SoftOpenFileLimit()
-    {
-        var line = File.ReadLines("/proc/self/limits")
-            .FirstOrDefault(text => text.StartsWith("Max open files", StringComparison.Ordinal), "");
-        var columns = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        return columns.Length > 3 && long.TryParse(columns[3], CultureInfo.InvariantCulture, out var limit)
-            ? limit
-            : null;
-    }
+    private static long? SoftOpenFileLimit() =>
+        KernelFiles.Field(File.ReadAllText("/proc/self/limits"), "Max open files");
 }

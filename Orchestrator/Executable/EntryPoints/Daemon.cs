@@ -31,8 +31,8 @@ internal sealed partial class Daemon(HostContext context)
     {
         IdleMemory.LimitMallocArenas();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        using var terminate = Handle(PosixSignal.SIGTERM, stop);
-        using var interrupt = Handle(PosixSignal.SIGINT, stop);
+        using var terminate = PosixSignals.Handle(PosixSignal.SIGTERM, stop.Cancel);
+        using var interrupt = PosixSignals.Handle(PosixSignal.SIGINT, stop.Cancel);
         try
         {
             using var audit = new AuditLog(
@@ -163,13 +163,6 @@ internal sealed partial class Daemon(HostContext context)
             LogStopping(_logger);
         }
     }
-
-    private static PosixSignalRegistration Handle(PosixSignal signal, CancellationTokenSource stop) =>
-        PosixSignalRegistration.Create(signal, caught =>
-        {
-            caught.Cancel = true;
-            stop.Cancel();
-        });
 
     [LoggerMessage(LogLevel.Information, "swarmnet {Version} is listening on {Socket}")]
     private static partial void LogReady(ILogger logger, string version, string socket);

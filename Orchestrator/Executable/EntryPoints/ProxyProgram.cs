@@ -40,11 +40,7 @@ internal static class ProxyProgram
     private static async Task ServeAsync(ProxyOptions options, TimeProvider time)
     {
         var terminated = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var signal = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context =>
-        {
-            context.Cancel = true;
-            terminated.TrySetResult();
-        });
+        using var signal = PosixSignals.Handle(PosixSignal.SIGTERM, () => terminated.TrySetResult());
 
         // The daemon writes the config file, then sends it to every control socket. Listening first misses no update.
         var pid = Environment.ProcessId;

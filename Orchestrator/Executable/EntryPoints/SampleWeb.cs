@@ -10,23 +10,24 @@ namespace Orchestrator.Executable.EntryPoints;
 /// <remarks>Plain sockets start fast and use little memory, so that hundreds fit on a small host.</remarks>
 public static class SampleWeb
 {
-    private const int DefaultPort = 8080;
+    private const string DefaultPort = "8080";
     private const int MaxRequestBytes = 16 << 10;
     private const int MaxConnections = 1024;
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Serves until SIGTERM or SIGINT; then the exit code is 0.</summary>
-    public static async Task<int> RunAsync(IReadOnlyList<string> args, TextWriter output)
+    public static async Task<int> RunAsync(string? portFlag, TextWriter output)
     {
-        if (PortOf(args) is not { } port)
+        var defaultPort = Environment.GetEnvironmentVariable("PORT") is { Length: > 0 } text ? text : DefaultPort;
+        if (!ushort.TryParse(portFlag ?? defaultPort, NumberStyles.None, CultureInfo.InvariantCulture, out var port))
         {
             await output.WriteLineAsync("usage: swarmnet sample web [--port 0-65535]");
             return 2;
         }
 
         using var stop = new CancellationTokenSource();
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
+        using var terminate = PosixSignals.Handle(PosixSignal.SIGTERM, stop.Cancel);
+        using var interrupt = PosixSignals.Handle(PosixSignal.SIGINT, stop.Cancel);
         try
         {
             await ServeAsync(port, output, stop.Token);
@@ -36,12 +37,6 @@ public static class SampleWeb
         {
             await output.WriteLineAsync($"cannot listen on port {port}: {e.Message}");
             return 1;
-        }
-
-        void OnSignal(PosixSignalContext context)
-        {
-            context.Cancel = true;
-            stop.Cancel();
         }
     }
 
@@ -131,16 +126,4 @@ public static class SampleWeb
         Environment.GetEnvironmentVariable("SWARMNET_TASK_NAME")
         ?? Environment.GetEnvironmentVariable("HOSTNAME")
         ?? Environment.ProcessId.ToString(CultureInfo.InvariantCulture);
-
-    private static int? PortOf(IReadOnlyList<string> args)
-    {
-        var text = args switch
-        {
-            [] => Environment.GetEnvironmentVariable("PORT") is { Length: > 0 } port ? port : $"{DefaultPort}",
-            ["--port", var port] => port,
-            [var option] when option.StartsWith("--port=", StringComparison.Ordinal) => option["--port=".Length..],
-            _ => "",
-        };
-        return ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
-    }
 }

@@ -28,12 +28,11 @@ internal sealed class ClusterRestore(SerializedBackup serialized, StateSnapshot 
     public static async Task<ClusterRestore> ReadAsync(
         RestoreCommand command, Stream backup, HostContext context, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(ReadTimeout, context.Time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(ReadTimeout, context.Time, ct);
         try
         {
             var content = await BackupFile.ReadAsync(
-                backup, command.Passphrase, RestoreCommand.MaxBytes, linked.Token);
+                backup, command.Passphrase, RestoreCommand.MaxBytes, deadline.Token);
             var serialized = RecordSerializer.Deserialize<SerializedBackup>(content);
             var state = serialized.Restore();
             var cluster = state.Cluster ?? throw new InvalidDataException("it contains no cluster");
@@ -82,17 +81,9 @@ internal sealed class ClusterRestore(SerializedBackup serialized, StateSnapshot 
     /// <summary>The first log entry after the restore. It adds this manager and demotes the former ones.</summary>
     public Transaction FirstTransaction(string managerAddress, string runtime, HostContext context)
     {
-        var transaction = SoleManager.Of(state, new Node
-        {
-            Id = Identity.NodeId,
-            Meta = ObjectMeta.New(context.Now),
-            Spec = new NodeSpec { Role = NodeRole.Manager },
-            Description = new NodeDescription { Hostname = context.Options.Hostname, Runtime = runtime },
-            Status = new NodeStatus { Since = context.Now },
-            ManagerAddress = managerAddress,
-        });
+        var recovery = SoleManager.Of(state, NodeSetup.FirstManager(Identity.NodeId, managerAddress, runtime, context));
         var backupChanges = BackupScheduler.AfterClusterRestore(state, context.Now, context.Ids.Next());
-        return transaction with { Changes = [.. transaction.Changes, .. backupChanges] };
+        return recovery with { Changes = [.. recovery.Changes, .. backupChanges] };
     }
 
     public RestoredCluster Outcome() => new(

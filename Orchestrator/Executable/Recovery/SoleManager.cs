@@ -25,9 +25,11 @@ internal static class SoleManager
         // A node may have volumes that the backup lacks. Tasks with volumes wait until each node reports its volumes.
         if (isRestore && state.Format >= Formats.DataSafety)
             nodes = nodes.UnionBy(NodesToMarkUnreported(state), node => node.Id).Select(PendingReports.MarkUnreported);
-        // A move or restore may have finished writing its target volume since the backup, so the target is unlocked.
-        // Any other volume may have been created on its node since, so it must not be created again as an empty one.
-        var volumes = VolumeLocks.AfterRecovery(state).Concat(isRestore ? PendingReports.AssumeCreated(state) : []);
+        // A move or volume restore may have finished writing its target after this state was saved. Unlock the target.
+        var volumes = VolumeLocks.AfterRecovery(state);
+        // A volume may have been created on its node after the backup. It must not be created again as an empty one.
+        if (isRestore)
+            volumes = volumes.Concat(PendingReports.AssumeCreated(state));
         return Transaction.Of(
         [
             .. nodes.Select(node => state.Node(node.Id) is null ? Change.Create(node) : Change.Update(node)),

@@ -73,6 +73,7 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
         {
             // A denial before the first output becomes the response's status. A later one is the command's error.
             await output.Reader.WaitToReadAsync(stop.Token);
+            // Only a web UI token gets this message. A signed-in user sees the API's own, which names the permission.
             if (connection.WasDenied && !http.IsFromUser())
                 throw ApiException.Bad("Arguments: this command is not available in the web UI");
             await Respond.BeginAsync(http, Respond.JsonType);

@@ -31,6 +31,7 @@ internal sealed class WebUiAuthenticator(ApiContext api, FileEndpoints files) : 
     {
         null or FileEndpoints.PublicKind => new(Caller.Anonymous),
         FileEndpoints.Kind => new(StaticFileCookie.IsValid(http, api) ? CookieHolder : Caller.Anonymous),
+        // An AccessToken is the web UI's own token. Any other bearer token must be a user's.
         _ when BearerToken(http) is { Length: > 0 } token && AccessToken.TryParse(token) is null =>
             UserAuthentication.AuthenticateAsync(http, api, token),
         _ => new(FromWebUiToken(http)),

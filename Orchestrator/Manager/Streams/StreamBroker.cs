@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Leader;
 
 namespace Orchestrator.Manager.Streams;
 
@@ -8,6 +9,7 @@ namespace Orchestrator.Manager.Streams;
 /// <param name="sendDialBack">delivers the dial-back for a stream id to a node</param>
 internal sealed class StreamBroker(
     Func<NodeId, string, CancellationToken, Task<DialBackOutcome>> sendDialBack, TimeProvider time, IdSource ids)
+    : INodeStreams
 {
     /// <summary>Covers an election and the agent's reconnection.</summary>
     public static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(10);
@@ -19,8 +21,6 @@ internal sealed class StreamBroker(
 
     private readonly ConcurrentDictionary<string, PendingStream> _pending = new(StringComparer.Ordinal);
 
-    /// <returns>a stream whose request the agent has accepted; the caller disposes it</returns>
-    /// <exception cref="NodeStreamException">the node is unavailable or too old, or refuses the request</exception>
     public async Task<NodeStream> OpenAsync(NodeId node, StreamRequest request, CancellationToken ct)
     {
         using var deadline = new Deadline(OpenTimeout, time, ct);

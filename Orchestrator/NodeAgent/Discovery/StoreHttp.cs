@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Orchestrator.Core.Security;
 
 namespace Orchestrator.NodeAgent.Discovery;
 
@@ -132,12 +133,7 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
         var options = new SslClientAuthenticationOptions();
         if (settings.Option("ca-file") is { } ca)
         {
-            options.CertificateChainPolicy = new X509ChainPolicy
-            {
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-                RevocationMode = X509RevocationMode.NoCheck,
-                DisableCertificateDownloads = true,
-            };
+            options.CertificateChainPolicy = CertificateCheck.OfflinePolicy();
             options.CertificateChainPolicy.CustomTrustStore.AddRange(
                 Import(SettingFile.Read(ca, "the ca-file"), ca, loaded));
         }

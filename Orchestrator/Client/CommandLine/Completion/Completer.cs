@@ -23,25 +23,24 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
             .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal).ToList();
     }
 
-    private Task<IReadOnlyList<string>> CandidatesAsync(List<string> before, string typed)
+    private async Task<IReadOnlyList<string>> CandidatesAsync(List<string> before, string typed)
     {
         var found = CommandFinder.Find(root, GlobalOptions.Read(before).Args);
         if (found.Entry.Build is not { } build)
-            return Task.FromResult<IReadOnlyList<string>>(
-                found.Args.Count > 0 ? HostCandidates(found, typed) : GroupCandidates(found, typed));
+            return found.Args.Count > 0 ? HostCandidates(found, typed) : GroupCandidates(found, typed);
         var command = build();
         if (OptionAwaitingValue(command, before) is { } option)
             return option.Name switch
             {
-                "--network" or "--network-add" or "--network-rm" => names(NetworkClient.Kind),
-                "--network-from" or "--volumes-from" => names(ServiceClient.Kind),
-                "--secret" or "--secret-add" or "--secret-rm" => names(SecretOrConfigClient.Secret),
-                "--config" or "--config-add" or "--config-rm" => names(SecretOrConfigClient.Config),
-                _ => Task.FromResult<IReadOnlyList<string>>(ValuesOf(option.Name)),
+                "--network" or "--network-add" or "--network-rm" => await names(NetworkClient.Kind),
+                "--network-from" or "--volumes-from" => await names(ServiceClient.Kind),
+                "--secret" or "--secret-add" or "--secret-rm" => await names(SecretOrConfigClient.Secret),
+                "--config" or "--config-add" or "--config-rm" => await names(SecretOrConfigClient.Config),
+                _ => ValuesOf(option.Name),
             };
         return typed.StartsWith('-')
-            ? Task.FromResult<IReadOnlyList<string>>([.. command.Options.Select(known => known.Name), "--help"])
-            : ArgumentsAsync(command, found.Args.Count);
+            ? [.. command.Options.Select(known => known.Name), "--help"]
+            : await ArgumentsAsync(command, found.Args.Count);
     }
 
     private string[] GroupCandidates(FoundCommand found, string typed)

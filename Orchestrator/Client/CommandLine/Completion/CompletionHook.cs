@@ -15,7 +15,7 @@ internal static class CompletionHook
         MinArguments = 0, // the separator is not an argument
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         try
         {
@@ -30,7 +30,6 @@ internal static class CompletionHook
         {
             // An incomplete command line is often invalid.
         }
-        return ExitCode.Ok;
     }
 
     private static async Task<IReadOnlyList<string>> NamesAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)

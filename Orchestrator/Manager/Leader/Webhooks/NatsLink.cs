@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Cryptography.X509Certificates;
 using NATS.Client.Core;
+using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
@@ -89,11 +89,7 @@ internal sealed class NatsLink : IAsyncDisposable
 
     private static ValueTask TrustOnly(SslClientAuthenticationOptions options, string pem)
     {
-        options.CertificateChainPolicy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-        };
+        options.CertificateChainPolicy = CertificateCheck.OfflinePolicy();
         options.CertificateChainPolicy.CustomTrustStore.ImportFromPem(pem);
         return ValueTask.CompletedTask;
     }

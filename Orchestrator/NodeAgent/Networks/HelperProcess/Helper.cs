@@ -56,11 +56,7 @@ public sealed class Helper
     private async Task ServeAsync(Action ready)
     {
         using var end = new CancellationTokenSource();
-        using var sigterm = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context =>
-        {
-            context.Cancel = true;
-            end.CancelSoon();
-        });
+        using var sigterm = PosixSignals.Handle(PosixSignal.SIGTERM, end.CancelSoon);
 
         var dnsTable = new HelperFile<DnsTable>(_options.DnsTableFile, new DnsTable(), DnsTable.Read, _log);
         var dns = CreateDnsServer(dnsTable);

@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Orchestrator.Core.Security;
 using Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
@@ -97,12 +97,7 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
             RemoteCertificateValidationCallback = static (_, _, _, _) => true,
 
             // A task's certificate must not make the proxy fetch a URL.
-            CertificateChainPolicy = new()
-            {
-                DisableCertificateDownloads = true,
-                RevocationMode = X509RevocationMode.NoCheck,
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-            },
+            CertificateChainPolicy = CertificateCheck.OfflinePolicy(),
         },
     });
 
