@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Audit;
 
@@ -57,17 +58,9 @@ public sealed partial class AuditLog(string directory, TimeProvider time, ILogge
     public async Task<IReadOnlyList<AuditEntry>> SearchAsync(AuditStreamRequest query, CancellationToken ct)
     {
         await FlushAsync(ct);
-        await _searching.WaitAsync(ct);
-        try
-        {
-            List<AuditEntry> found =
-                [.. await Changes.SearchAsync(query, ct), .. await Failures.SearchAsync(query, ct)];
-            return [.. found.OrderBy(entry => entry.Time).TakeLast(query.Limit)];
-        }
-        finally
-        {
-            _searching.Release();
-        }
+        using var permit = await _searching.AcquireAsync(ct);
+        List<AuditEntry> found = [.. await Changes.SearchAsync(query, ct), .. await Failures.SearchAsync(query, ct)];
+        return [.. found.OrderBy(entry => entry.Time).TakeLast(query.Limit)];
     }
 
     public void Dispose()
@@ -78,19 +71,12 @@ public sealed partial class AuditLog(string directory, TimeProvider time, ILogge
 
     private async Task FlushAsync(CancellationToken ct)
     {
-        await _writing.WaitAsync(ct);
-        try
-        {
-            List<AuditEntry> batch = [];
-            while (batch.Count < MaxQueued && _queue.Reader.TryRead(out var entry))
-                batch.Add(entry);
-            Write(Changes, [.. batch.Where(entry => !IsFailure(entry))], dropped: 0);
-            Write(Failures, [.. batch.Where(IsFailure)], Interlocked.Exchange(ref _dropped, 0));
-        }
-        finally
-        {
-            _writing.Release();
-        }
+        using var permit = await _writing.AcquireAsync(ct);
+        List<AuditEntry> batch = [];
+        while (batch.Count < MaxQueued && _queue.Reader.TryRead(out var entry))
+            batch.Add(entry);
+        Write(Changes, [.. batch.Where(entry => !IsFailure(entry))], dropped: 0);
+        Write(Failures, [.. batch.Where(IsFailure)], Interlocked.Exchange(ref _dropped, 0));
     }
 
     private static bool IsFailure(AuditEntry entry) => entry.Result is AuditEntry.Denied or AuditEntry.Failed;

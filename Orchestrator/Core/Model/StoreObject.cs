@@ -53,6 +53,30 @@ public interface IStoreObject
     IStoreObject WithMeta(ObjectMeta meta);
 }
 
+/// <summary>The base of a stored record. The metadata takes key 1, so a derived record skips that key.</summary>
+public abstract record StoreObject : IStoreObject
+{
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    public abstract string Key { get; }
+
+    public virtual string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+/// <summary>The base of a stored record whose table has at most one row. The metadata takes key 0.</summary>
+public abstract record SingletonObject : IStoreObject
+{
+    [Key(0)] public ObjectMeta Meta { get; init; } = new();
+
+    public abstract string Key { get; }
+
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
 /// <summary>The tables of the store. The numbers are consecutive and stored on disk: never reuse one.</summary>
 public enum Table
 {

@@ -53,5 +53,6 @@ public static class Formats
     /// <summary>The records of version 0.4 that prevent data loss and downtime during operations.</summary>
     public const int DataSafety = 17;
 
+    /// <summary>The records and fields that version 0.5 added.</summary>
     public const int Version05 = 18;
 }

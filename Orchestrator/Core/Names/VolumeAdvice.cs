@@ -10,10 +10,7 @@ public static class VolumeAdvice
 
     /// <summary>For a volume whose node is down or was removed.</summary>
     public static string NodeLost(string node, string arguments) =>
-        $"{ReplaceNode(node)}; or {StartEmpty(arguments)}";
-
-    public static string ReplaceNode(string node) =>
-        $"restore the node's volumes from their backups: swarmnet node replace {node}";
+        $"restore the node's volumes from their backups: swarmnet node replace {node}; or {StartEmpty(arguments)}";
 
     /// <summary>For a volume whose node responds, but does not run its task.</summary>
     public static string Movable(string arguments) =>

@@ -7,36 +7,19 @@ namespace Orchestrator.Core.Options;
 /// <summary>Options for scaling to zero. As with Knative's activator, a proxy holds requests for a task.</summary>
 public static class ActivationOptions
 {
-    public static readonly ServiceOption<TimeSpan> Idle = new(
-        "swarmnet.autoscale.idle",
-        Duration("a duration from 5s to 168h,", time => time >= HoldPolicy.QuietTime && time.TotalDays <= 7), "5m")
-    {
-        Flag = "--autoscale-idle",
-        Help = "Time without requests after which a service with --autoscale min=0 is scaled to zero",
-        RequiredFormat = Formats.Usage,
-        RequiredNetworkCapability = AgentCapabilities.Activation,
-        Conflict = spec => RequireMinZero(Idle!, spec),
-    };
+    public static readonly ServiceOption<TimeSpan> Idle = Declare(
+        "swarmnet.autoscale.idle", "--autoscale-idle",
+        Duration("a duration from 5s to 168h,", time => time >= HoldPolicy.QuietTime && time.TotalDays <= 7), "5m",
+        help: "Time without requests after which a service with --autoscale min=0 is scaled to zero");
 
-    public static readonly ServiceOption<TimeSpan> HoldTimeout = new(
-        "swarmnet.autoscale.hold-timeout",
-        Duration("a duration from 1s to 15m,", time => time.TotalSeconds is >= 1 and <= 900), "1m")
-    {
-        Flag = "--autoscale-hold-timeout",
-        Help = "Time that a request waits for a task of a service with --autoscale min=0",
-        RequiredFormat = Formats.Usage,
-        RequiredNetworkCapability = AgentCapabilities.Activation,
-        Conflict = spec => RequireMinZero(HoldTimeout!, spec),
-    };
+    public static readonly ServiceOption<TimeSpan> HoldTimeout = Declare(
+        "swarmnet.autoscale.hold-timeout", "--autoscale-hold-timeout",
+        Duration("a duration from 1s to 15m,", time => time.TotalSeconds is >= 1 and <= 900), "1m",
+        help: "Time that a request waits for a task of a service with --autoscale min=0");
 
-    public static readonly ServiceOption<int> HoldLimit = new("swarmnet.autoscale.hold-limit", Count(1, 5000), "1000")
-    {
-        Flag = "--autoscale-hold-limit",
-        Help = "Requests that may wait for a task of a service with --autoscale min=0, per node",
-        RequiredFormat = Formats.Usage,
-        RequiredNetworkCapability = AgentCapabilities.Activation,
-        Conflict = spec => RequireMinZero(HoldLimit!, spec),
-    };
+    public static readonly ServiceOption<int> HoldLimit = Declare(
+        "swarmnet.autoscale.hold-limit", "--autoscale-hold-limit", Count(1, 5000), "1000",
+        help: "Requests that may wait for a task of a service with --autoscale min=0, per node");
 
     public static ServiceOption[] All => [Idle, HoldTimeout, HoldLimit];
 
@@ -69,8 +52,17 @@ public static class ActivationOptions
         return null;
     }
 
-    private static string? RequireMinZero(ServiceOption option, ServiceSpec spec) =>
-        AutoscaleOptions.Of(spec) is { Min: 0 } ? null
-            : $"{option.Flag} (label {option.Label}) requires --autoscale with min=0: set it, or remove the option "
-                + $"(--label-rm {option.Label})";
+    /// <summary>Declares an option that requires <c>min=0</c>, and proxies that can hold requests.</summary>
+    private static ServiceOption<T> Declare<T>(
+        string label, string flag, OptionType<T> type, string defaultText, string help) => new(label, type, defaultText)
+    {
+        Flag = flag,
+        Help = help,
+        RequiredFormat = Formats.Usage,
+        RequiredNetworkCapability = AgentCapabilities.Activation,
+        Conflict = spec => AutoscaleOptions.Of(spec) is { Min: 0 }
+            ? null
+            : $"{flag} (label {label}) requires --autoscale with min=0: set it, or remove the option "
+                + $"(--label-rm {label})",
+    };
 }

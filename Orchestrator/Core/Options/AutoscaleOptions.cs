@@ -10,7 +10,7 @@ public static class AutoscaleOptions
     public static readonly ServiceOption<AutoscalePolicy?> Policy = new(
         "swarmnet.autoscale", new OptionType<AutoscalePolicy?>("policy", AutoscaleSyntax.Parse)
         {
-            Normalize = NormalizePolicy,
+            Normalize = text => text is "" or "off" ? "" : OptionTypes.Validated(text, AutoscaleSyntax.Parse),
         })
     {
         Flag = "--autoscale",
@@ -48,14 +48,6 @@ public static class AutoscaleOptions
         if (main?.NanoCpus > 0)
             return total!.NanoCpus / 1e9;
         return limits?.NanoCpus > 0 ? limits.NanoCpus / 1e9 : 1;
-    }
-
-    private static string NormalizePolicy(string text)
-    {
-        if (text is "" or "off")
-            return "";
-        AutoscaleSyntax.Parse(text).ValueOrThrow();
-        return text;
     }
 
     private static string? ConflictOf(ServiceSpec spec)

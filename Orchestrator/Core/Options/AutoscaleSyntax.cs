@@ -158,10 +158,7 @@ public static class AutoscaleSyntax
 
     /// <returns>NaN if the text is invalid</returns>
     private static double ParseNumber(string text) =>
-        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
-        && number is >= 0 and <= 1e18
-            ? number
-            : double.NaN;
+        OptionTypes.ParseDecimal(text) is >= 0 and <= 1e18 and var number ? number : double.NaN;
 
     private static double ParseBytes(string text)
     {

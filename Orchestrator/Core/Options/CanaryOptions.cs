@@ -1,4 +1,3 @@
-using System.Globalization;
 using Orchestrator.Core.Model;
 using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
@@ -71,8 +70,7 @@ public static class CanaryOptions
         Analysis.IsSet(spec) ? null : $"{option.DisplayName} has no effect without {Analysis.Flag}";
 
     private static ParsedValue<double> ParseTolerance(string text) =>
-        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var points)
-        && points is >= 0 and <= MaxTolerance
+        ParseDecimal(text) is >= 0 and <= MaxTolerance and var points
             ? new(points)
             : new(0, $"a number from 0 to {MaxTolerance}, such as 0.5");
 }

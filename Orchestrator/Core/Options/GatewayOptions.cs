@@ -49,7 +49,7 @@ public static class GatewayOptions
     };
 
     public static readonly ServiceOption<ImmutableArray<string>> Certificates = new(
-        "swarmnet.domain.certificate", ItemList("secret", NonEmpty, "secret names", MaxItems) with
+        "swarmnet.domain.certificate", ItemList("secret", name => name, "secret names", MaxItems) with
         {
             ItemKey = name => name.ToLowerInvariant(),
         })
@@ -109,8 +109,7 @@ public static class GatewayOptions
     };
 
     public static readonly ServiceOption<string> StickyCookie = new(
-        "swarmnet.domain.sticky-cookie",
-        new OptionType<string>("name", text => IsToken(text) ? new(text) : new("", "a cookie name")) { Empty = "" })
+        "swarmnet.domain.sticky-cookie", Name(IsToken, "a cookie name"))
     {
         Flag = "--domain-sticky-cookie",
         Help = "Name of a cookie that keeps each browser on one task; an empty value removes it",
@@ -229,6 +228,4 @@ public static class GatewayOptions
 
     internal static bool IsToken(string text) =>
         text.Length is > 0 and <= 256 && text.All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c));
-
-    private static string? NonEmpty(string text) => text.Length > 0 ? text : null;
 }

@@ -18,16 +18,10 @@ public static class IdentityOptions
             : "label swarmnet.ordered: requires mode replicated",
     };
 
-    public static readonly ServiceOption<string> Subdomain = new("swarmnet.subdomain", Text("name"))
-    {
-        Flag = "--subdomain",
-        Help = "Headless service name below which each task's host name is fully qualified",
-        ActiveWhen = text => text.Length > 0,
-        ReplacesTasks = true,
-        RequiredFormat = Formats.Pods,
-        RequiredCapability = AgentCapabilities.Pods,
-        Conflict = SubdomainProblem,
-    };
+    public static readonly ServiceOption<string> Subdomain = PodOptions.TemplateOption(
+        "swarmnet.subdomain", "--subdomain", Text("name"),
+        help: "Headless service name below which each task's host name is fully qualified",
+        activeWhen: text => text.Length > 0, conflict: SubdomainProblem);
 
     public static ImmutableArray<ServiceOption> All { get; } = [Ordered, Subdomain];
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Orchestrator.Core.Model;
 using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
@@ -26,18 +25,20 @@ public sealed record CallerName(string? Namespace, string Service, int Port)
     public static CallerName? Parse(string text)
     {
         var parts = text.Split(':', 2);
-        var port = parts.Length == 2 ? ParsePort(parts[1]) : 0;
+        var hasPort = parts.Length == 2;
+        var port = hasPort ? ParsePort(parts[1]) : 0;
+        if (hasPort && port == 0)
+            return null;
         if (parts[0] == Anyone)
-            return port > 0 ? new CallerName(null, Anyone, port) : null;
+            return hasPort ? new CallerName(null, Anyone, port) : null;
         var caller = parts[0].Split('/') switch
         {
+            [None] when hasPort => null,
             [var service] => new CallerName(null, service, port),
             [var ns, var service] when Namespaces.IsValid(ns) => new CallerName(ns, service, port),
             _ => null,
         };
-        return caller is not null && IsName(caller.Service) && (parts.Length == 1 || (port > 0 && !caller.IsNone))
-            ? caller
-            : null;
+        return caller is not null && IsName(caller.Service) ? caller : null;
     }
 
     public override string ToString() => Port == 0 ? Name : $"{Name}:{Port}";
@@ -60,7 +61,8 @@ public static class NetworkPolicyOptions
         "swarmnet.allow-from",
         ItemList("service", CallerName.Parse, "[NAMESPACE/]SERVICE[:PORT], *:PORT, or none", MaxCallers) with
         {
-            // The list has its own flag, which keeps the service closed to callers when the last item is removed.
+            // With an item key, the CLI would generate flags that remove the label with the last item, which would
+            // open the service to all callers. The CLI's AllowFromFlag keeps it closed instead.
             ItemKey = null,
         })
     {
@@ -78,7 +80,7 @@ public static class NetworkPolicyOptions
 
     public static ServiceOption[] All => [AllowFrom, BandwidthIn, BandwidthOut];
 
-    /// <summary>The policy that the labels alone determine: its allow-list is still empty.</summary>
+    /// <summary>The policy with an empty allow-list. The manager fills it, once it has resolved the names.</summary>
     /// <returns>null if the labels set no policy</returns>
     public static NetworkPolicy? Read(IReadOnlyDictionary<string, string> labels)
     {
@@ -116,11 +118,13 @@ public static class NetworkPolicyOptions
         if (text == "0")
             return new(0);
         foreach (var (name, bits) in Units)
-            if (text.EndsWith(name, StringComparison.OrdinalIgnoreCase)
-                && double.TryParse(
-                    text[..^name.Length], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var count)
-                && Math.Round(count * bits) is >= MinBandwidth and <= MaxBandwidth and var rate)
+        {
+            if (!text.EndsWith(name, StringComparison.OrdinalIgnoreCase))
+                continue;
+            var rate = Math.Round(ParseDecimal(text[..^name.Length]) * bits);
+            if (rate is >= MinBandwidth and <= MaxBandwidth)
                 return new((long)rate);
+        }
         return new(0, "bits per second from 100kbit to 10gbit, such as 500kbit, 20mbit or 1.5gbit");
     }
 }

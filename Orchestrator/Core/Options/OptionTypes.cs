@@ -36,6 +36,9 @@ public static class OptionTypes
             Empty = "",
         };
 
+    public static OptionType<string> Name(Func<string, bool> isValid, string expected) =>
+        new("name", text => isValid(text) ? new(text) : new("", expected)) { Empty = "" };
+
     /// <summary>Items that commas or line breaks separate. An update adds and removes single items.</summary>
     /// <param name="parse">returns null for an invalid item</param>
     public static OptionType<ImmutableArray<T>> ItemList<T>(
@@ -48,9 +51,7 @@ public static class OptionTypes
             FlagKind = FlagKind.EditableList,
             AllowsCommas = allowsCommas,
             ItemKey = item => item.Split('=')[0],
-            Normalize = text => Parse(text).Expected is { } expected
-                ? throw new FormatException($"expected {expected}")
-                : text,
+            Normalize = text => Validated(text, Parse),
         };
 
         ParsedValue<ImmutableArray<T>> Parse(string text)
@@ -68,6 +69,20 @@ public static class OptionTypes
 
     /// <returns>0 if the text is not a port number</returns>
     public static int ParsePort(string text) => ParseNumber(text, NumberStyles.None, 1, ushort.MaxValue).Value;
+
+    /// <returns>NaN if the text is not a number, so that every range check fails</returns>
+    internal static double ParseDecimal(string text) =>
+        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : double.NaN;
+
+    /// <returns>the unchanged text</returns>
+    /// <exception cref="FormatException">the parser rejects the text</exception>
+    internal static string Validated<T>(string text, Func<string, ParsedValue<T>> parse)
+    {
+        parse(text).ValueOrThrow();
+        return text;
+    }
 
     public static OptionType<T> Choice<T>(
         (string Name, T Value)[] choices, StringComparison comparison = StringComparison.Ordinal)

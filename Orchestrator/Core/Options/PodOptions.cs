@@ -17,35 +17,20 @@ public static class PodOptions
         RequiredCapability = AgentCapabilities.Pods,
     };
 
-    public static readonly ServiceOption<bool> SharesPid = new("swarmnet.share-pid", Switch, "false")
-    {
-        Flag = "--share-pid",
-        Help = "Give the containers of each task one PID namespace",
-        ActiveWhen = isOn => isOn,
-        ReplacesTasks = true,
-        RequiredFormat = Formats.Pods,
-        RequiredCapability = AgentCapabilities.Pods,
-    };
+    public static readonly ServiceOption<bool> SharesPid = TemplateOption(
+        "swarmnet.share-pid", "--share-pid", Switch,
+        help: "Give the containers of each task one PID namespace",
+        defaultText: "false", activeWhen: isOn => isOn);
 
-    public static readonly ServiceOption<string> PreStop = new("swarmnet.pre-stop", CommandLine())
-    {
-        Flag = "--pre-stop",
-        Help = "Command to run before the stop signal, within the grace period: a shell line or a JSON array",
-        ActiveWhen = text => text.Length > 0,
-        ReplacesTasks = true,
-        RequiredFormat = Formats.Pods,
-        RequiredCapability = AgentCapabilities.Pods,
-    };
+    public static readonly ServiceOption<string> PreStop = TemplateOption(
+        "swarmnet.pre-stop", "--pre-stop", CommandLine(),
+        help: "Command to run before the stop signal, within the grace period: a shell line or a JSON array",
+        activeWhen: text => text.Length > 0);
 
-    public static readonly ServiceOption<TimeSpan> PreStopSleep = new("swarmnet.pre-stop-sleep", Duration(), "0s")
-    {
-        Flag = "--pre-stop-sleep",
-        Help = "Delay before the stop signal, within the grace period",
-        ActiveWhen = time => time > TimeSpan.Zero,
-        ReplacesTasks = true,
-        RequiredFormat = Formats.Pods,
-        RequiredCapability = AgentCapabilities.Pods,
-    };
+    public static readonly ServiceOption<TimeSpan> PreStopSleep = TemplateOption(
+        "swarmnet.pre-stop-sleep", "--pre-stop-sleep", Duration(),
+        help: "Delay before the stop signal, within the grace period",
+        defaultText: "0s", activeWhen: time => time > TimeSpan.Zero);
 
     public static ImmutableArray<ServiceOption> All { get; } = [MainName, SharesPid, PreStop, PreStopSleep];
 
@@ -56,6 +41,20 @@ public static class PodOptions
             "" => [],
             var text => IsArray(text) ? ProbeSyntax.ArgumentsOf(text) : ["/bin/sh", "-c", text],
         };
+
+    /// <summary>Declares an option whose change replaces the tasks, and that needs pod support.</summary>
+    internal static ServiceOption<T> TemplateOption<T>(
+        string label, string flag, OptionType<T> type, string help, Func<T, bool> activeWhen,
+        string? defaultText = null, Func<ServiceSpec, string?>? conflict = null) => new(label, type, defaultText)
+    {
+        Flag = flag,
+        Help = help,
+        ActiveWhen = activeWhen,
+        ReplacesTasks = true,
+        RequiredFormat = Formats.Pods,
+        RequiredCapability = AgentCapabilities.Pods,
+        Conflict = conflict,
+    };
 
     private static OptionType<string> CommandLine() => new("command", text =>
         text.Contains('\0', StringComparison.Ordinal) || (IsArray(text.Trim()) && ProbeSyntax.ArgumentsOf(text).IsEmpty)

@@ -3,13 +3,24 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The options of a Kubernetes-style probe, or of a role probe, which finds a database's primary.</summary>
+/// <summary>Kubernetes' three probes, and the role probe, which only a database's primary passes.</summary>
+internal enum ProbePurpose
+{
+    Readiness,
+    Liveness,
+    Startup,
+    Role,
+}
+
+/// <summary>The options of one probe: labels <c>swarmnet.NAME.SETTING</c>, and flags <c>--NAME-SETTING</c>.</summary>
 public sealed class ProbeOptions
 {
     private const int MaxRetries = 1000;
 
     private static readonly TimeSpan MinPeriod = TimeSpan.FromMilliseconds(100);
 
+    private readonly ProbePurpose _purpose;
+    private readonly string _name;
     private readonly ServiceOption<TimeSpan> _interval;
     private readonly ServiceOption<TimeSpan> _timeout;
     private readonly ServiceOption<TimeSpan> _startPeriod;
@@ -19,59 +30,45 @@ public sealed class ProbeOptions
     private readonly ServiceOption<bool> _followsRedirects;
     private readonly ServiceOption<int>? _successes;
 
-    /// <param name="name">the probe's name in labels and flags</param>
-    /// <param name="kind">the probe's name in help texts</param>
-    internal ProbeOptions(string name, string kind, string onFailure, string startPeriod)
+    /// <param name="name">the probe's name in labels and flags. Help texts use its purpose instead</param>
+    internal ProbeOptions(ProbePurpose purpose, string name, string onFailure, string startPeriod)
     {
-        var isRole = name == "primary";
-        var minVersion = name == "startup" ? Formats.Pods : Formats.Lifecycle; // Formats are cluster feature versions
+        (_purpose, _name) = (purpose, name);
+        var probe = $"{purpose.ToString().ToLowerInvariant()} probe";
+        var isRole = purpose == ProbePurpose.Role;
         Prefix = $"{LabelNames.Prefix}{name}.";
         Targets =
         [
-            Declare("cmd", ProbeSyntax.Command, null, minVersion,
-                $"Shell command of the {kind} probe; a task that fails the probe is {onFailure}"),
-            Declare("http", ProbeSyntax.Http, null, minVersion,
-                $"Port and path of an HTTP {kind} probe, such as :8080/healthz"),
-            Declare("tcp", ProbeSyntax.Tcp, null, minVersion, $"Port of a TCP {kind} probe"),
-            Declare("exec", ProbeSyntax.Exec, null, Formats.Pods,
-                $"Program and arguments of the {kind} probe as a JSON array; runs without a shell"),
-            Declare("grpc", ProbeSyntax.Grpc, null, Formats.Pods,
-                $"Port and optional service of a gRPC {kind} probe, such as 9090 or 9090/orders"),
+            Declare("cmd", ProbeSyntax.Command, null,
+                $"Shell command of the {probe}; a task that fails the probe is {onFailure}"),
+            Declare("http", ProbeSyntax.Http, null, $"Port and path of an HTTP {probe}, such as :8080/healthz"),
+            Declare("tcp", ProbeSyntax.Tcp, null, $"Port of a TCP {probe}"),
+            Declare("exec", ProbeSyntax.Exec, null,
+                $"Program and arguments of the {probe} as a JSON array; runs without a shell"),
+            Declare("grpc", ProbeSyntax.Grpc, null,
+                $"Port and optional service of a gRPC {probe}, such as 9090 or 9090/orders"),
         ];
         var period = OptionTypes.Duration();
-        _interval = Declare("interval", period, isRole ? "1s" : "10s", minVersion, $"Interval between {kind} probes");
-        _timeout = Declare("timeout", period, "5s", minVersion, $"Timeout of each {kind} probe");
-        _startPeriod = Declare("start-period", period, startPeriod, minVersion,
-            $"Time after a task starts during which {kind} probe failures are not counted");
-        _retries = Declare("retries", OptionTypes.Count(1, MaxRetries), isRole ? "1" : "3", minVersion,
-            $"Consecutive {kind} probe failures before the task is {onFailure}");
-        _initialDelay = Declare("initial-delay", period, "0s", Formats.Pods,
-            $"Time after a task starts before its first {kind} probe");
-        _headers = Declare("http-headers", ProbeSyntax.Headers, null, Formats.Pods,
-            $"Request header of an HTTP {kind} probe as 'Name: value', or a JSON array of headers");
-        _followsRedirects = Declare("http-follow-redirects", OptionTypes.Switch, "false", Formats.Pods,
-            $"Follow redirects to the same host in an HTTP {kind} probe");
+        _interval = Declare("interval", period, isRole ? "1s" : "10s", $"Interval between {probe}s");
+        _timeout = Declare("timeout", period, "5s", $"Timeout of each {probe}");
+        _startPeriod = Declare("start-period", period, startPeriod,
+            $"Time after a task starts during which {probe} failures are not counted");
+        _retries = Declare("retries", OptionTypes.Count(1, MaxRetries), isRole ? "1" : "3",
+            $"Consecutive {probe} failures before the task is {onFailure}");
+        _initialDelay = Declare("initial-delay", period, "0s", $"Time after a task starts before its first {probe}");
+        _headers = Declare("http-headers", ProbeSyntax.Headers, null,
+            $"Request header of an HTTP {probe} as 'Name: value', or a JSON array of headers");
+        _followsRedirects = Declare("http-follow-redirects", OptionTypes.Switch, "false",
+            $"Follow redirects to the same host in an HTTP {probe}");
         All = [.. Targets, _interval, _timeout, _startPeriod, _retries, _initialDelay, _headers, _followsRedirects];
         if (isRole)
             All = All.Remove(_startPeriod); // a failed role probe is normal, so it needs no grace period
-        if (name == "ready")
+        if (purpose == ProbePurpose.Readiness)
         {
-            _successes = Declare("successes", OptionTypes.Count(1, MaxRetries), "1", Formats.Pods,
-                $"Consecutive {kind} probe successes before the task is ready");
+            _successes = Declare("successes", OptionTypes.Count(1, MaxRetries), "1",
+                $"Consecutive {probe} successes before the task is ready");
             All = All.Add(_successes);
         }
-
-        ServiceOption<T> Declare<T>(string setting, OptionType<T> type, string? defaultText, int since, string help) =>
-            new(Prefix + setting, type, defaultText)
-            {
-                Flag = $"--{name}-{setting}",
-                Help = help,
-                ReplacesTasks = true,
-                RequiredFormat = isRole ? Formats.DataSafety : since,
-                RequiredCapability = isRole ? AgentCapabilities.RoleProbes : CapabilityOf(since),
-                RequiredNetworkCapability = isRole ? AgentCapabilities.RoleProbes : AgentCapabilities.None,
-                Conflict = Conflict,
-            };
     }
 
     public static ImmutableArray<ProbeOptions> Kinds =>
@@ -119,12 +116,38 @@ public sealed class ProbeOptions
         return null;
     }
 
-    private static AgentCapabilities CapabilityOf(int since) =>
-        since == Formats.Lifecycle ? AgentCapabilities.ProbesAndFencing : AgentCapabilities.Pods;
+    private ServiceOption<T> Declare<T>(string setting, OptionType<T> type, string? defaultText, string help)
+    {
+        var (format, capability) = RequirementsOf(setting);
+        return new(Prefix + setting, type, defaultText)
+        {
+            Flag = $"--{_name}-{setting}",
+            Help = help,
+            ReplacesTasks = true,
+            RequiredFormat = format,
+            RequiredCapability = capability,
+            // Every node must route primary.SERVICE, not only the nodes that run the probe.
+            RequiredNetworkCapability = _purpose == ProbePurpose.Role ? capability : AgentCapabilities.None,
+            Conflict = Conflict,
+        };
+    }
+
+    /// <summary>What the managers and the task's node must support. The basic settings of readiness and liveness probes
+    /// came first. The other settings and the startup probe came with pods, and the role probe later.</summary>
+    private (int Format, AgentCapabilities Capability) RequirementsOf(string setting)
+    {
+        var isBasic = setting is "cmd" or "http" or "tcp" or "interval" or "timeout" or "start-period" or "retries";
+        return _purpose switch
+        {
+            ProbePurpose.Role => (Formats.DataSafety, AgentCapabilities.RoleProbes),
+            not ProbePurpose.Startup when isBasic => (Formats.Lifecycle, AgentCapabilities.ProbesAndFencing),
+            _ => (Formats.Pods, AgentCapabilities.Pods),
+        };
+    }
 
     private string? Conflict(ServiceSpec spec)
     {
-        if (this == ServiceOptions.Primary && spec.Mode.IsJob)
+        if (_purpose == ProbePurpose.Role && spec.Mode.IsJob)
             return $"labels {Prefix}*: a role probe requires mode replicated or global";
         var labels = All.Select(option => option.Label).ToArray();
         if (spec.Labels.Keys.Where(HasLabel).Except(labels).FirstOrDefault() is { } unknown)

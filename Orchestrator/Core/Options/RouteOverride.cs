@@ -8,34 +8,35 @@ public sealed record RouteOverride(string Host, string Path, ServiceOption Optio
 {
     private const string FlagPrefix = "--domain-";
     private const string Negation = "no-";
+    private const int MaxItems = 500;
 
     public string Route => Host.Length + Path.Length == 0 ? "/" : Host + Path;
 
+    /// <summary>The item sets one header of a list. Only the options for headers allow commas.</summary>
+    internal bool SetsHeader => Option.Type.AllowsCommas && Text is not null;
+
     /// <summary>Identifies the item in a list: a route has one value per option, or one per header name.</summary>
-    internal string Key => Option.Type.AllowsCommas && Text is not null // only the header options allow commas
-        ? $"{Route} {NameOf(Option)}={Option.Type.ItemKey!(Text)}"
-        : $"{Route} {NameOf(Option)}";
+    internal string Key =>
+        SetsHeader ? $"{Route} {NameOf(Option)}={Option.Type.ItemKey!(Text!)}" : $"{Route} {NameOf(Option)}";
 
     public override string ToString() =>
         Text is null ? $"{Route} {Negation}{NameOf(Option)}" : $"{Route} {NameOf(Option)}={Text}";
 
-    internal static OptionType<ImmutableArray<RouteOverride>> ListType(int max) =>
-        new(Name: "'route option'", Parse: text => ParseList(text, max)) // Name is the placeholder in the help
-        {
-            Empty = [],
-            FlagKind = FlagKind.EditableList,
-            AllowsCommas = true,
-            ItemKey = item => ParseLine(item)?.Key ?? item,
-            Normalize = text => ParseList(text, max).Expected is { } expected // null if the text is valid
-                ? throw new FormatException($"expected {expected}")
-                : text,
-        };
+    internal static OptionType<ImmutableArray<RouteOverride>> ListType => new("'route option'", ParseList)
+    {
+        Empty = [],
+        FlagKind = FlagKind.EditableList,
+        AllowsCommas = true,
+        ItemKey = item => ParseLine(item)?.Key ?? item,
+        Normalize = text => OptionTypes.Validated(text, ParseList),
+    };
 
-    private static ParsedValue<ImmutableArray<RouteOverride>> ParseList(string text, int max)
+    /// <returns>the items; for invalid text, no items and a description of what was expected</returns>
+    private static ParsedValue<ImmutableArray<RouteOverride>> ParseList(string text)
     {
         var lines = OptionTypes.SplitItems(text, allowsCommas: true);
-        if (lines.Length > max)
-            return new([], Expected: $"at most {max} items");
+        if (lines.Length > MaxItems)
+            return new([], Expected: $"at most {MaxItems} items");
         ImmutableArray<RouteOverride> items = [.. lines.Select(ParseLine).OfType<RouteOverride>()];
         if (items.IsEmpty || items.Length < lines.Length)
             return new([], "'[HOST][/PATH] OPTION=VALUE' or '[HOST][/PATH] no-OPTION' on each line, with one of "
@@ -55,19 +56,25 @@ public sealed record RouteOverride(string Host, string Path, ServiceOption Optio
     {
         if (line.Split(' ', 2, StringSplitOptions.TrimEntries) is not [var scope, var setting])
             return null;
+        // The parser of domains needs a host, so a scope such as /admin is parsed as */admin.
         var hasHost = !scope.StartsWith('/');
+        if (GatewayOptions.ParseDomain(hasHost ? scope : DomainName.Any + scope) is not { Port: 0 } route)
+            return null;
         var parts = setting.Split('=', 2, StringSplitOptions.TrimEntries);
         var isNegated = parts.Length == 1 && setting.StartsWith(Negation, StringComparison.Ordinal);
         var name = isNegated ? setting[Negation.Length..] : parts[0];
-        if (GatewayOptions.ParseDomain(hasHost ? scope : DomainName.Any + scope) is not { Port: 0 } route
-            || Array.Find(RouteOptions.PerRoute, known => NameOf(known) == name) is not { } option)
+        if (Array.Find(RouteOptions.PerRoute, known => NameOf(known) == name) is not { } option)
             return null;
-        var text = option.Type.FlagKind switch
-        {
-            _ when parts.Length == 2 => parts[1],
-            FlagKind.Switch => isNegated ? "false" : "true",
-            _ => isNegated ? null : "",
-        };
+        var text = parts.Length == 2 ? parts[1] : ImpliedText(option, isNegated);
         return new RouteOverride(hasHost ? route.Host : "", route.Path, option, text);
+    }
+
+    /// <summary>The <see cref="Text"/> of a setting without a value. A switch is turned on or off. For any other
+    /// option, <c>no-OPTION</c> removes the inherited value, and <c>OPTION</c> alone has an empty one.</summary>
+    private static string? ImpliedText(ServiceOption option, bool isNegated)
+    {
+        if (option.Type.FlagKind == FlagKind.Switch)
+            return isNegated ? "false" : "true";
+        return isNegated ? null : "";
     }
 }

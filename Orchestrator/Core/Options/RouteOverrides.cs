@@ -7,33 +7,22 @@ public static class RouteOverrides
 {
     private const int MaxScopes = 200;
 
-    /// <summary>The hosts and paths that each need a <see cref="RouteScope"/>.</summary>
+    /// <summary>The hosts and paths that each need a <see cref="RouteScope"/>. An empty one means all.</summary>
     public static IEnumerable<(string Host, string Path)> ScopesOf(ServiceSpec spec)
     {
-        var paths = RouteOptions.Overrides.Of(spec).ToLookup(item => item.Host, item => item.Path);
-        return from host in paths.Select(byHost => byHost.Key).Prepend("").Distinct()
-               from path in paths[""].Prepend("").Union(paths[host])
-               select (host, path);
+        var pathsByHost = RouteOptions.Overrides.Of(spec).ToLookup(item => item.Host, item => item.Path);
+        var hosts = pathsByHost.Select(paths => paths.Key).Prepend("").Distinct();
+        var pathsOfEveryHost = pathsByHost[""].Prepend("");
+        return hosts.SelectMany(host => pathsOfEveryHost.Union(pathsByHost[host]).Select(path => (host, path)));
     }
 
     /// <summary>The labels in effect. The longest path wins; for equal paths, an override with a host wins.</summary>
-    public static ImmutableSortedDictionary<string, string> LabelsAt(ServiceSpec spec, string host, string path)
-    {
-        var labels = spec.Labels;
-        var items = RouteOptions.Overrides.Of(spec)
+    public static ImmutableSortedDictionary<string, string> LabelsAt(ServiceSpec spec, string host, string path) =>
+        RouteOptions.Overrides.Of(spec)
             .Where(item => (item.Host.Length == 0 || item.Host == host) && IsUnder(path, item.Path))
-            .OrderBy(item => item.Path.Length).ThenBy(item => item.Host.Length).ThenBy(item => item.Text is not null);
-        foreach (var (_, _, option, text) in items)
-            if (text is null)
-                labels = labels.Remove(option.Label);
-            // A list, such as of headers, is merged by key with the inherited one.
-            else if (option.Type.AllowsCommas && labels.TryGetValue(option.Label, out var inherited))
-                labels = labels.SetItem(option.Label, string.Join('\n', OptionTypes
-                    .SplitItems(inherited, allowsCommas: true).Prepend(text).DistinctBy(option.Type.ItemKey!)));
-            else
-                labels = labels.SetItem(option.Label, text);
-        return labels;
-    }
+            .OrderBy(item => item.Path.Length).ThenBy(item => item.Host.Length)
+            .ThenBy(item => item.Text is not null) // a route's no-header comes before the headers that it sets itself
+            .Aggregate(spec.Labels, Apply);
 
     /// <summary>Whether the prefix consists of the path's first whole segments.</summary>
     public static bool IsUnder(ReadOnlySpan<char> path, string prefix) =>
@@ -105,6 +94,19 @@ public static class RouteOverrides
         return changed.SequenceEqual(items)
             ? labels
             : labels.SetItem(RouteOptions.Overrides.Label, string.Join('\n', changed));
+    }
+
+    private static ImmutableSortedDictionary<string, string> Apply(
+        ImmutableSortedDictionary<string, string> labels, RouteOverride item)
+    {
+        var (_, _, option, text) = item;
+        if (text is null)
+            return labels.Remove(option.Label);
+        if (!item.SetsHeader || !labels.TryGetValue(option.Label, out var inherited))
+            return labels.SetItem(option.Label, text);
+        // The header replaces only the inherited one of the same name.
+        var headers = OptionTypes.SplitItems(inherited, allowsCommas: true).Prepend(text);
+        return labels.SetItem(option.Label, string.Join('\n', headers.DistinctBy(option.Type.ItemKey!)));
     }
 
     private static bool Overlaps(RouteOverride item, HttpRoute route) =>

@@ -310,16 +310,16 @@ public static class ServiceOptions
     // Probes
 
     public static readonly ProbeOptions Readiness =
-        AddProbe(new("ready", "readiness", onFailure: "removed from load balancing", startPeriod: "10s"));
+        AddProbe(new(ProbePurpose.Readiness, "ready", onFailure: "removed from load balancing", startPeriod: "10s"));
 
     public static readonly ProbeOptions Liveness =
-        AddProbe(new("live", "liveness", onFailure: "replaced", startPeriod: "0s"));
+        AddProbe(new(ProbePurpose.Liveness, "live", onFailure: "replaced", startPeriod: "0s"));
 
     public static readonly ProbeOptions Startup =
-        AddProbe(new("startup", "startup", onFailure: "replaced", startPeriod: "0s"));
+        AddProbe(new(ProbePurpose.Startup, "startup", onFailure: "replaced", startPeriod: "0s"));
 
     public static readonly ProbeOptions Primary =
-        AddProbe(new("primary", "role", onFailure: "removed from primary.SERVICE", startPeriod: "0s"));
+        AddProbe(new(ProbePurpose.Role, "primary", onFailure: "removed from primary.SERVICE", startPeriod: "0s"));
 
     // Options that are declared with their feature.
     static ServiceOptions()
@@ -341,9 +341,6 @@ public static class ServiceOptions
     /// a label, but stored services may, and it must stay part of their task templates.</summary>
     private static ServiceOption<string?>? OptionByPrefix(ProbeOptions probe, string label) =>
         probe.HasLabel(label) ? probe.Targets[0] : null;
-
-    private static OptionType<string> Name(Func<string, bool> isValid, string expected) =>
-        new("name", text => isValid(text) ? new(text) : new("", expected)) { Empty = "" };
 
     private static ServiceOption<T> Add<T>(ServiceOption<T> option)
     {

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Orchestrator.Core.Model;
 using Orchestrator.Core.Names;
 
@@ -33,7 +32,7 @@ public static class UsageOptions
             if (item.Split('=', StringSplitOptions.TrimEntries) is not [var resource, var number]
                 || resource is not ("cpu" or "memory" or "network") || !seen.Add(resource))
                 return new(Equal, "each of cpu, memory and network at most once, such as cpu=2,memory=1,network=0");
-            var weight = Number(number);
+            var weight = OptionTypes.ParseDecimal(number);
             if (weight is not (0 or (>= MinWeight and <= MaxWeight)))
                 return new(Equal, $"0 or a number {Range} for {resource}");
             weights = resource switch
@@ -48,15 +47,9 @@ public static class UsageOptions
 
     public static ParsedValue<double> ParseNodeWeight(string text)
     {
-        var weight = Number(text);
+        var weight = OptionTypes.ParseDecimal(text);
         return weight is >= MinWeight and <= MaxWeight
             ? new(weight)
             : new(1, $"a number {Range}, such as 0.5 for half the usual load");
     }
-
-    /// <returns>-1 if the text is not a number</returns>
-    private static double Number(string text) =>
-        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
-            ? number
-            : -1;
 }

@@ -140,8 +140,7 @@ public sealed class Affinity
         var topology = ExpressionParser.IsKey(key) ? NodeAttribute.Find(key) : null;
         if (topology is null)
             throw new ExpressionException(text, text.IndexOf(key, at, StringComparison.Ordinal) + 1,
-                $"unknown key '{key}'; valid keys are {NodeAttribute.KnownKeys} (the prefix of an engine label is "
-                    + "optional)");
+                NodeAttribute.UnknownKeyMessage(key));
         return (new ExpressionParser(text[..at]).Parse(), topology);
     }
 }

@@ -4,11 +4,11 @@ namespace Orchestrator.Core.Scheduling;
 internal sealed class Condition
 {
     private readonly ExpressionOperator _operator;
-    private readonly ImmutableArray<ValuePattern> _patterns;
+    private readonly ImmutableArray<Predicate<string>> _patterns;
     private readonly VersionNumber _bound;
 
     /// <exception cref="ExpressionException">a value is not valid for the operator</exception>
-    public Condition(Expression expression, Func<ExpressionValue, ValuePattern> pattern)
+    public Condition(Expression expression, Func<ExpressionValue, Predicate<string>> pattern)
     {
         _operator = expression.Operator;
         if (!IsComparison(_operator))
@@ -34,7 +34,7 @@ internal sealed class Condition
     private bool MatchesValue(string value)
     {
         if (!IsComparison(_operator))
-            return _patterns.Any(pattern => pattern.Matches(value));
+            return _patterns.Any(matches => matches(value));
         if (!VersionNumber.TryParse(value, out var actual))
             return false;
         var order = actual.CompareTo(_bound);

@@ -13,8 +13,7 @@ public sealed class Constraint
     {
         Expression = expression;
         _attribute = NodeAttribute.Find(expression.Key) ?? throw new ExpressionException(
-            expression.Text, expression.KeyPosition, $"unknown key '{expression.Key}'; valid keys are "
-                + $"{NodeAttribute.KnownKeys} (the prefix of an engine label is optional)");
+            expression.Text, expression.KeyPosition, NodeAttribute.UnknownKeyMessage(expression.Key));
         _condition = new Condition(expression, CreatePattern);
     }
 
@@ -65,7 +64,7 @@ public sealed class Constraint
             NodeAttribute.CanonicalKey(constraint.Expression.Key), constraint._attribute.CanonicalValue)
         : text.Trim();
 
-    private ValuePattern CreatePattern(ExpressionValue value)
+    private Predicate<string> CreatePattern(ExpressionValue value)
     {
         if (!ValuePattern.IsLiteral(value.Text))
             return ValuePattern.Parse(Expression, value, _attribute.IgnoresCase);

@@ -18,9 +18,6 @@ public sealed class NodeAttribute
     /// <summary>The key as the user wrote it.</summary>
     public string Key { get; private set; } = "";
 
-    public const string KnownKeys = "node.id, node.hostname, node.ip, node.role, node.platform.os, node.platform.arch, "
-        + "node.labels.NAME and engine.labels.NAME";
-
     public bool IgnoresCase { get; private init; } = true;
 
     public bool IsSetByUser { get; private init; }
@@ -47,6 +44,10 @@ public sealed class NodeAttribute
 
     /// <summary>Finds only Swarm mode keys, so a typo is not mistaken for an engine label.</summary>
     public static NodeAttribute? FindPrefixed(string key) => IsPrefixed(key) ? Find(key) : null;
+
+    public static string UnknownKeyMessage(string key) =>
+        $"unknown key '{key}'; valid keys are node.id, node.hostname, node.ip, node.role, node.platform.os, "
+        + "node.platform.arch, node.labels.NAME and engine.labels.NAME (the prefix of an engine label is optional)";
 
     public static bool IsPrefixed(string key) =>
         key.StartsWith("node.", StringComparison.OrdinalIgnoreCase)

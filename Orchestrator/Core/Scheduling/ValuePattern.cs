@@ -3,38 +3,48 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Core.Scheduling;
 
-/// <summary>Matches a value: exactly, by glob (<c>*</c>), by <c>/regular expression/</c>, or by IP network.</summary>
-public abstract class ValuePattern
+/// <summary>Turns a value of an expression into a predicate. It matches exactly, by glob (<c>*</c>), by
+/// <c>/regular expression/</c>, or by IP network.</summary>
+public static class ValuePattern
 {
     /// <summary>Per value. Matching is linear, but a tight timeout could change a placement on a busy host.</summary>
     private static readonly TimeSpan RegexTimeout = TimeSpan.FromSeconds(1);
 
-    public abstract bool Matches(string value);
-
     public static bool IsLiteral(string text) => !IsRegex(text) && !text.Contains('*');
 
     /// <exception cref="ExpressionException">the regular expression is invalid or not linear-time</exception>
-    public static ValuePattern Parse(Expression expression, ExpressionValue value, bool ignoresCase)
+    public static Predicate<string> Parse(Expression expression, ExpressionValue pattern, bool ignoresCase)
     {
+        if (IsRegex(pattern.Text))
+        {
+            var regex = Compile(expression, pattern, ignoresCase);
+            return value => MatchesRegex(value, regex);
+        }
         var comparison = ignoresCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
-        if (IsRegex(value.Text))
-            return new RegexPattern(Compile(expression, value, ignoresCase));
-        return IsLiteral(value.Text)
-            ? new Exact(value.Text, comparison)
-            : new Glob(value.Text.Split('*'), comparison);
+        if (IsLiteral(pattern.Text))
+            return value => value.Equals(pattern.Text, comparison);
+        var parts = pattern.Text.Split('*');
+        return value => MatchesGlob(value, parts, comparison);
     }
 
     /// <summary>An address, or a network as in <c>10.0.0.0/8</c>; null when the text is neither.</summary>
-    public static ValuePattern? ParseNetwork(string text)
+    public static Predicate<string>? ParseNetwork(string text)
     {
-        if (IPAddress.TryParse(text, out var address))
-            return new Address(Unmapped(address));
-        return IPNetwork.TryParse(text, out var network) ? new Network(network) : null;
+        if (AddressOf(text) is { } expected)
+            return value => expected.Equals(AddressOf(value));
+        if (IPNetwork.TryParse(text, out var network))
+            return value => AddressOf(value) is { } address && network.Contains(address);
+        return null;
     }
 
     public static bool IsRegex(string text) => text is ['/', .., '/'];
 
-    private static IPAddress Unmapped(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+    private static IPAddress? AddressOf(string text)
+    {
+        if (!IPAddress.TryParse(text, out var address))
+            return null;
+        return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+    }
 
     private static Regex Compile(Expression expression, ExpressionValue value, bool ignoresCase)
     {
@@ -55,58 +65,35 @@ public abstract class ValuePattern
         }
     }
 
-    private sealed class Exact(string text, StringComparison comparison) : ValuePattern
-    {
-        public override bool Matches(string value) => value.Equals(text, comparison);
-    }
-
     /// <summary>Anchored at both ends; each part matches at its first occurrence.</summary>
     /// <param name="parts">two or more, between the stars</param>
-    private sealed class Glob(string[] parts, StringComparison comparison) : ValuePattern
+    private static bool MatchesGlob(string value, string[] parts, StringComparison comparison)
     {
-        public override bool Matches(string value)
+        var end = value.Length - parts[^1].Length;
+        if (end < parts[0].Length)
+            return false;
+        if (!value.StartsWith(parts[0], comparison) || !value.EndsWith(parts[^1], comparison))
+            return false;
+        var offset = parts[0].Length;
+        foreach (var part in parts.AsSpan(1..^1))
         {
-            var end = value.Length - parts[^1].Length;
-            if (end < parts[0].Length)
+            var found = value.AsSpan(offset..end).IndexOf(part, comparison);
+            if (found < 0)
                 return false;
-            if (!value.StartsWith(parts[0], comparison) || !value.EndsWith(parts[^1], comparison))
-                return false;
-            var offset = parts[0].Length;
-            foreach (var part in parts.AsSpan(1..^1))
-            {
-                var found = value.AsSpan(offset..end).IndexOf(part, comparison);
-                if (found < 0)
-                    return false;
-                offset += found + part.Length;
-            }
-            return true;
+            offset += found + part.Length;
         }
+        return true;
     }
 
-    private sealed class RegexPattern(Regex regex) : ValuePattern
+    private static bool MatchesRegex(string value, Regex regex)
     {
-        public override bool Matches(string value)
+        try
         {
-            try
-            {
-                return regex.IsMatch(value);
-            }
-            catch (RegexMatchTimeoutException)
-            {
-                return false;
-            }
+            return regex.IsMatch(value);
         }
-    }
-
-    private sealed class Address(IPAddress expected) : ValuePattern
-    {
-        public override bool Matches(string value) =>
-            IPAddress.TryParse(value, out var address) && Unmapped(address).Equals(expected);
-    }
-
-    private sealed class Network(IPNetwork network) : ValuePattern
-    {
-        public override bool Matches(string value) =>
-            IPAddress.TryParse(value, out var address) && network.Contains(Unmapped(address));
+        catch (RegexMatchTimeoutException)
+        {
+            return false;
+        }
     }
 }

@@ -4,11 +4,9 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>The keys and policy for remote access: one row, created when it is first needed.</summary>
 [MessagePackObject]
-public sealed record AccessSettings : IStoreObject
+public sealed record AccessSettings : SingletonObject
 {
     public const string OnlyKey = "access";
-
-    [Key(0)] public ObjectMeta Meta { get; init; } = new();
 
     /// <summary>PEM. Separate from the nodes' CA, so that neither accepts the other's certificates.</summary>
     [Key(1)] public required string CaCertificate { get; init; }
@@ -25,9 +23,5 @@ public sealed record AccessSettings : IStoreObject
     /// <summary>Registries or repository prefixes that images may come from; empty allows all.</summary>
     [Key(5)] public ImmutableArray<string> AllowedRegistries { get; init; } = [];
 
-    public string Key => OnlyKey;
-
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => OnlyKey;
 }

@@ -3,24 +3,18 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary><see cref="Namespaces.Default"/> always exists, but is stored only if it has settings.</summary>
+/// <remarks>Every write that counts against the quota updates this record, so concurrent writes conflict.</remarks>
 [MessagePackObject]
-public sealed record ClusterNamespace : IStoreObject
+public sealed record ClusterNamespace : StoreObject
 {
     [Key(0)] public required string Name { get; init; }
-
-    /// <summary>Every write that counts against the quota updates this record, so concurrent writes conflict.</summary>
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public Quota Quota { get; init; } = new();
 
     /// <summary>Null if nothing is set.</summary>
     [Key(3)] public QueueSettings? Queue { get; init; }
 
-    public string Key => Name;
-
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => Name;
 }
 
 /// <summary>Limits on the sum over a namespace's services. Null means unlimited.</summary>

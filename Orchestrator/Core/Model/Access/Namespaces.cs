@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>Names of namespaces. Stored objects hold the empty string for <see cref="Default"/>.</summary>
+/// <summary>Names of namespaces. Objects hold a name's stored form: empty for <see cref="Default"/>.</summary>
 public static class Namespaces
 {
     public const string Default = "default";

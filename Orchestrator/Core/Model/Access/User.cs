@@ -4,11 +4,9 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>A person or program that reaches the API with a client certificate or a bearer token.</summary>
 [MessagePackObject]
-public sealed record User : IStoreObject, IRoleHolder
+public sealed record User : StoreObject, IRoleHolder
 {
     [Key(0)] public required string Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public required string Name { get; init; }
 
@@ -17,13 +15,11 @@ public sealed record User : IStoreObject, IRoleHolder
 
     [Key(4)] public ImmutableArray<UserCredential> Credentials { get; init; } = [];
 
-    public string Key => Id;
+    public override string Key => Id;
 
-    public string? UniqueName => Name;
+    public override string? UniqueName => Name;
 
     public IEnumerable<RoleBinding> RoleBindings => Bindings;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
 public enum CredentialKind

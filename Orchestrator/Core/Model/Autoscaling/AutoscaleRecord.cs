@@ -6,13 +6,11 @@ namespace Orchestrator.Core.Model;
 /// <summary>An autoscaled service's replica count. Stored separately, so that scaling does not create a new version or
 /// revision of the service.</summary>
 [MessagePackObject]
-public sealed record AutoscaleRecord : IStoreObject, INamespaced
+public sealed record AutoscaleRecord : StoreObject, INamespaced
 {
     public const int KeptDecisions = 10;
 
     [Key(0)] public required ServiceId ServiceId { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public string Namespace { get; init; } = "";
 
@@ -27,11 +25,7 @@ public sealed record AutoscaleRecord : IStoreObject, INamespaced
     /// <summary>Set when the service is scaled to zero.</summary>
     [Key(6)] public LastKnownPort? Port { get; init; }
 
-    public string Key => ServiceId.Value;
-
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => ServiceId.Value;
 }
 
 [MessagePackObject]

@@ -6,15 +6,13 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>Where, when and how to back up one volume, the volumes of all replicas, or the cluster state.</summary>
 [MessagePackObject]
-public sealed record BackupPolicy : IStoreObject, INamespaced
+public sealed record BackupPolicy : StoreObject, INamespaced
 {
     public const string SlotTemplate = SlotTemplates.Slot;
 
     /// <summary>The volume's name without its namespace, or empty for the cluster state. A name that contains
     /// <see cref="SlotTemplate"/>, at most once, is a template that matches each replica's volume.</summary>
     [Key(0)] public string Volume { get; init; } = "";
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     /// <summary>The namespace of the secrets, and of the volume if there is one.</summary>
     [Key(2)] public string Namespace { get; init; } = "";
@@ -49,17 +47,13 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
 
     public bool IsCluster => Volume.Length == 0;
 
-    public string Key => KeyOf(Namespace, Volume);
-
-    public string? UniqueName => null;
+    public override string Key => KeyOf(Namespace, Volume);
 
     public static string KeyOf(string ns, string volume) => volume.Length == 0 ? "cluster" : $"{ns}/{volume}";
 
     public static bool IsTemplate(string volume) => volume.Contains(SlotTemplate, StringComparison.Ordinal);
 
     public bool Covers(string volume) => SlotTemplates.Matches(Volume, volume);
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 
     /// <summary>Omits the passphrase.</summary>
     public override string ToString() => $"backup policy {Key}";

@@ -44,30 +44,34 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>Sent instead of <see cref="Forget"/> by managers older than 0.4.</summary>
     [Key(9)] public BackupRetention Retention { get; init; } = new();
 
+    /// <summary>The operation fails after this long without progress; zero for the heartbeat timeout.</summary>
     [Key(10)] public TimeSpan StallLimit { get; init; }
 
     /// <summary>The IDs for <c>restic forget</c>. The agent needs <see cref="AgentCapabilities.DataSafety"/>.</summary>
     [Key(11)] public ImmutableArray<string> Forget { get; init; } = [];
 
-    /// <summary>When the volume last had data; null skips the wipe check. The backup fails as wiped if all files were
-    /// created after this time, and one of these holds:
-    /// 1. The files total less than <see cref="MinFileBytes"/>.
-    /// 2. A directory is new too, and the files number ten or more and stay below <see cref="MinDumpBytes"/>.</summary>
+    /// <summary>When the volume last had data; null skips the wipe check, which detects that a volume was emptied and
+    /// initialized again. The backup fails if all files were created after this time, and one of these holds:
+    /// 1. The files total less than <see cref="MinFileBytes"/>, as with an emptied single-file database.
+    /// 2. There are ten or more files, and a directory is new too. A mail or job queue also replaces all its files, but
+    ///    keeps its directories. In a file backup, the files must also stay below <see cref="MinDumpBytes"/>.</summary>
     [Key(12)] public DateTimeOffset? HadDataAt { get; init; }
 
-    /// <summary>A smaller database dump counts as wiped. In a file backup, the wipe check (<see cref="HadDataAt"/>)
-    /// compares the files' total size with it instead. 0 for no limit.</summary>
+    /// <summary>The size below which data looks wiped; 0 for no limit. A smaller database dump always fails. For
+    /// files, it is only one condition of rule 2 of the wipe check (<see cref="HadDataAt"/>).</summary>
     [Key(13)] public long MinDumpBytes { get; init; }
 
+    /// <summary>The volume whose files <see cref="ResticOperation.CopyVolume"/> reads.</summary>
     [Key(14)] public VolumeReference? Source { get; init; }
 
     /// <summary>The part of the data that <see cref="ResticOperation.Verify"/> reads, as <c>N/TOTAL</c>.</summary>
     [Key(15)] public string Subset { get; init; } = "";
 
-    /// <summary>Lets the wipe check (<see cref="HadDataAt"/>) detect an emptied single-file database.</summary>
+    /// <summary>The limit of rule 1 of the wipe check (<see cref="HadDataAt"/>); 0 disables that rule.</summary>
     [Key(16)] public long MinFileBytes { get; init; }
 
-    /// <summary>A dump is loaded into a new copy, so the load can fail safely before it fills the disk.</summary>
+    /// <summary>The restore of a dump fails once the disk of <see cref="Volume"/> is almost full. Set when the dump is
+    /// loaded into a new copy of the volume, because such a load can fail safely.</summary>
     [Key(17)] public bool KeepsFreeSpace { get; init; }
 }
 
@@ -174,6 +178,7 @@ public sealed record ResticResult
     /// <summary>The backup failed because the data appears to have been wiped. No snapshot was created.</summary>
     [Key(9)] public bool IsEmptied { get; init; }
 
+    /// <summary>Information for the user that is not a warning.</summary>
     [Key(10)] public string Note { get; init; } = "";
 }
 

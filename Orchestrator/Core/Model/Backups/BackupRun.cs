@@ -5,11 +5,9 @@ namespace Orchestrator.Core.Model;
 /// <summary>One backup or restore with restic: of a volume's files, a database dump, or the cluster state.</summary>
 /// <remarks>The run is a state machine. After a leader change, the current phase's restic calls are repeated.</remarks>
 [MessagePackObject]
-public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
+public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
 {
     [Key(0)] public required string Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public string Namespace { get; init; } = "";
 
@@ -34,6 +32,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// prefix, or an empty string for the newest snapshot.</summary>
     [Key(10)] public string Snapshot { get; init; } = "";
 
+    /// <summary>The snapshot for restic's <c>--parent</c>, or empty. Files unchanged since are not read.</summary>
     [Key(11)] public string Parent { get; init; } = "";
 
     /// <summary>The time of the first pass, while the tasks still ran. Files modified since are read again.</summary>
@@ -69,6 +68,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>Set by <c>--accept</c>: the volume's current data supersedes that of its earlier snapshots.</summary>
     [Key(23)] public bool AcceptsData { get; init; }
 
+    /// <summary>The restore names its source, so it leaves the other volumes of the same tasks unchanged.</summary>
     [Key(24)] public bool SkipsSiblingVolumes { get; init; }
 
     /// <summary>Other volumes of the same tasks that the user may not restore, without namespace prefixes.</summary>
@@ -91,22 +91,21 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>The snapshots that the retention policy has deleted, with short IDs and without tags.</summary>
     [Key(31)] public ImmutableArray<ResticSnapshot> Removed { get; init; } = [];
 
+    /// <summary>Information for the user that is not a warning, such as how to undo a restore.</summary>
     [Key(32)] public string Note { get; init; } = "";
 
     [Key(33)] public BackupPhase? FailedIn { get; init; }
 
     [Key(34)] public bool IsCancelled { get; init; }
 
-    /// <summary>A backup missed the repository of its predecessors, and created a new one. Later backups inherit
+    /// <summary>A backup did not find the repository of earlier backups, and created a new one. Later backups inherit
     /// this, until the old repository is back or a user accepts the new one.</summary>
     [Key(35)] public bool IsRepositoryLost { get; init; }
 
     /// <summary>Only the first run of a consistency group prepares and prunes the repository.</summary>
     public bool IsFirstInGroup => Group.Length == 0 || Group == Id;
 
-    public string Key => Id;
-
-    public string? UniqueName => null;
+    public override string Key => Id;
 
     public bool IsCluster => Volume.Length == 0;
 
@@ -118,12 +117,11 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     public bool IsFinished => Phase is BackupPhase.Succeeded or BackupPhase.Failed;
 
+    /// <summary>Identifies the volume, or the cluster state, across runs.</summary>
     public string TargetKey => BackupPolicy.KeyOf(Namespace, Volume);
 
     public BackupRun WithWarning(string warning) =>
         warning.Length == 0 ? this : this with { Warning = Warning.Length > 0 ? $"{Warning}; {warning}" : warning };
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
 public enum BackupPhase

@@ -2,9 +2,9 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The CA for public domains. The table has at most one row.</summary>
+/// <summary>The CA for public domains.</summary>
 [MessagePackObject]
-public sealed record AcmeSettings : IStoreObject
+public sealed record AcmeSettings : SingletonObject
 {
     public const string OnlyKey = "acme";
 
@@ -13,8 +13,6 @@ public sealed record AcmeSettings : IStoreObject
     public const string LetsEncryptStaging = "https://acme-staging-v02.api.letsencrypt.org/directory";
 
     public static AcmeSettings Default { get; } = new();
-
-    [Key(0)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(1)] public string DirectoryUrl { get; init; } = LetsEncrypt;
 
@@ -32,9 +30,7 @@ public sealed record AcmeSettings : IStoreObject
     /// <summary>In the order of their names.</summary>
     [Key(6)] public ImmutableArray<DnsDomain> DnsDomains { get; init; } = [];
 
-    public string Key => OnlyKey;
-
-    public string? UniqueName => null;
+    public override string Key => OnlyKey;
 
     public static bool IsLetsEncrypt(string directoryUrl) => Uri.TryCreate(directoryUrl, UriKind.Absolute, out var url)
         && $".{url.IdnHost.TrimEnd('.')}".EndsWith(".letsencrypt.org", StringComparison.OrdinalIgnoreCase);
@@ -44,18 +40,14 @@ public sealed record AcmeSettings : IStoreObject
         .Where(domain => $".{host}".EndsWith($".{domain.Name}", StringComparison.Ordinal))
         .MaxBy(domain => domain.Name.Length);
 
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
-
     public override string ToString() => DirectoryUrl;
 }
 
 /// <summary>The cluster's account at one ACME directory.</summary>
 [MessagePackObject]
-public sealed record AcmeAccount : IStoreObject
+public sealed record AcmeAccount : StoreObject
 {
     [Key(0)] public required string DirectoryUrl { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     /// <summary>PEM, PKCS #8.</summary>
     [Key(2)] public required string PrivateKey { get; init; }
@@ -69,11 +61,7 @@ public sealed record AcmeAccount : IStoreObject
     /// <summary>The contact address that is registered with the CA.</summary>
     [Key(5)] public string Email { get; init; } = "";
 
-    public string Key => DirectoryUrl;
-
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => DirectoryUrl;
 
     public override string ToString() => $"account at {DirectoryUrl}";
 }

@@ -6,11 +6,9 @@ namespace Orchestrator.Core.Model;
 /// response, event or log shows the record itself. It is not <see cref="INamespaced"/>, because it must not keep a
 /// namespace in use, so handlers filter by <see cref="Namespace"/>.</summary>
 [MessagePackObject]
-public sealed record DomainCertificate : IStoreObject
+public sealed record DomainCertificate : StoreObject
 {
     [Key(0)] public required string Host { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     /// <summary>The namespace whose services have the host, or had it last; empty for the default one.</summary>
     [Key(2)] public string Namespace { get; init; } = "";
@@ -33,11 +31,7 @@ public sealed record DomainCertificate : IStoreObject
     /// <summary>When orders were last requested, oldest first. They count against the namespace's limit.</summary>
     [Key(9)] public ImmutableArray<DateTimeOffset> Attempts { get; init; } = [];
 
-    public string Key => Host;
-
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => Host;
 }
 
 [MessagePackObject]

@@ -3,13 +3,11 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 [MessagePackObject]
-public sealed record Cluster : IStoreObject
+public sealed record Cluster : StoreObject
 {
     public const string DefaultName = "default";
 
     [Key(0)] public required ClusterId Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public ClusterSpec Spec { get; init; } = new();
 
@@ -46,11 +44,9 @@ public sealed record Cluster : IStoreObject
     /// <summary>The restores from a cluster backup that led to this cluster, oldest first.</summary>
     [Key(13)] public ImmutableArray<RestoreRecord> Restores { get; init; } = [];
 
-    public string Key => Id.Value;
+    public override string Key => Id.Value;
 
-    public string? UniqueName => DefaultName;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string? UniqueName => DefaultName;
 }
 
 /// <summary>Cluster settings. Ignored Swarm mode settings are stored so that clients can read them back.</summary>

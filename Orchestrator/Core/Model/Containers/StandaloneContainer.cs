@@ -5,12 +5,10 @@ namespace Orchestrator.Core.Model;
 /// <summary>A container that <c>docker run</c> placed through a manager. Its engine is the source of truth; this record
 /// only reserves its name and resources. It is never rescheduled.</summary>
 [MessagePackObject]
-public sealed record StandaloneContainer : IStoreObject
+public sealed record StandaloneContainer : StoreObject
 {
     /// <summary>Also in the container's label <see cref="Names.LabelNames.StandaloneId"/>.</summary>
     [Key(0)] public required string Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public required NodeId NodeId { get; init; }
 
@@ -35,21 +33,18 @@ public sealed record StandaloneContainer : IStoreObject
     /// <summary>It has not exited, so its resources and ports count against the node.</summary>
     [Key(11)] public bool IsActive { get; init; }
 
-    public string Key => Id;
+    public override string Key => Id;
 
-    public string? UniqueName => Name.Length > 0 ? Name : null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string? UniqueName => Name.Length > 0 ? Name : null;
 }
 
 /// <summary>A volume that <c>docker volume create</c> defined without a node. The first standalone container that
 /// mounts it creates it on its own node, which ends this record.</summary>
+/// <remarks>It has no unique name, which would ignore case: Docker's volume names are case-sensitive.</remarks>
 [MessagePackObject]
-public sealed record UnplacedVolume : IStoreObject
+public sealed record UnplacedVolume : StoreObject
 {
     [Key(0)] public required string Name { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public string Driver { get; init; } = "";
 
@@ -57,23 +52,12 @@ public sealed record UnplacedVolume : IStoreObject
 
     [Key(4)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
 
-    public string Key => Name;
-
-    /// <summary>Docker's volume names are case-sensitive, so the key alone is unique.</summary>
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => Name;
 }
 
 /// <summary>A single row that every container placement updates, so that concurrent placements conflict.</summary>
 [MessagePackObject]
-public sealed record StandaloneSequence : IStoreObject
+public sealed record StandaloneSequence : SingletonObject
 {
-    [Key(0)] public ObjectMeta Meta { get; init; } = new();
-
-    public string Key => "sequence";
-
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => "sequence";
 }

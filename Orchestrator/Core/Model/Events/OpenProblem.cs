@@ -4,12 +4,10 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>A problem that was reported in an event. Stored so that a new leader does not report it again.</summary>
 [MessagePackObject]
-public sealed record OpenProblem : IStoreObject
+public sealed record OpenProblem : StoreObject
 {
     /// <summary><c>KIND/SUBJECT</c></summary>
     [Key(0)] public required string Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     /// <summary>Never reverts, so that a problem is reported at most twice.</summary>
     [Key(2)] public bool IsCritical { get; init; }
@@ -17,9 +15,5 @@ public sealed record OpenProblem : IStoreObject
     /// <summary>The attributes of its event.</summary>
     [Key(3)] public ImmutableSortedDictionary<string, string> Attributes { get; init; } = StringMap.Empty;
 
-    public string Key => Id;
-
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => Id;
 }

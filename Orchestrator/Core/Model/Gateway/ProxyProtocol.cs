@@ -190,6 +190,7 @@ public sealed record ProxyReport
     /// <summary>The services that need a task, for scaling from zero: see <see cref="ActivationRequest"/>.</summary>
     [Key(9)] public ImmutableArray<ServiceId> Activations { get; init; } = [];
 
+    /// <summary>The routes (host and path) whose recent requests keep failing.</summary>
     [Key(10)] public ImmutableArray<string> FailingRoutes { get; init; } = [];
 
     /// <summary>The host is shutting down, and a load balancer may not have noticed yet.</summary>

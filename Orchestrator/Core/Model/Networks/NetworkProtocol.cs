@@ -3,7 +3,7 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>The state that a node needs to route task traffic and published ports, as a full snapshot or a delta.
-/// Sent to agents that respond with a <see cref="NetworkAck"/>.</summary>
+/// An agent that has applied it responds with a <see cref="NetworkAck"/>.</summary>
 [MessagePackObject]
 public sealed record NetworkUpdate : ManagerMessage
 {
@@ -198,6 +198,10 @@ public sealed record RoutedEndpoint
     [Key(4)] public NetworkAddress? PrimaryAddress { get; init; }
 }
 
+/// <summary>A task, or an attached container, as a destination of traffic.</summary>
+/// <remarks><see cref="IsReady"/> decides whether it gets connections. <see cref="AwaitsMinReady"/> and
+/// <see cref="IsFallback"/> refine that for the HTTP proxies during an update. <see cref="IsSuspended"/> and
+/// <see cref="IsTakingOver"/> prepare for a loss of the managers while the service has no ready task.</remarks>
 [MessagePackObject]
 public sealed record RoutedTask
 {
@@ -223,6 +227,7 @@ public sealed record RoutedTask
     /// <summary>More DNS names: short container id, host name, and an attached container's aliases.</summary>
     [Key(7)] public ImmutableArray<string> Aliases { get; init; } = [];
 
+    /// <summary>The managers want it to run, whether or not it is ready.</summary>
     [Key(8)] public bool IsDesired { get; init; }
 
     /// <summary>Its own upstream DNS servers.</summary>
@@ -242,8 +247,8 @@ public sealed record RoutedTask
 
     [Key(14)] public string Subdomain { get; init; } = "";
 
-    /// <summary>Temporarily stopped. If no task is ready, it still counts as <see cref="IsReady"/>, because its node
-    /// may resume it while no manager can update the routes.</summary>
+    /// <summary>Temporarily stopped, so HTTP proxies skip it. If the service has no ready task, <see cref="IsReady"/>
+    /// stays true, because its node may resume it while no manager can update the routes.</summary>
     [Key(15)] public bool IsSuspended { get; init; }
 
     /// <summary>A starting replacement task. Nodes treat it as ready while they cannot reach a manager.</summary>
@@ -255,7 +260,8 @@ public sealed record RoutedTask
     /// <summary>An old task whose replacement has not been ready long enough. HTTP proxies try it last.</summary>
     [Key(18)] public bool IsFallback { get; init; }
 
-    /// <summary>Ready, but for less than <c>minReadySeconds</c>. Proxies from 0.5 on already use it.</summary>
+    /// <summary>Serving, but for less than <c>minReadySeconds</c>, so <see cref="IsReady"/> is still false. HTTP
+    /// proxies from version 0.5 on already send requests to the task.</summary>
     [Key(19)] public bool AwaitsMinReady { get; init; }
 
     public bool IsStandalone => string.IsNullOrEmpty(Service.Value);

@@ -4,11 +4,9 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>A network that tasks on all nodes can join. Only its subnets and its sharing change.</summary>
 [MessagePackObject]
-public sealed record SwarmNetwork : IStoreObject, INamespaced
+public sealed record SwarmNetwork : StoreObject, INamespaced
 {
     [Key(0)] public required NetworkId Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public required NetworkSpec Spec { get; init; }
 
@@ -34,14 +32,12 @@ public sealed record SwarmNetwork : IStoreObject, INamespaced
     /// <summary>The stored names of other namespaces whose services may join it, in ordinal order.</summary>
     [Key(10)] public ImmutableArray<string> SharedWith { get; init; } = [];
 
-    public string Key => Id.Value;
+    public override string Key => Id.Value;
 
-    public string? UniqueName => Namespaces.Qualify(Namespace, Spec.Name);
+    public override string? UniqueName => Namespaces.Qualify(Namespace, Spec.Name);
 
     /// <summary>Every namespace uses the ingress network, on which tasks do not reach each other.</summary>
     public bool IsVisibleIn(string ns) => ns == Namespace || Spec.Ingress || SharedWith.Contains(ns);
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
 [MessagePackObject]
@@ -106,6 +102,7 @@ public sealed record NetworkAttachment
     [Key(2)] public ImmutableSortedDictionary<string, string> DriverOptions { get; init; } = StringMap.Empty;
 }
 
+/// <summary>Docker's predefined networks, which do not span nodes.</summary>
 public static class NodeNetworks
 {
     public const string Host = "host";
@@ -128,11 +125,9 @@ public sealed record NetworkAddress
 
 /// <summary>A standalone container that a user attached to an attachable network.</summary>
 [MessagePackObject]
-public sealed record AttachedContainer : IStoreObject
+public sealed record AttachedContainer : StoreObject
 {
     [Key(0)] public required string Endpoint { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public required NodeId NodeId { get; init; }
 
@@ -141,9 +136,5 @@ public sealed record AttachedContainer : IStoreObject
     /// <summary>Its DNS names on the network, the container's name first.</summary>
     [Key(4)] public ImmutableArray<string> Names { get; init; } = [];
 
-    public string Key => Endpoint;
-
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => Endpoint;
 }

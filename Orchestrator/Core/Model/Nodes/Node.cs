@@ -4,12 +4,11 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.Model;
 
+/// <summary>A host that has joined the cluster. It has no unique name, because hosts may share a hostname.</summary>
 [MessagePackObject]
-public sealed record Node : IStoreObject
+public sealed record Node : StoreObject
 {
     [Key(0)] public required NodeId Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public NodeSpec Spec { get; init; } = new();
 
@@ -29,10 +28,7 @@ public sealed record Node : IStoreObject
     /// <summary>The address of another host that keeps connecting with this node's identity; usually empty.</summary>
     [Key(8)] public string CloneAddress { get; init; } = "";
 
-    public string Key => Id.Value;
-
-    /// <summary>Hosts may share a hostname.</summary>
-    public string? UniqueName => null;
+    public override string Key => Id.Value;
 
     /// <summary>The node's daemon has a session with the leader, or had one a moment ago.</summary>
     public bool IsReady => Status.State == NodeState.Ready;
@@ -40,14 +36,14 @@ public sealed record Node : IStoreObject
     /// <summary>The node's tasks count as lost.</summary>
     public bool IsDown => Status.State == NodeState.Down;
 
+    /// <summary>The node may get new tasks.</summary>
     public bool IsSchedulable => IsAvailable && !IsDiskFull;
 
     public bool IsDiskFull => Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
 
+    /// <summary>Ready, neither paused nor drained, and with a working runtime. Its disk may be full.</summary>
     public bool IsAvailable =>
         IsReady && Spec.Availability == Availability.Active && Description.RuntimeError.Length == 0;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
 public enum NodeRole
@@ -76,6 +72,7 @@ public sealed record NodeSpec
     [Key(3)] public Availability Availability { get; init; }
 }
 
+/// <summary>What a node's agent reports about its host. Users set the <see cref="NodeSpec"/> instead.</summary>
 [MessagePackObject]
 public sealed record NodeDescription
 {
@@ -121,6 +118,7 @@ public sealed record NodeDescription
     public bool RunsContainers => Runtime == "docker";
 }
 
+/// <summary>The features that a node's agent supports or allows. Nodes may run different versions.</summary>
 [Flags]
 public enum AgentCapabilities
 {
@@ -196,7 +194,9 @@ public enum AgentCapabilities
 
 public enum NodeState
 {
+    /// <summary>The node has not connected yet, or has missed heartbeats but does not count as down.</summary>
     Unknown = 0,
+
     Down = 1,
     Ready = 2,
     Disconnected = 3,

@@ -4,11 +4,9 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>A trusted OpenID Connect issuer, and the roles that its tokens get.</summary>
 [MessagePackObject]
-public sealed record IdentityProvider : IStoreObject, IRoleHolder
+public sealed record IdentityProvider : StoreObject, IRoleHolder
 {
     [Key(0)] public required string Name { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     /// <summary>Exactly as in the tokens. Never changes, so the client secret cannot be sent elsewhere.</summary>
     [Key(2)] public required string Issuer { get; init; }
@@ -39,15 +37,13 @@ public sealed record IdentityProvider : IStoreObject, IRoleHolder
     /// <summary>The scopes were set by version 0.3, which also requested <c>offline_access</c> if offered.</summary>
     [Key(12)] public bool AddsOfflineScope { get; init; }
 
-    public string Key => Name;
+    public override string Key => Name;
 
     /// <summary>A token's issuer and audience select one provider.</summary>
-    public string? UniqueName => $"{Issuer} {Audience}";
+    public override string? UniqueName => $"{Issuer} {Audience}";
 
     public IEnumerable<RoleBinding> RoleBindings =>
         Groups.SelectMany(group => group.Bindings).Concat(Rules.SelectMany(rule => rule.Bindings)).Distinct();
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
 [MessagePackObject]

@@ -4,13 +4,11 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>The cluster's configuration of a plugin. The plugin's files are installed on each host.</summary>
 [MessagePackObject]
-public sealed record PluginRecord : IStoreObject
+public sealed record PluginRecord : StoreObject
 {
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(5);
 
     [Key(0)] public required string Name { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public bool Enabled { get; init; }
 
@@ -29,17 +27,15 @@ public sealed record PluginRecord : IStoreObject
     /// <summary>For admission: writes are accepted while the plugin is unavailable.</summary>
     [Key(7)] public bool FailsOpen { get; init; }
 
-    public string Key => Name;
+    public override string Key => Name;
 
-    public string? UniqueName => Name;
+    public override string? UniqueName => Name;
 
     public bool Serves(ExtensionPoints point) => Enabled && (Points & point) != 0;
 
     /// <summary>Workers receive only the plugins that run there, because settings may hold credentials.</summary>
     public bool RunsOn(NodeRole role) =>
         Serves(role == NodeRole.Manager ? ~ExtensionPoints.Discovery : ExtensionPoints.Logs | ExtensionPoints.Metrics);
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
 /// <summary>A manifest spells these in lower case.</summary>

@@ -5,12 +5,10 @@ namespace Orchestrator.Core.Model;
 /// <summary>Records the node on which each replica of a service last ran, to locate data that no <see cref="Volume"/>
 /// tracks, such as bind mounts. The record outlives the tasks and the service.</summary>
 [MessagePackObject]
-public sealed record PlacementRecord : IStoreObject
+public sealed record PlacementRecord : StoreObject
 {
     /// <summary>Includes the namespace. Users cannot delete a record, so it does not block namespace removal.</summary>
     [Key(0)] public required string ServiceName { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     /// <summary>Node ids, from slot 1; empty for a slot that has not run.</summary>
     [Key(2)] public ImmutableArray<string> Nodes { get; init; } = [];
@@ -22,12 +20,8 @@ public sealed record PlacementRecord : IStoreObject
 
     public string DisplayName => ServiceName[(ServiceName.IndexOf('/', StringComparison.Ordinal) + 1)..];
 
-    public string Key => ServiceName;
-
-    public string? UniqueName => null;
+    public override string Key => ServiceName;
 
     public NodeId? NodeOf(int slot) =>
         Nodes.ElementAtOrDefault(slot - 1) is { Length: > 0 } id ? new NodeId(id) : null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }

@@ -4,11 +4,9 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>One version of a secret or config. Its data is immutable, so tasks and revisions can reference it.
 /// Rotation creates a new version, which takes over the name.</summary>
-public abstract record SecretOrConfig : IStoreObject, INamespaced
+public abstract record SecretOrConfig : StoreObject, INamespaced
 {
     [Key(0)] public required FileId Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public required string Name { get; init; }
 
@@ -30,11 +28,9 @@ public abstract record SecretOrConfig : IStoreObject, INamespaced
     /// <summary>The plugin that provides a secret's value to each task. <see cref="Data"/> is then empty.</summary>
     [Key(9)] public DriverConfig? Driver { get; init; }
 
-    public string Key => Id.Value;
+    public override string Key => Id.Value;
 
-    public string? UniqueName => IsReplaced ? null : Namespaces.Qualify(Namespace, Name);
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string? UniqueName => IsReplaced ? null : Namespaces.Qualify(Namespace, Name);
 }
 
 /// <summary>Only tasks can read the data. It appears in no API response, event or message.</summary>

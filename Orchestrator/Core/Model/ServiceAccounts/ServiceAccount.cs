@@ -4,11 +4,9 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>The identity under which the tasks of a service use the API.</summary>
 [MessagePackObject]
-public sealed record ServiceAccount : IStoreObject, INamespaced, IRoleHolder
+public sealed record ServiceAccount : StoreObject, INamespaced, IRoleHolder
 {
     [Key(0)] public required string Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public required string Name { get; init; }
 
@@ -16,11 +14,9 @@ public sealed record ServiceAccount : IStoreObject, INamespaced, IRoleHolder
 
     [Key(4)] public ImmutableArray<RoleBinding> Bindings { get; init; } = [];
 
-    public string Key => Id;
+    public override string Key => Id;
 
-    public string? UniqueName => Namespaces.Qualify(Namespace, Name);
+    public override string? UniqueName => Namespaces.Qualify(Namespace, Name);
 
     public IEnumerable<RoleBinding> RoleBindings => Bindings;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }

@@ -4,11 +4,9 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>A DNS name on one network for the tasks of some services, like a Kubernetes Service.</summary>
 [MessagePackObject]
-public sealed record ServiceNameRecord : IStoreObject, INamespaced
+public sealed record ServiceNameRecord : StoreObject, INamespaced
 {
     [Key(0)] public required string Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public required ServiceNameSpec Spec { get; init; }
 
@@ -17,11 +15,9 @@ public sealed record ServiceNameRecord : IStoreObject, INamespaced
     /// <summary>Null unless <see cref="ServiceNameSpec.NeedsAddress"/>.</summary>
     [Key(4)] public NetworkAddress? Address { get; init; }
 
-    public string Key => Id;
+    public override string Key => Id;
 
-    public string? UniqueName => Namespaces.Qualify(Namespace, Spec.Name);
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string? UniqueName => Namespaces.Qualify(Namespace, Spec.Name);
 }
 
 [MessagePackObject]

@@ -3,7 +3,9 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The update and rollback order for specs that set none. Derived from the spec, and never stored.</summary>
+/// <summary>The update and rollback order for specs that set none. It is start-first for a service with a domain whose
+/// old and new tasks may overlap, unless the service predates that rule (<see cref="ServiceSpec.HasAutomaticOrder"/>).
+/// Derived from the spec, and never stored.</summary>
 public static class DefaultOrder
 {
     public static UpdateOrder Of(ServiceSpec spec) =>
@@ -11,10 +13,9 @@ public static class DefaultOrder
             ? UpdateOrder.StartFirst
             : UpdateOrder.StopFirst;
 
-    /// <summary>
-    /// Keeps the default order implicit when a client writes back the output of <c>inspect</c>, which shows it as
-    /// start-first. An explicit start-first would let two tasks write at once to a volume that is added later.
-    /// </summary>
+    /// <summary>Carries the stored spec's default order over to an update, by removing a start-first that only repeats
+    /// it. <c>inspect</c> shows the default as start-first, and a client may write that output back. As an explicit
+    /// setting, it would stay when a volume is added later, and let two tasks write to that volume at once.</summary>
     public static ServiceSpec Inherit(ServiceSpec spec, ServiceSpec stored)
     {
         spec = spec with { HasAutomaticOrder = stored.HasAutomaticOrder };

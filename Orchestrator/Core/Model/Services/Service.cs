@@ -2,12 +2,11 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
+/// <summary>A workload: the spec that a user wrote, and the state that the managers keep for it.</summary>
 [MessagePackObject]
-public sealed record Service : IStoreObject, INamespaced
+public sealed record Service : StoreObject, INamespaced
 {
     [Key(0)] public required ServiceId Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public required ServiceSpec Spec { get; init; }
 
@@ -52,22 +51,18 @@ public sealed record Service : IStoreObject, INamespaced
     /// <summary>The routes whose maintenance page was turned on manually; "" means the whole service.</summary>
     [Key(16)] public ImmutableArray<string> ManualMaintenance { get; init; } = [];
 
-    public string Key => Id.Value;
+    public override string Key => Id.Value;
 
     public string Namespace => Spec.Namespace;
 
-    public string? UniqueName => Namespaces.Qualify(Namespace, Spec.Name);
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string? UniqueName => Namespaces.Qualify(Namespace, Spec.Name);
 }
 
 /// <summary>One version of a service's spec, stored once and referenced by tasks and history.</summary>
 [MessagePackObject]
-public sealed record ServiceRevision : IStoreObject
+public sealed record ServiceRevision : StoreObject
 {
     [Key(0)] public required ServiceId ServiceId { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public required ulong Number { get; init; }
 
@@ -82,11 +77,7 @@ public sealed record ServiceRevision : IStoreObject
     /// <summary>Only on the last revision of a removed service, while its tasks wait for their dependents.</summary>
     [Key(6)] public DeferredStop? DeferredStop { get; init; }
 
-    public string Key => KeyOf(ServiceId, Number);
-
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => KeyOf(ServiceId, Number);
 
     /// <summary>A service's keys are adjacent in ordinal order, oldest first.</summary>
     public static string KeyOf(ServiceId service, ulong number) => $"{service.Value}/{number:x16}";

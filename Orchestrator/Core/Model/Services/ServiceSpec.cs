@@ -37,6 +37,7 @@ public sealed record ServiceSpec
     [Key(10)] public bool HasAutomaticOrder { get; init; }
 }
 
+/// <summary>The part of a spec that describes each task. Changing it creates a new template revision.</summary>
 [MessagePackObject]
 public sealed record TaskTemplate
 {
@@ -60,6 +61,7 @@ public sealed record TaskTemplate
     [Key(7)] public PodSpec? Pod { get; init; }
 }
 
+/// <summary>Replicated modes run a number of tasks, and global ones run one per node. Jobs run to an end.</summary>
 public enum ModeKind
 {
     Replicated = 0,
@@ -173,6 +175,7 @@ public enum PortProtocol
     Sctp = 2,
 }
 
+/// <summary>Where a port listens: on every node (the routing mesh), or only on the task's host.</summary>
 public enum PublishMode
 {
     Ingress = 0,

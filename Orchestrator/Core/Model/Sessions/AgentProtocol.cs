@@ -111,6 +111,7 @@ public sealed record AssignmentSet : ManagerMessage
     public bool Follows(ulong last) => Complete || (last > 0 && AppliesTo == last);
 }
 
+/// <summary>Everything that a node needs to run one task.</summary>
 [MessagePackObject]
 public sealed record Assignment
 {

@@ -4,11 +4,9 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>A version of a secret or config that a deployment pruned. Only a stack's rollback reads it.</summary>
 [MessagePackObject]
-public sealed record PrunedFile : IStoreObject, INamespaced
+public sealed record PrunedFile : StoreObject, INamespaced
 {
     [Key(0)] public required string Stack { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     /// <summary>The number of the stack's newest revision at that time.</summary>
     [Key(2)] public ulong PrunedIn { get; init; }
@@ -24,9 +22,5 @@ public sealed record PrunedFile : IStoreObject, INamespaced
 
     public SecretOrConfig File => (SecretOrConfig?)Secret ?? Config!;
 
-    public string Key => StackRevision.PrefixOf(Namespace, Stack) + Id.Value;
-
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => StackRevision.PrefixOf(Namespace, Stack) + Id.Value;
 }

@@ -2,12 +2,11 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
+/// <summary>One entry of a stack's history: a copy of the objects that a deployment or rollback produced.</summary>
 [MessagePackObject]
-public sealed record StackRevision : IStoreObject, INamespaced
+public sealed record StackRevision : StoreObject, INamespaced
 {
     [Key(0)] public required string Stack { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public ulong Number { get; init; }
 
@@ -52,11 +51,7 @@ public sealed record StackRevision : IStoreObject, INamespaced
 
     public bool HasSucceeded => Deployment?.WasReady ?? !(IsUnfinished || HasFailed);
 
-    public string Key => $"{PrefixOf(Namespace, Stack)}{Number:x16}";
-
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => $"{PrefixOf(Namespace, Stack)}{Number:x16}";
 
     /// <summary>The keys of one stack are adjacent, oldest first.</summary>
     public static string PrefixOf(string ns, string stack) => $"{ns}/{Uri.EscapeDataString(stack)}/";

@@ -8,7 +8,7 @@ namespace Orchestrator.Core.Model;
 /// <see cref="Assignment.InPlaceRestart"/>, does the node start the same container again.
 /// </summary>
 [MessagePackObject]
-public sealed record ServiceTask : IStoreObject
+public sealed record ServiceTask : StoreObject
 {
     /// <summary>The compile error for code that stops a task directly, bypassing StopPermit's checks.</summary>
     private const string UsePermit = "Only StopPermit stops, evicts or suspends a task";
@@ -21,11 +21,9 @@ public sealed record ServiceTask : IStoreObject
 
     [Key(0)] public required TaskId Id { get; init; }
 
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
-
     [Key(2)] public required ServiceId ServiceId { get; init; }
 
-    /// <summary>1, 2, … for replicated services; 0 when the node is the slot.</summary>
+    /// <summary>The number of the replica, which its replacements keep: 1, 2, …; 0 if there is one per node.</summary>
     [Key(3)] public int Slot { get; init; }
 
     /// <summary>Number of the <see cref="ServiceRevision"/> whose template this task runs.</summary>
@@ -129,9 +127,7 @@ public sealed record ServiceTask : IStoreObject
         init => _rare = value == IsIsolated ? _rare : _rare with { IsIsolated = value };
     }
 
-    public string Key => Id.Value;
-
-    public string? UniqueName => null;
+    public override string Key => Id.Value;
 
     public TaskSlot SlotKey => new(Run, Slot, PinnedNode);
 
@@ -140,8 +136,6 @@ public sealed record ServiceTask : IStoreObject
 
     /// <summary>The node may start the task without further permission, unless it is desired to stop.</summary>
     public bool MayStart => Desired > TaskState.Ready || StartsAfter is not null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 
     private static NodeId? NodeOf(string? id) => id is null ? null : new NodeId(id);
 
@@ -179,6 +173,7 @@ public sealed record SharedTask
     [Key(1)] public required TaskId TaskId { get; init; }
 }
 
+/// <summary>The managers' decision to move a task off a node that could keep running it.</summary>
 [MessagePackObject]
 public sealed record Eviction
 {

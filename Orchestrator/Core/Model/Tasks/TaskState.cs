@@ -28,6 +28,7 @@ public static class TaskStates
     /// <summary>The task has ended, or will never run. It can only be removed.</summary>
     public static bool IsTerminal(this TaskState state) => state > TaskState.Running;
 
+    /// <summary>The task is placed and has not ended, so its reservations count against its node.</summary>
     public static bool HoldsResources(this TaskState state) => state is >= TaskState.Assigned and <= TaskState.Running;
 
     /// <summary>The state's name in the API and in tables.</summary>

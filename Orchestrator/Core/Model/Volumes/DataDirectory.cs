@@ -25,20 +25,26 @@ public sealed record DataDirectory(Mount Mount, string Path)
     {
         if (container.Mounts.IsEmpty || !DatabaseImages.RunsServer(container))
             return null;
-        if (OptionOf(container, "data_directory=", "--data-directory=", "--datadir=", "--dbpath=") is { } stated)
-            return At(container, stated);
-        if (!DatabaseImages.IsPostgres(container))
-            return DefaultOf(container);
-        var variable = container.Env.LastOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal));
-        var usual = variable?.Split('=', 2)[1] is ['/', ..] pgData ? At(container, pgData) : DefaultOf(container);
-        // -D may also name a directory that has only the configuration, which is then on another mount.
-        var option = OptionOf(container, "-D") is { } path ? At(container, path) : null;
-        return usual is null || option?.Mount == usual.Mount ? option : usual;
+        if (OptionOf(container, "data_directory=", "--data-directory=", "--datadir=", "--dbpath=") is { } path)
+            return At(container, path);
+        return DatabaseImages.IsPostgres(container) ? OfPostgres(container) : DefaultOf(container);
     }
 
     /// <summary>Whether a configuration file or <c>-D</c> may override the result of <see cref="Of"/>.</summary>
     public static bool MayBeOverridden(ContainerSpec container) =>
         OptionOf(container, "-D", "config_file=", "--config-file=", "--defaults-file=", "--config=") is not null;
+
+    /// <summary>PostgreSQL takes its directory from <c>-D</c>, or else from <c>PGDATA</c>, which images set.</summary>
+    private static DataDirectory? OfPostgres(ContainerSpec container)
+    {
+        var variable = container.Env.LastOrDefault(entry => entry.StartsWith("PGDATA=", StringComparison.Ordinal));
+        var fromEnv = variable?.Split('=', 2)[1] is ['/', ..] pgData ? At(container, pgData) : DefaultOf(container);
+        var fromFlag = OptionOf(container, "-D") is { } path ? At(container, path) : null;
+        if (fromFlag is null || fromEnv is null)
+            return fromFlag ?? fromEnv;
+        // -D may also name a directory that has only the configuration, which is then on another mount.
+        return fromFlag.Mount == fromEnv.Mount ? fromFlag : fromEnv;
+    }
 
     /// <returns>the absolute path that follows one of the prefixes, in the same word or as the next one</returns>
     private static string? OptionOf(ContainerSpec container, params string[] prefixes)

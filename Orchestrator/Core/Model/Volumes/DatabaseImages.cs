@@ -28,29 +28,42 @@ public static class DatabaseImages
             ? check with
             {
                 StartPeriod = TimeSpan.FromMinutes(30),
-                StartInterval = check.StartInterval > TimeSpan.Zero ? check.StartInterval : ShortOf(check.Interval),
+                StartInterval = StartIntervalOf(check),
             }
             : container.Health;
 
-    /// <summary>The engine's default for the start period is 5 s, which must not delay a more frequent check.</summary>
-    private static TimeSpan ShortOf(TimeSpan interval) => interval < TimeSpan.FromSeconds(5) ? interval : TimeSpan.Zero;
+    /// <summary>During the start period, the engine checks at the start interval, where zero means 5 s. That default
+    /// must not slow down a check with a shorter regular interval.</summary>
+    private static TimeSpan StartIntervalOf(HealthCheck check)
+    {
+        if (check.StartInterval > TimeSpan.Zero)
+            return check.StartInterval;
+        return check.Interval < TimeSpan.FromSeconds(5) ? check.Interval : TimeSpan.Zero;
+    }
 
     /// <summary>False if the image runs one of its tools instead, such as a loop of dumps.</summary>
     public static bool RunsServer(ContainerSpec container) =>
         IsDatabase(container) && StartsServer([.. container.Command, .. container.Args]);
 
     /// <param name="command">empty for the image's own</param>
-    public static bool StartsServer(IReadOnlyList<string> command) =>
-        command is not ([.., "--version" or "-V" or "--help"] or [.., "postgres", "-C", _]) // these print and exit
-        && command.SkipWhile(word => word.EndsWith("docker-entrypoint.sh", StringComparison.Ordinal))
-            .Select(word => word.StartsWith('/') ? Path.GetFileName(word) : word).FirstOrDefault()
-            is null or ['-', ..] or "postgres" or "mysqld" or "mariadbd" or "mongod";
+    public static bool StartsServer(IReadOnlyList<string> command)
+    {
+        var printsAndExits = command is [.., "--version" or "-V" or "--help"] or [.., "postgres", "-C", _];
+        if (printsAndExits)
+            return false;
+        var first = command.FirstOrDefault(word => !word.EndsWith("docker-entrypoint.sh", StringComparison.Ordinal));
+        var program = first is ['/', ..] ? Path.GetFileName(first) : first;
+        // Without arguments, or with only flags, the image's entrypoint runs the server.
+        return program is null or ['-', ..] or "postgres" or "mysqld" or "mariadbd" or "mongod";
+    }
 
     /// <summary>Whether a mount's names suggest a write-ahead log, its archive or a tablespace.</summary>
     public static bool MayBeLog(Mount mount) => $"{mount.Source}/{mount.Target}".Split('/', '_', '-', '.')
         .Any(word => word is "wal" or "waldir" or "pgwal" or "xlog" or "redo" or "journal" or "tablespace"
             or "tablespaces" or "tblspc" or "walarchive" or "archive");
 
-    private static string NameOf(ContainerSpec container) => // a namespace's own build has a prefix, and __ for /
+    /// <summary>The repository's last segment: <c>postgres</c> for <c>library/postgres:17</c>, and also for
+    /// <c>swarmnet-ns_blue_library__postgres:17</c>, the name of that image if namespace blue has built it.</summary>
+    private static string NameOf(ContainerSpec container) =>
         EngineNames.DisplayName(container.Image.Split('/')[^1].Split(':', '@')[0]).Split("__")[^1];
 }

@@ -6,13 +6,11 @@ namespace Orchestrator.Core.Model;
 /// <summary>One node's copy of a named local volume. Most volumes have one copy. Global services, replicas that share a
 /// volume name, <c>volume reset</c> and failovers create several. Tasks mount an active copy; a copy that has been
 /// replaced is stale.</summary>
+/// <remarks>Placing a task increments the version, so a placement and a removal cannot both commit.</remarks>
 [MessagePackObject]
-public sealed record Volume : IStoreObject, INamespaced
+public sealed record Volume : StoreObject, INamespaced
 {
     [Key(0)] public required string Id { get; init; }
-
-    /// <summary>Placing a task increments the version, so a placement and a removal cannot both commit.</summary>
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     /// <summary>The mount's expanded source, with the namespace prefix of <see cref="EngineNames"/>.</summary>
     [Key(2)] public required string Name { get; init; }
@@ -37,7 +35,8 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The Docker volume has been created, so an agent must not replace it with an empty one.</summary>
     [Key(9)] public bool IsCreated { get; init; }
 
-    /// <summary>The Docker volume has <see cref="Id"/> as a label. An existing volume cannot be labelled.</summary>
+    /// <summary>The Docker volume has <see cref="Id"/> as a label. Docker cannot add a label to an existing volume, so
+    /// one that was created without it is recognized only by its name.</summary>
     [Key(10)] public bool IsLabelled { get; init; }
 
     /// <summary>Id of the pending <see cref="VolumeRemoval"/>; empty if there is none.</summary>
@@ -55,39 +54,40 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The <see cref="LineageId"/> of the copy that a move or a restore replaced with this one.</summary>
     [Key(15)] public string StoredDataId { get; init; } = "";
 
-    /// <summary>The <see cref="Generation"/>; 0 means the creation time, plus 1 ms once the copy is stale.</summary>
+    /// <summary>0 if no generation was stored. Use <see cref="Generation"/>.</summary>
     [Key(16)] public long StoredGeneration { get; init; }
 
     /// <summary>A record without data, which states that the volume was removed at <see cref="Generation"/>. After a
-    /// cluster restore, the node may report copies that the managers did not know. The removal covers them.</summary>
+    /// cluster restore, the node may report unknown copies. Those with a lower generation are then deleted.</summary>
     [Key(17)] public bool IsTombstone { get; init; }
 
     /// <summary>Orders the copies of a volume. It is the time when this copy last became active or stale, in Unix
     /// milliseconds, raised if needed to exceed the generations of the other copies. A timestamp is used because a
     /// counter would repeat after the cluster is restored from a backup.</summary>
+    /// <remarks>Without a stored value, it is the creation time. Becoming stale then adds 1 ms, to raise it.</remarks>
     public long Generation =>
         StoredGeneration > 0 ? StoredGeneration : Meta.CreatedAt.ToUnixTimeMilliseconds() + (IsStale ? 1 : 0);
 
     /// <summary>Identifies the data. A move keeps this ID, whereas a reset to an empty volume changes it.</summary>
     public string LineageId => StoredDataId.Length > 0 ? StoredDataId : Id;
 
-    public string Key => $"{Name}/{NodeId.Value}/{EngineName}";
+    public override string Key => $"{Name}/{NodeId.Value}/{EngineName}";
 
     /// <summary>Allows only one bound copy per volume. Hex-encoded, because volume names are case-sensitive.</summary>
-    public string? UniqueName => IsBound ? Convert.ToHexString(Encoding.UTF8.GetBytes(Name)) : null;
+    public override string? UniqueName => IsBound ? Convert.ToHexString(Encoding.UTF8.GetBytes(Name)) : null;
 
     public string Namespace => EngineNames.NamespaceOf(Name);
 
     public string DisplayName => EngineNames.DisplayName(Name);
 
+    /// <summary>Tasks may mount this copy: it is neither stale nor being removed.</summary>
     public bool IsActive => !IsStale && RemovalId.Length == 0;
 
     /// <summary>Every task that mounts the name runs on this node, as with a bound local PersistentVolume.</summary>
     public bool IsBound => IsActive && !IsPerNode;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
+/// <summary>The Docker volumes that exist on a node, as its agent last reported them.</summary>
 [MessagePackObject]
 public sealed record VolumeInventory
 {

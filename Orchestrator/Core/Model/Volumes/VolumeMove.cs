@@ -4,11 +4,9 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>A move of related volumes from one node to another. The record is kept for a day after it ends.</summary>
 [MessagePackObject]
-public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
+public sealed record VolumeMove : StoreObject, INamespaced, IVolumeOperation
 {
     [Key(0)] public required string Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     /// <summary>The <see cref="Volume.Name"/> of each volume: at least one, all in the same namespace.</summary>
     [Key(2)] public ImmutableArray<string> Volumes { get; init; } = [];
@@ -52,9 +50,7 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>The move failed because of its target node, so a drain tries another node.</summary>
     [Key(18)] public bool IsTargetFault { get; init; }
 
-    public string Key => Id;
-
-    public string? UniqueName => null;
+    public override string Key => Id;
 
     public string Namespace => Volumes.IsEmpty ? "" : EngineNames.NamespaceOf(Volumes[0]);
 
@@ -62,8 +58,6 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
 
     /// <summary>The source node still has the authoritative data, and the move can be cancelled.</summary>
     public bool IsBeforeCutover => Phase < VolumeMovePhase.Starting;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
 public enum VolumeMovePhase

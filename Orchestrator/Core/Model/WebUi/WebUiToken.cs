@@ -4,12 +4,10 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>A web UI token, valid on every manager.</summary>
 [MessagePackObject]
-public sealed record WebUiToken : IStoreObject
+public sealed record WebUiToken : StoreObject
 {
     /// <summary>The public half of the token.</summary>
     [Key(0)] public required string Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     /// <summary>The hash of the secret half, which itself is not stored.</summary>
     [Key(2)] public ReadOnlyMemory<byte> Digest { get; init; }
@@ -18,9 +16,5 @@ public sealed record WebUiToken : IStoreObject
 
     [Key(4)] public bool IsReadOnly { get; init; }
 
-    public string Key => Id;
-
-    public string? UniqueName => null;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string Key => Id;
 }

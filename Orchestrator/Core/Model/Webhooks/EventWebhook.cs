@@ -3,13 +3,11 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 [MessagePackObject]
-public sealed record EventWebhook : IStoreObject
+public sealed record EventWebhook : StoreObject
 {
     public const string PluginScheme = "plugin://";
 
     [Key(0)] public required HookId Id { get; init; }
-
-    [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public required string Name { get; init; }
 
@@ -41,11 +39,9 @@ public sealed record EventWebhook : IStoreObject
     /// <summary>Empty unless the target is a plugin.</summary>
     public string PluginName => Target == WebhookTarget.Plugin ? Url[PluginScheme.Length..] : "";
 
-    public string Key => Id.Value;
+    public override string Key => Id.Value;
 
-    public string? UniqueName => Name;
-
-    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+    public override string? UniqueName => Name;
 }
 
 public enum WebhookTarget
