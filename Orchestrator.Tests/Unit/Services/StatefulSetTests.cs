@@ -1,4 +1,3 @@
-using Orchestrator.Client.Kubernetes;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
@@ -99,7 +98,7 @@ internal sealed class StatefulSetTests
     }
 
     private static ServiceSpec Labelled(ServiceSpec spec, string[] options) =>
-        spec with { Labels = PodScript.Options(options).Add(ManifestLabels.Origin, "StatefulSet/app") };
+        spec with { Labels = PodScript.Options(options).Add(WorkloadLabels.Origin, "StatefulSet/app") };
 
     private static (VolumeCluster Cluster, ServiceTask Task) Deploy(int level, params string[] options)
     {

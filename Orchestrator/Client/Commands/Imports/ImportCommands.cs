@@ -68,10 +68,7 @@ internal static class ImportCommands
         params string[] examples)
     {
         Option[] flags = [.. ImportRun.ConnectionFlags, .. ownFlags];
-        return new(path, summary, RunAsync)
-        {
-            Examples = examples, Usage = "[STACK...]", MaxArguments = CliCommand.Unlimited, Flags = flags,
-        };
+        return new(path, summary, RunAsync) { Examples = examples, Usage = "[STACK...]", Flags = flags };
 
         async Task RunAsync(Invocation cli, CancellationToken ct)
         {

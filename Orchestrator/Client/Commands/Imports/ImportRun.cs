@@ -71,9 +71,7 @@ internal sealed class ImportRun : IDisposable
         var state = new ImportState(old, cluster)
         {
             AssumedDown = List(AssumeDownFlag).ToHashSet(),
-            VolumeChoices = _givenFlags.Contains(VolumeFlag)
-                ? Cli.Map(VolumeFlag)!
-                : ImmutableDictionary<string, string>.Empty,
+            VolumeChoices = _givenFlags.Contains(VolumeFlag) ? Cli.Map(VolumeFlag)!.ToDictionary() : [],
         };
         state.RequireUnits(Cli.Arguments);
         var volumes = old.Services.SelectMany(service => TaskStorage.Of(service, cluster))

@@ -161,13 +161,11 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
                 await _api.PostAsync(path, body, ct);
                 return;
             }
-            catch (CliException e) when (e.Code != ErrorCodes.VersionConflict || attempt == MaxUpdateAttempts)
+            catch (CliException e)
             {
-                throw WrapError(e, isTransient: false); // the update may have been applied
-            }
-            catch (CliException)
-            {
-                // Version conflict: retry with the current spec.
+                var retries = e.Code == ErrorCodes.VersionConflict && attempt < MaxUpdateAttempts;
+                if (!retries)
+                    throw WrapError(e, isTransient: false); // the update may have been applied
             }
         }
     }

@@ -30,21 +30,16 @@ internal sealed record AppliedPlan(
             }
             catch (ComposeException e)
             {
-                var count = invalid.Count;
-                SkipInvalid(e);
-                if (invalid.Count == count)
+                var countBefore = invalid.Count;
+                foreach (var error in e.Problems.Where(problem => problem.IsError))
+                    if (objects.GetValueOrDefault(error.Location.Source.Path) is { } obj && maySkip(obj.Origin))
+                    {
+                        objects.Remove(obj.Source.Path);
+                        invalid[obj.Origin] = error;
+                    }
+                if (invalid.Count == countBefore)
                     throw;
             }
-
-        void SkipInvalid(ComposeException failure)
-        {
-            foreach (var error in failure.Problems.Where(problem => problem.IsError))
-                if (objects.GetValueOrDefault(error.Location.Source.Path) is { } obj && maySkip(obj.Origin))
-                {
-                    objects.Remove(obj.Source.Path);
-                    invalid[obj.Origin] = error;
-                }
-        }
     }
 
     private static AppliedPlan Translate(

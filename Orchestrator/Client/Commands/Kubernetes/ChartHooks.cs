@@ -27,11 +27,10 @@ internal sealed class ChartHooks(NamespacePlan ns)
 
     private ImmutableArray<PlannedFile> KeepData(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> stored)
     {
-        var storedNames = stored.Select(file => file.Spec.Name).ToHashSet(StringComparer.Ordinal);
         // Without a create request, a secret or config counts as external, so the deployment leaves it unchanged.
         return [.. planned.Select(file => IsStoredHook(file) ? file with { Request = null } : file)];
 
         bool IsStoredHook(PlannedFile file) => file.Request is { Templating: null }
-            && HookOf(file.Request.Labels) is not null && storedNames.Contains(file.Name);
+            && HookOf(file.Request.Labels) is not null && stored.Any(other => other.Spec.Name == file.Name);
     }
 }

@@ -6,17 +6,15 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 /// <summary>Like <c>kubectl delete</c>. Plans each namespace, deploys the plans, and reports each object.</summary>
 internal static class DeleteCommand
 {
-    public const string IgnoreMissing = "--ignore-not-found";
-
     public static CliCommand Build() => new(
         "delete", "Delete Kubernetes objects by name or from manifests. Volumes are kept.", RunAsync)
     {
         Examples = ["swarmnet delete deployment web", "swarmnet delete --ignore-not-found -f manifests/"],
         Usage = "[KIND NAME... | KIND/NAME...]",
-        MaxArguments = CliCommand.Unlimited,
         Flags =
         [
-            .. KubectlFlags.Create(), Flag.Switch(IgnoreMissing, "Do not fail if an object does not exist"),
+            .. KubectlFlags.Create(),
+            Flag.Switch(KubectlFlags.IgnoreMissing, "Do not fail if an object does not exist"),
             .. StackImages.Flags(defaultValue: ImageFlags.Changed),
         ],
     };

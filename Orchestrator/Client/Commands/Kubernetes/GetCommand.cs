@@ -12,7 +12,6 @@ internal static class GetCommand
     private const string AllNamespaces = NamespacedLists.FlagName;
     private const string Output = "--output";
     private const string NoHeaders = "--no-headers";
-    private const string IgnoreMissing = "--ignore-not-found";
     private const string All = "all";
     private const int MaxNotes = 10;
 
@@ -26,8 +25,6 @@ internal static class GetCommand
             "swarmnet get deployment/web -o json",
         ],
         Usage = "KIND[,KIND...] [NAME...] | KIND/NAME...",
-        MinArguments = 1,
-        MaxArguments = CliCommand.Unlimited,
         Choices = [All, .. KubeKind.Listed.Select(kind => kind.Plural)],
         Flags =
         [
@@ -35,7 +32,7 @@ internal static class GetCommand
             NamespacedLists.CreateFlag(),
             Flag.Text(Output, "Output format: wide, name or json", "format", "-o"),
             Flag.Switch(NoHeaders, "Do not print the column headers"),
-            Flag.Switch(IgnoreMissing, "Do not fail if a named object does not exist"),
+            Flag.Switch(KubectlFlags.IgnoreMissing, "Do not fail if a named object does not exist"),
         ],
     };
 
@@ -55,10 +52,10 @@ internal static class GetCommand
             : [.. kinds.SelectMany(kind => rows.Where(row => row.Name.Kind == kind))];
         Print(cli, shown, output, names.Count, withKinds: kinds.Count > 1);
         var isEmptyTable = shown.Count == 0 && output is not ("json" or "name");
-        if (isEmptyTable && names.Count == 0 && !cli.IsOn(IgnoreMissing))
+        if (isEmptyTable && names.Count == 0 && !cli.IsOn(KubectlFlags.IgnoreMissing))
             cli.Error.WriteLine(current is null ? "No resources found" : $"No resources found in {current} namespace.");
         await cli.Out.FlushAsync(ct);
-        var missing = cli.IsOn(IgnoreMissing) ? [] : found.FindAll(result => result.Row is null);
+        var missing = cli.IsOn(KubectlFlags.IgnoreMissing) ? [] : found.FindAll(result => result.Row is null);
         missing.ForEach(result => result.Name.NotFound().WriteTo(cli.Error));
         return missing.Count > 0 ? ExitCode.NotFound : ExitCode.Ok;
     }

@@ -11,12 +11,10 @@ internal static class KubeServiceRows
     public static IEnumerable<KubeRow> Of(
         IReadOnlyList<ServiceNameDto> kubeServices, IReadOnlyList<ServiceDto> services)
     {
-        var native = services.Where(service => !IsFromManifest(service) && service.JobStatus is null);
+        var native = services.Where(service => StackNames.OriginOf(service.Spec.Labels) is null);
         return kubeServices.Select(kubeService => OfKubeService(kubeService, services))
-            .UnionBy(native.Select(OfNativeService), row => row.Name);
+            .UnionBy(native.Where(service => service.JobStatus is null).Select(OfNativeService), row => row.Name);
     }
-
-    private static bool IsFromManifest(ServiceDto service) => StackNames.OriginOf(service.Spec.Labels) is not null;
 
     private static KubeRow OfKubeService(ServiceNameDto kubeService, IReadOnlyList<ServiceDto> services)
     {

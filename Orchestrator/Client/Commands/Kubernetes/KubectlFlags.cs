@@ -9,6 +9,7 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 internal static class KubectlFlags
 {
     public const string Files = "--filename";
+    public const string IgnoreMissing = "--ignore-not-found";
 
     private const string Recursive = "--recursive";
     private const string DryRun = "--dry-run";

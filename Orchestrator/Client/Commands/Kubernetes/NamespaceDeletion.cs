@@ -83,7 +83,7 @@ internal sealed class NamespaceDeletion(Invocation cli, TargetNamespaces targets
         var dataNote = isClaim ? await KeptVolumeNoteAsync(name, isDeleted, ct) : null;
         if (isDeleted)
             cli.Out.WriteLine($"{name.Kind.Qualified} \"{name.Name}\" deleted{KubectlFlags.DryRunSuffix(cli)}");
-        else if (!cli.IsOn(DeleteCommand.IgnoreMissing))
+        else if (!cli.IsOn(KubectlFlags.IgnoreMissing))
             throw name.NotFound(dataNote ?? HintFor(name));
         await cli.Out.FlushAsync(ct);
         if (dataNote is not null)

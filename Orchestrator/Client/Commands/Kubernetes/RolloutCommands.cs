@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Orchestrator.Client.Commands.Scheduling;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.Services;
@@ -13,40 +14,35 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 internal static class RolloutCommands
 {
     private const string ToRevision = "--to-revision";
-    private const string Targets = "KIND NAME... | KIND/NAME...";
 
-    public static CliCommand BuildStatus() => new(
-        "rollout status", "Wait until all pods of a workload are up to date and ready.",
-        (cli, ct) => ForEachWorkloadAsync(cli, workload => StatusAsync(cli, workload, ct), acceptsKind: false, ct))
-    {
-        Examples = ["swarmnet rollout status deployment/web", "swarmnet rollout status --timeout 5m statefulset db"],
-        Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
-        Flags = [Flag.Text("--timeout", "Maximum time to wait (0: no limit); exit code 6 on timeout", "duration")],
-    };
+    public static CliCommand BuildStatus() => ForNamedWorkloads(
+        "rollout status", "Wait until all pods of a workload are up to date and ready.", StatusAsync,
+        ["swarmnet rollout status deployment/web", "swarmnet rollout status --timeout 5m statefulset db"],
+        Flag.Text("--timeout", "Maximum time to wait (0: no limit); exit code 6 on timeout", "duration"));
 
-    public static CliCommand BuildUndo() => new(
+    public static CliCommand BuildUndo() => ForNamedWorkloads(
         "rollout undo", "Restore an earlier pod template of a workload. Replicas, ports and domains stay as they are.",
-        (cli, ct) => ForEachWorkloadAsync(cli, workload => UndoAsync(cli, workload, ct), acceptsKind: false, ct))
-    {
-        Examples = ["swarmnet rollout undo deployment/web", "swarmnet rollout undo --to-revision 3 deployment web"],
-        Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
-        Flags = [Flag.Text(ToRevision, "Revision from swarmnet rollout history (default: the previous one)", "number")],
-    };
+        UndoAsync, ["swarmnet rollout undo deployment/web", "swarmnet rollout undo --to-revision 3 deployment web"],
+        Flag.Text(ToRevision, "Revision from swarmnet rollout history (default: the previous one)", "number"));
 
     public static CliCommand BuildRestart() => new(
         "rollout restart", "Replace all pods of a workload through a rolling update.",
         (cli, ct) => ForEachWorkloadAsync(cli, workload => RestartAsync(cli, workload, ct), acceptsKind: true, ct))
     {
         Examples = ["swarmnet rollout restart deployment/web", "swarmnet rollout restart -n shop deployment"],
-        Usage = "KIND [NAME...] | KIND/NAME...", MinArguments = 1, MaxArguments = CliCommand.Unlimited,
+        Usage = "KIND [NAME...] | KIND/NAME...",
     };
 
-    public static CliCommand BuildHistory() => new(
-        "rollout history", "List the stored revisions of a workload and the changes in each.",
-        (cli, ct) => ForEachWorkloadAsync(cli, workload => HistoryAsync(cli, workload, ct), acceptsKind: false, ct))
+    public static CliCommand BuildHistory() => ForNamedWorkloads(
+        "rollout history", "List the stored revisions of a workload and the changes in each.", HistoryAsync,
+        ["swarmnet rollout history deployment/web"]);
+
+    private static CliCommand ForNamedWorkloads(
+        string path, string summary, Func<Invocation, KubeWorkload, CancellationToken, Task<int>> act,
+        string[] examples, params Option[] flags) => new(
+        path, summary, (cli, ct) => ForEachWorkloadAsync(cli, item => act(cli, item, ct), acceptsKind: false, ct))
     {
-        Examples = ["swarmnet rollout history deployment/web"],
-        Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
+        Examples = examples, Usage = "KIND NAME... | KIND/NAME...", MinArguments = 1, Flags = flags,
     };
 
     /// <summary>Finds all workloads first, so that a misspelt name changes nothing.</summary>

@@ -100,7 +100,7 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
         var poller = new Poller(context.Clock, PollInterval) { Limit = timeout };
         if (!await poller.UntilAsync(async () => (last = await ProblemAsync()) is null, ct))
             throw new CliException(
-                ExitCode.NotConverged, $"the node did not {goal} within {DurationSyntax.Format(timeout.Ticks * 100)}",
+                ExitCode.NotConverged, $"the node did not {goal} within {DurationSyntax.Format(timeout)}",
                 last, "See \"journalctl -u swarmnet\" and \"swarmnet doctor\" on the host.");
 
         async Task<string?> ProblemAsync()

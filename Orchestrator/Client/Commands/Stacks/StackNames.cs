@@ -1,5 +1,4 @@
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Kubernetes;
 using Orchestrator.Client.Syntax;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
@@ -31,7 +30,7 @@ internal static class StackNames
 
     /// <summary><c>Kind/name</c> of the Kubernetes object; null for anything that is not from a manifest.</summary>
     public static string? OriginOf(IReadOnlyDictionary<string, string>? labels) =>
-        labels?.GetValueOrDefault(ManifestLabels.Origin);
+        labels?.GetValueOrDefault(WorkloadLabels.Origin);
 
     public static async Task<IReadOnlyList<IGrouping<string, ServiceDto>>> ListAsync(
         Invocation cli, CancellationToken ct)

@@ -50,7 +50,4 @@ internal static class KubernetesSchema
         .ToDictionary(StringComparer.Ordinal);
 
     public static IReadOnlyDictionary<string, TypeRules> TypesByName { get; } = Types.ToDictionary(type => type.Name);
-
-    /// <summary>The fields that every object has beside those of its kind.</summary>
-    public static TypeRules Common => TypesByName["Object"];
 }

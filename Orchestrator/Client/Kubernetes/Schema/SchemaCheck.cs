@@ -1,4 +1,5 @@
 using Orchestrator.Client.Stacks.Reading;
+using static Orchestrator.Client.Kubernetes.Schema.KubernetesSchema;
 
 namespace Orchestrator.Client.Kubernetes.Schema;
 
@@ -14,7 +15,8 @@ internal static class SchemaCheck
     public static void ReportUnread(Field root, string kind, ManifestProblems problems) =>
         ReportUnread(root, TypesOf(kind), problems);
 
-    private static TypeRules[] TypesOf(string kind) => [KubernetesSchema.TypesByName[kind], KubernetesSchema.Common];
+    /// <summary>The type "Object" has the fields that every object has beside those of its kind.</summary>
+    private static TypeRules[] TypesOf(string kind) => [TypesByName[kind], TypesByName["Object"]];
 
     private static FieldRule? Find(TypeRules[] types, string key) =>
         types.Select(type => type.ByField.GetValueOrDefault(key)).FirstOrDefault(rule => rule is not null);
@@ -67,12 +69,12 @@ internal static class SchemaCheck
             foreach (var item in field.Items)
                 CheckValue(item, itemType);
         }
-        else if (type == "map" || KubernetesSchema.TypesByName.ContainsKey(type))
+        else if (type == "map" || TypesByName.ContainsKey(type))
         {
             if (field.Value is not YamlMap)
                 field.Error("expected a map (NAME: value, indented further than this key)");
             else if (type != "map")
-                CheckMap(field, [KubernetesSchema.TypesByName[type]]);
+                CheckMap(field, [TypesByName[type]]);
             else
                 foreach (var (_, entry) in field.Entries)
                     CheckValue(entry, "text");
@@ -103,7 +105,7 @@ internal static class SchemaCheck
                 continue;
             if (!problems.Read.Contains(field.Value!))
                 field.Warn("has no effect here");
-            else if (KubernetesSchema.TypesByName.GetValueOrDefault(rule.Type.Trim('[', ']')) is { } type)
+            else if (TypesByName.GetValueOrDefault(rule.Type.Trim('[', ']')) is { } type)
                 foreach (var item in field.Value is YamlList ? field.Items : [field])
                     ReportUnread(item, [type], problems);
         }

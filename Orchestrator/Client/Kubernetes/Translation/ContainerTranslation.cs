@@ -1,4 +1,3 @@
-using System.Globalization;
 using Orchestrator.Client.Kubernetes.Schema;
 using Orchestrator.Core.Options;
 
@@ -113,7 +112,7 @@ internal static class PortNumbers
     {
         if (number is >= 1 and <= ushort.MaxValue)
             return (uint)number;
-        source.Error(string.Create(CultureInfo.InvariantCulture, $"expected a port from 1 to 65535, not {number}"));
+        source.Error($"expected a port from 1 to 65535, not {number}");
         return 1;
     }
 

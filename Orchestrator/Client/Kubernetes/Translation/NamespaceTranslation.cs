@@ -22,7 +22,7 @@ internal static class NamespaceTranslation
         claims.ReportUnused();
         var services = set.All("Service").Select(service => new ServiceTranslation(service, set)).ToArray();
         new IngressRoutes(set, services, files).Apply();
-        NodePorts.Publish(set, services);
+        new NodePorts().Publish(set, services);
         AllowLists.Apply(set);
         DisruptionBudgets.Apply(set);
         PodAutoscalers.Apply(set);

@@ -9,18 +9,16 @@ internal sealed class NodePorts
 {
     private readonly Dictionary<(string Protocol, uint Port), string> _ownerByPort = [];
 
-    public static void Publish(ObjectSet set, ServiceTranslation[] services)
+    public void Publish(ObjectSet set, ServiceTranslation[] services)
     {
-        var ports = new NodePorts();
         if (set.Workloads.Exists(workload => workload.Options.Labels.ContainsKey(GatewayOptions.Domains.Label)))
             foreach (var port in (uint[])[set.Gateway.HttpPort, set.Gateway.HttpsPort])
-                ports._ownerByPort[("tcp", port)] = "the gateway";
+                _ownerByPort[("tcp", port)] = "the gateway";
         foreach (var workload in set.Workloads)
             foreach (var port in workload.Ports)
-                ports._ownerByPort[(port.Protocol!, port.PublishedPort)] = $"the hostPort of {workload.Source.Name}";
-        foreach (var service in services)
-            if (service.Source.Spec["type"].Text is "NodePort" or "LoadBalancer")
-                ports.Add(service);
+                _ownerByPort[(port.Protocol!, port.PublishedPort)] = $"the hostPort of {workload.Source.Name}";
+        foreach (var service in services.Where(item => item.Source.Spec["type"].Text is "NodePort" or "LoadBalancer"))
+            Add(service);
     }
 
     /// <summary>Rejects annotations that restrict clients, because ignoring them would expose the port.</summary>
@@ -64,7 +62,7 @@ internal sealed class NodePorts
         if (type.Text == "LoadBalancer" && nodePort.Number != port.Port)
             isPublished |= TryPublish(port.Port, port.Field.Warn, ", so another one is published: see service ls");
         if (!isPublished)
-            Publish(0);
+            AddPort(0);
         if (service.Planned.Spec.BySource) // sessionAffinity: ClientIP, which routes each client IP to one task
             backend.Options.Set(ServiceOptions.BalanceBySource, "source", type);
 
@@ -72,13 +70,13 @@ internal sealed class NodePorts
         {
             var isFree = _ownerByPort.TryAdd((port.Protocol, number), $"Service {service.Source.Name}");
             if (isFree)
-                Publish(number);
+                AddPort(number);
             else
                 reportPortInUse($"{_ownerByPort[(port.Protocol, number)]} has port {number} of the nodes{consequence}");
             return isFree;
         }
 
-        void Publish(uint number)
+        void AddPort(uint number)
         {
             portMappings.Add(RolloutLabels.PortEntry(number, port.Port, port.Protocol));
             var published = new PortConfigDto

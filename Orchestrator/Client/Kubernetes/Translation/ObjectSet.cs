@@ -73,7 +73,7 @@ internal sealed class ObjectSet(ManifestInput input, string ns, IEnumerable<Kube
         [.. Workloads.Where(workload => selector.Matches(workload.PodLabels))];
 
     public ImmutableSortedDictionary<string, string> LabelsOf(KubernetesObject obj) => obj.Labels
-        .SetItem(StackLabels.Namespace, input.Stack).SetItem(ManifestLabels.Origin, obj.Origin);
+        .SetItem(StackLabels.Namespace, input.Stack).SetItem(WorkloadLabels.Origin, obj.Origin);
 
     /// <summary>Reports a reference to an object that a later <c>apply</c> may still add.</summary>
     public void ReportUnresolved(Field field, string text)

@@ -1,6 +1,6 @@
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Orchestrator.Client.Kubernetes.Schema;
 using Orchestrator.Core.Options;
 
@@ -9,16 +9,19 @@ namespace Orchestrator.Client.Kubernetes.Translation;
 /// <summary>The service options of a workload or container. An invalid value is reported at its source.</summary>
 internal sealed class OptionSet
 {
-    private static readonly JsonSerializerOptions Unescaped =
-        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
     public SortedDictionary<string, string> Labels { get; } = new(StringComparer.Ordinal);
 
     public static string Seconds(long seconds) => $"{seconds}s";
 
     public static string JsonArray(IEnumerable<string> items) => $"[{string.Join(',', items.Select(JsonString))}]";
 
-    public static string JsonString(string text) => JsonValue.Create(text).ToJsonString(Unescaped);
+    public static string JsonString(string text)
+    {
+        using var bytes = new MemoryStream();
+        using (var json = new Utf8JsonWriter(bytes, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+            json.WriteStringValue(text);
+        return Encoding.UTF8.GetString(bytes.ToArray());
+    }
 
     /// <param name="value">null sets nothing</param>
     public void Set(ServiceOption option, string? value, Field source) => Set(option.Label, value, source);

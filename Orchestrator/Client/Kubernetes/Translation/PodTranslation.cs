@@ -28,21 +28,21 @@ internal static class PodTranslation
             pod["containers"].Warn($"the job ends with the container {main["name"].Text}. The others are sidecars, "
                 + "which are restarted until then");
 
+        var peers = Array.FindAll(regular, container => container != main);
         var volumes = new PodVolumes(workload, set, files, claims);
         var translation = new ContainerTranslation(workload, set, files, volumes);
         PodContainerDto[] others =
         [
             .. pod["initContainers"].Items.Select(container => TranslateAuxiliary(translation, container,
                 container["restartPolicy"].Exists ? ContainerRole.Sidecar : ContainerRole.Init)),
-            .. regular.Where(container => container != main)
-                .Select(container => TranslateAuxiliary(translation, container, ContainerRole.Peer)),
+            .. peers.Select(container => TranslateAuxiliary(translation, container, ContainerRole.Peer)),
         ];
         var task = workload.Service.TaskTemplate!;
         var spec = task.ContainerSpec = translation.Translate(main, ContainerRole.Main, workload.Options);
         task.Resources = ContainerResources.Of(main["resources"]);
         task.Pod = others.Length > 0 ? new PodDto { Containers = others } : null;
-        var peers = regular.Where(container => container != main).Select(container => container["name"].Text);
-        workload.Options.Set(WorkloadLabels.Peers, regular.Length > 1 ? string.Join(',', peers) : null, pod);
+        if (peers.Length > 0)
+            workload.Options.Set(WorkloadLabels.Peers, string.Join(',', peers.Select(peer => peer["name"].Text)), pod);
         spec.StopGracePeriod = (pod["terminationGracePeriodSeconds"].Number ?? DefaultGraceSeconds) * Quantity.Nano;
         // As container labels, a changed checksum annotation replaces the tasks, which charts rely on.
         spec.Labels = workload.PodAnnotations.Map.SetItems(workload.PodLabels);

@@ -41,7 +41,6 @@ internal sealed class ServiceTranslation
 
     public ServicePort[] Ports { get; }
 
-    /// <summary>The whole translated Service: its DNS name, ports and backends.</summary>
     public PlannedServiceName Planned { get; }
 
     /// <summary>If the Service selects one StatefulSet pod: the name, such as <c>swarmnet.slot=2</c>, that makes a

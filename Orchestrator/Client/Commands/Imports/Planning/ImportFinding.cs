@@ -1,17 +1,13 @@
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
 /// <param name="Subject">as in <c>service web</c></param>
-internal sealed record ImportFinding(string Subject, string Text)
+/// <param name="Blocks">nothing proceeds until its cause is removed</param>
+/// <param name="Risk">one of <see cref="ImportRisks"/>, which the user must accept; null for notes and blockers</param>
+internal sealed record ImportFinding(string Subject, string Text, bool Blocks = false, string? Risk = null)
 {
-    /// <summary>Nothing proceeds until its cause is removed.</summary>
-    public bool Blocks { get; private init; }
+    public static ImportFinding Blocker(string subject, string text) => new(subject, text, Blocks: true);
 
-    /// <summary>One of <see cref="ImportRisks"/>, which the user must accept; null for notes and blockers.</summary>
-    public string? Risk { get; private init; }
-
-    public static ImportFinding Blocker(string subject, string text) => new(subject, text) { Blocks = true };
-
-    public static ImportFinding Warning(string risk, string subject, string text) => new(subject, text) { Risk = risk };
+    public static ImportFinding Warning(string risk, string subject, string text) => new(subject, text, Risk: risk);
 
     /// <summary>Occurs after a <c>docker stack deploy</c>, which removes the record of a cutover.</summary>
     public static ImportFinding InBothSystems(OldService service) => Blocker(

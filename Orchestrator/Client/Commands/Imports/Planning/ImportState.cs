@@ -2,25 +2,20 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 
 /// <summary>Docker Swarm ("old") and swarmnet ("new") during a migration, and which nodes are the same host.</summary>
 /// <remarks>A unit is a stack, or a service outside a stack. A service's <c>Record</c> is its cutover state.</remarks>
-internal sealed class ImportState(OldSwarm old, NewCluster cluster)
+internal sealed record ImportState(OldSwarm Old, NewCluster New)
 {
-    private readonly Dictionary<string, NodeDto> _matches = MatchNodes(old, cluster);
-
-    public OldSwarm Old => old;
-
-    public NewCluster New => cluster;
+    private readonly Dictionary<string, NodeDto> _matches = MatchNodes(Old, New);
 
     /// <summary>Names or ids of nodes that the user declares to be powered off.</summary>
     public IReadOnlySet<string> AssumedDown { get; init; } = ImmutableHashSet<string>.Empty;
 
     /// <summary>By volume name, the node whose copy the user chose.</summary>
-    public IReadOnlyDictionary<string, string> VolumeChoices { get; init; } =
-        ImmutableDictionary<string, string>.Empty;
+    public Dictionary<string, string> VolumeChoices { get; init; } = [];
 
     public bool SharesHosts => _matches.Count > 0;
 
     public IEnumerable<string> Units =>
-        old.Services.Select(service => service.CutoverUnit).Distinct().Order(StringComparer.Ordinal);
+        Old.Services.Select(service => service.CutoverUnit).Distinct().Order(StringComparer.Ordinal);
 
     public static string Join(IEnumerable<string> names) =>
         string.Join(", ", names.Distinct().Order(StringComparer.Ordinal));
@@ -32,19 +27,19 @@ internal sealed class ImportState(OldSwarm old, NewCluster cluster)
 
     /// <summary>Prefers a node that is not down: a host that rejoined the old swarm has a stale node too.</summary>
     public NodeDto? OldNode(string host) =>
-        old.Nodes.Where(node => HostOf(node.Id) == host).MinBy(node => node.Status.State == "down");
+        Old.Nodes.Where(node => HostOf(node.Id) == host).MinBy(node => node.Status.State == "down");
 
-    public bool IsReachable(string? oldId) => HostOf(oldId) is { } host && cluster.Engines.Reachable.Contains(host);
+    public bool IsReachable(string? oldId) => HostOf(oldId) is { } host && New.Engines.Reachable.Contains(host);
 
     public IReadOnlyList<OldService> ServicesOf(IEnumerable<string> units) =>
-        [.. old.Services.Where(item => units.Contains(item.CutoverUnit))
+        [.. Old.Services.Where(item => units.Contains(item.CutoverUnit))
             .OrderBy(item => item.Name, StringComparer.Ordinal)];
 
     public bool IsMoved(string unit)
     {
-        var services = ServicesOf([unit]).Where(service => !old.IsJob(service)).ToList();
+        var services = ServicesOf([unit]).Where(service => !Old.IsJob(service)).ToList();
         return services.TrueForAll(service => service.Record?.Phase == CutoverPhase.Moved)
-            && services.Exists(service => cluster.Service(service.Name) is not null);
+            && services.Exists(service => New.Service(service.Name) is not null);
     }
 
     /// <exception cref="CliException">the old swarm has no such stack or service</exception>
@@ -53,14 +48,14 @@ internal sealed class ImportState(OldSwarm old, NewCluster cluster)
         foreach (var name in names.Except(Units))
             throw new CliException(
                 ExitCode.NotFound, $"the old swarm has no stack, and no service outside a stack, named {name}", null,
-                old.Services.FirstOrDefault(service => service.Name == name) is { } member
+                Old.Services.FirstOrDefault(service => service.Name == name) is { } member
                     ? $"That service moves with its stack: {member.CutoverUnit}"
                     : Suggestions.DidYouMean(name, Units));
     }
 
     public IEnumerable<ImportFinding> OtherClusterBlockers(IEnumerable<OldService> services) =>
         from service in services
-        where service.Record is { } record && record.Cluster != cluster.Swarm.Id
+        where service.Record is { } record && record.Cluster != New.Swarm.Id
         select ImportFinding.Blocker(
             service.Subject, $"it was cut over to another swarmnet cluster, {service.Record!.Cluster}");
 

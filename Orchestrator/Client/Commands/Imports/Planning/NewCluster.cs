@@ -14,8 +14,7 @@ internal sealed record NewCluster : ClusterSnapshot
     public IReadOnlyList<DockerVolumeCopy> EngineVolumes { get; init; } = []; // as listed by Docker on each host
 
     /// <summary>For each image without a digest, the hosts that have it.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyList<string>> Images { get; init; } =
-        ImmutableDictionary<string, IReadOnlyList<string>>.Empty;
+    public Dictionary<string, IReadOnlyList<string>> Images { get; init; } = [];
 
     public ServiceDto? Service(string name) => Services.FirstOrDefault(
         service => string.Equals(service.Spec.Name, name, StringComparison.OrdinalIgnoreCase));
