@@ -72,7 +72,7 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
     private CliException TimedOut(string service, TimeSpan timeout)
     {
         var name = LastSeen?.Name ?? service;
-        var time = DurationSyntax.Format(timeout.Ticks * TimeSpan.NanosecondsPerTick);
+        var time = DurationSyntax.Format(timeout);
         var count = _last?.Progress is { } progress ? $": {progress.Done} of {progress.Total} tasks converged" : "";
         return new CliException(
             ExitCode.NotConverged,

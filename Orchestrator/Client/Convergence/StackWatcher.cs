@@ -122,7 +122,7 @@ internal sealed class StackWatcher(Invocation cli, string stack)
 
     private CliException TimedOut(TimeSpan timeout)
     {
-        var time = DurationSyntax.Format(timeout.Ticks * TimeSpan.NanosecondsPerTick);
+        var time = DurationSyntax.Format(timeout);
         var waiting = _last.Where(service => !service.IsConverged).ToList();
         var count = _last.Count == 0 ? "" : $": {_last.Count - waiting.Count} of {_last.Count} services converged";
         var details = new List<string>();

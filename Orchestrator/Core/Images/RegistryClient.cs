@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Text.Json;
+using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Images;
 
@@ -113,11 +114,10 @@ public sealed class RegistryClient(
     private async Task<T> WithTimeoutAndErrorsAsync<T>(
         string registry, Func<CancellationToken, Task<T>> run, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(TotalTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var deadline = new Deadline(TotalTimeout, time, ct);
         try
         {
-            return await run(linked.Token);
+            return await run(deadline.Token);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {

@@ -1,6 +1,7 @@
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text.Json;
+using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Plugins;
 
@@ -117,23 +118,15 @@ internal sealed class PluginConnection(string socket, PluginRedaction redaction,
     {
         while (true)
         {
-            var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             try
             {
-                await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), ct);
-                return new NetworkStream(socket, ownsSocket: true);
+                return await SocketCalls.ConnectUnixAsync(path, ct);
             }
             catch (SocketException e) when (e.SocketErrorCode is SocketError.WouldBlock or SocketError.TryAgain)
             {
                 // Unlike TCP, a Unix socket fails at once while its backlog is full. Python's backlog is 5.
-                socket.Dispose();
+                await Task.Delay(RetryDelay, time, ct);
             }
-            catch
-            {
-                socket.Dispose();
-                throw;
-            }
-            await Task.Delay(RetryDelay, time, ct);
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Primitives;
 using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.Core.Plugins;
@@ -15,22 +16,12 @@ public sealed class PluginDirectory(string root)
     public string FolderOf(string name) => Path.Combine(root, name);
 
     /// <summary>The folders that have a manifest, in order. Hidden folders are for staging.</summary>
-    public ImmutableArray<string> Names()
-    {
-        try
-        {
-            return
-            [
-                .. Directory.EnumerateDirectories(root).Where(path => Path.Exists(Path.Combine(path, ManifestFile)))
-                    .Select(path => Path.GetFileName(path)).Where(name => name[0] != '.')
-                    .Order(StringComparer.Ordinal).Take(MaxPlugins),
-            ];
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return []; // Inspect reports the cause when a plugin is requested by name
-        }
-    }
+    /// <returns>empty on an error, which <see cref="Inspect"/> reports when a plugin is requested by name</returns>
+    public ImmutableArray<string> Names() => FileErrors.OrElse(
+        () => Directory.EnumerateDirectories(root).Where(path => Path.Exists(Path.Combine(path, ManifestFile)))
+            .Select(path => Path.GetFileName(path)).Where(name => name[0] != '.')
+            .Order(StringComparer.Ordinal).Take(MaxPlugins).ToImmutableArray(),
+        fallback: []);
 
     /// <returns>a report whose phase is installed, missing or invalid</returns>
     public PluginReport Inspect(string name)
@@ -61,19 +52,14 @@ public sealed class PluginDirectory(string root)
 
     /// <summary>Changes when the manifest or the program is replaced.</summary>
     /// <returns>empty while they cannot be read</returns>
-    public string FingerprintOf(PluginManifest manifest)
-    {
-        try
+    public string FingerprintOf(PluginManifest manifest) => FileErrors.OrElse(
+        () =>
         {
             var program = new FileInfo(TrustedFiles.Resolve(ProgramOf(manifest)));
             var text = ReadPrefix(Path.Combine(FolderOf(manifest.Name), ManifestFile), PluginManifestReader.MaxBytes);
             return $"{program.FullName} {program.Length} {program.LastWriteTimeUtc:O} {Convert.ToBase64String(text)}";
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return "";
-        }
-    }
+        },
+        fallback: "");
 
     /// <summary>Unchecked, a byte order mark or CRLF would be reported as a syntax error or a missing file.</summary>
     private static void RequireProgram(string path)

@@ -35,8 +35,7 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
         }
     }
 
-    public static string NoResponse(TimeSpan limit) =>
-        $"no response within {DurationSyntax.Format(limit.Ticks * TimeSpan.NanosecondsPerTick)}";
+    public static string NoResponse(TimeSpan limit) => $"no response within {DurationSyntax.Format(limit)}";
 
     /// <summary>Sets the plugins that the agent's session has delivered.</summary>
     public void Assign(ImmutableArray<PluginRecord> plugins)

@@ -5,6 +5,7 @@ using System.Runtime.Versioning;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Plugins;
 
@@ -171,8 +172,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         PluginProcess process, Task<string?> watch, CancellationTokenSource watching, CancellationToken ct)
     {
         await Task.WhenAny(watch, process.Exited);
-        await watching.CancelAsync();
-        await ((Task)watch).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await watching.CancelAndWaitAsync(watch);
         // A request fails a moment before the crash that caused it is reported.
         if (watch.IsCompletedSuccessfully && await watch is not null)
             await process.Exited.WaitAsync(TimeSpan.FromMilliseconds(100), _time, ct)
@@ -221,16 +221,15 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     private async Task<string?> ErrorOfAsync(
         Func<CancellationToken, Task<PluginResponse>> send, TimeSpan limit, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(limit, _time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(limit, _time, ct);
         try
         {
-            return await send(linked.Token) is { IsSuccess: false } response ? response.Error : null;
+            return await send(deadline.Token) is { IsSuccess: false } response ? response.Error : null;
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             ct.ThrowIfCancellationRequested();
-            return timeout.IsCancellationRequested ? PluginHost.NoResponse(limit) : e.Message;
+            return deadline.HasExpired ? PluginHost.NoResponse(limit) : e.Message;
         }
     }
 

@@ -17,6 +17,5 @@ public static class Amounts
         return value.ToString("G4", CultureInfo.InvariantCulture) + units[unit];
     }
 
-    public static string OfCpus(long billionths) =>
-        ((decimal)billionths / Billion).ToString("0.#########", CultureInfo.InvariantCulture);
+    public static string OfCpus(long billionths) => DecimalText.Of(billionths, Billion);
 }

@@ -17,6 +17,12 @@ public sealed class Deadline : IDisposable
     /// <summary>The time has run out. The caller's cancellation does not set this.</summary>
     public bool HasExpired => _timer.IsCancellationRequested;
 
+    /// <summary>Sets a new time limit, counted from now. Has no effect after the time has run out.</summary>
+    public void Restart(TimeSpan time) => _timer.CancelAfter(LongDelay.Capped(time));
+
+    /// <summary>Lifts the time limit until the next <see cref="Restart"/>.</summary>
+    public void Suspend() => _timer.CancelAfter(Timeout.InfiniteTimeSpan);
+
     public void Dispose()
     {
         _linked.Dispose();

@@ -6,10 +6,10 @@ namespace Orchestrator.Core.Primitives;
 /// <remarks>Calls fsync directly: .NET's flush methods ignore disk errors, and cannot flush a directory.</remarks>
 public static class DurableFile
 {
+    public const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     public const UnixFileMode OwnerOnlyDirectory = OwnerOnly | UnixFileMode.UserExecute;
 
     private const string TemporarySuffix = ".tmp";
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     /// <exception cref="IOException">the write failed; the old file remains</exception>
     public static void Replace(string path, ReadOnlySpan<byte> content)

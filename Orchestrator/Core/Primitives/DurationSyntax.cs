@@ -72,6 +72,8 @@ public static class DurationSyntax
         _ => throw new FormatException($"\"{unit}\" is not a unit of time (ns, us, ms, s, m, h): {Example}"),
     };
 
+    public static string Format(TimeSpan time) => Format(time.Ticks * TimeSpan.NanosecondsPerTick);
+
     /// <summary>Text that <see cref="ParseNanoseconds"/> reads back: <c>1h0m5s</c>, <c>1.5s</c>, <c>20ms</c>.</summary>
     public static string Format(long nanoseconds)
     {
@@ -80,17 +82,14 @@ public static class DurationSyntax
         if (nanoseconds < Microsecond)
             return nanoseconds.ToString(CultureInfo.InvariantCulture) + "ns";
         if (nanoseconds < Millisecond)
-            return Decimal(nanoseconds, Microsecond) + "us";
+            return DecimalText.Of(nanoseconds, Microsecond) + "us";
         if (nanoseconds < Second)
-            return Decimal(nanoseconds, Millisecond) + "ms";
+            return DecimalText.Of(nanoseconds, Millisecond) + "ms";
         var text = new StringBuilder();
         if (nanoseconds >= Hour)
             text.Append(CultureInfo.InvariantCulture, $"{nanoseconds / Hour}h");
         if (nanoseconds >= Minute)
             text.Append(CultureInfo.InvariantCulture, $"{nanoseconds % Hour / Minute}m");
-        return text.Append(Decimal(nanoseconds % Minute, Second)).Append('s').ToString();
+        return text.Append(DecimalText.Of(nanoseconds % Minute, Second)).Append('s').ToString();
     }
-
-    private static string Decimal(long value, long unit) =>
-        ((decimal)value / unit).ToString("0.#########", CultureInfo.InvariantCulture);
 }

@@ -7,11 +7,10 @@ public static class ReadBarriers
     public static async ValueTask<bool> TryReadBarrierAsync(
         this IProposer proposer, TimeSpan limit, TimeProvider clock, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(limit, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(limit, clock, ct);
         try
         {
-            await proposer.ReadBarrierAsync(linked.Token);
+            await proposer.ReadBarrierAsync(deadline.Token);
             return true;
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)

@@ -9,7 +9,7 @@ public static class ScratchFile
         var file = new FileStream(path, new FileStreamOptions
         {
             Mode = FileMode.CreateNew, Access = FileAccess.ReadWrite, BufferSize = 0,
-            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            UnixCreateMode = DurableFile.OwnerOnly,
         });
         File.Delete(path);
         return file;

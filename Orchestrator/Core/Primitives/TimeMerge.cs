@@ -48,8 +48,7 @@ public sealed class TimeMerge<T>(
         }
         finally
         {
-            await lifetime.CancelAsync();
-            await Task.WhenAll(_pumps).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAndWaitAsync(_pumps);
         }
     }
 

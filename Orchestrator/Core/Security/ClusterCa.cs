@@ -14,15 +14,9 @@ public static class ClusterCa
     /// <exception cref="PeerException">unreachable, not a manager, or not the token's cluster</exception>
     public static async Task<X509Certificate2> FetchAsync(Uri manager, JoinToken token, CancellationToken ct)
     {
-        using var handler = ClusterConnector.Unverified().CreateHandler();
-        using var client = new HttpClient(handler)
-        {
-            BaseAddress = manager,
-            Timeout = ClusterConnector.ConnectTimeout + TimeSpan.FromSeconds(1),
-            MaxResponseContentBufferSize = PemText.MaxLength,
-            DefaultRequestVersion = new Version(2, 0),
-            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
-        };
+        using var client = ClusterConnector.Unverified().CreateClient(
+            ClusterConnector.ConnectTimeout + TimeSpan.FromSeconds(1), PemText.MaxLength);
+        client.BaseAddress = manager;
         var ca = await GetAsync(client, ct);
         if (token.IsFor(ca))
             return ca;

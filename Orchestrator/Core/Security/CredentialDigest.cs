@@ -12,4 +12,8 @@ public static class CredentialDigest
         Convert.ToHexStringLower(SHA256.HashData(certificate.RawDataMemory.Span));
 
     public static string Of(string token) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token)));
+
+    /// <summary>Compares digests, signatures or tokens in constant time, so that the duration reveals none.</summary>
+    public static bool FixedTimeEquals(string first, string second) =>
+        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(first), Encoding.UTF8.GetBytes(second));
 }

@@ -71,14 +71,8 @@ public sealed class DiskEncryption(string keyFile, ImmutableArray<string> files)
             if (EncryptedBytes.Open(unlockKey, ReadKeyFile().Key) is not { } diskKey)
                 return false;
             (_diskKey, _unlockKey, _isConverted) = (diskKey, UnlockKeys.Format(unlockKey), false);
-            try
-            {
-                Convert();
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                // The files stay unconverted, so the next call that applies the key retries and reports the error.
-            }
+            // After a failure the files stay unconverted, so the next ApplyKey retries and reports the error.
+            FileErrors.Try(Convert);
             return true;
         }
     }

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using Orchestrator.Core.Model;
 using Orchestrator.Core.Primitives;
 
@@ -46,15 +45,12 @@ public sealed class JoinToken
     /// <summary>The role that the token grants; null if it is not this cluster's. Compares in constant time.</summary>
     public NodeRole? RoleIn(Cluster cluster)
     {
-        var isWorker = FixedTimeMatches(cluster.WorkerToken);
-        var isManager = FixedTimeMatches(cluster.ManagerToken);
+        var isWorker = CredentialDigest.FixedTimeEquals(Reveal(), cluster.WorkerToken);
+        var isManager = CredentialDigest.FixedTimeEquals(Reveal(), cluster.ManagerToken);
         if (isManager)
             return NodeRole.Manager;
         return isWorker ? NodeRole.Worker : null;
     }
-
-    private bool FixedTimeMatches(string other) =>
-        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(Reveal()), Encoding.UTF8.GetBytes(other));
 
     private static string ProblemOf(string text)
     {

@@ -19,9 +19,8 @@ public static class TagSignature
     public static string Sign(Cluster? cluster, string message) =>
         Convert.ToHexStringLower(HMACSHA256.HashData(KeyOf(cluster), Encoding.UTF8.GetBytes(message)), 0, Bytes);
 
-    public static bool IsValid(Cluster? cluster, PushedImage image) => CryptographicOperations.FixedTimeEquals(
-        Encoding.UTF8.GetBytes(Sign(cluster, image.Reference, image.TaggedAt)),
-        Encoding.UTF8.GetBytes(image.Signature));
+    public static bool IsValid(Cluster? cluster, PushedImage image) =>
+        CredentialDigest.FixedTimeEquals(Sign(cluster, image.Reference, image.TaggedAt), image.Signature);
 
     /// <summary>The value of <see cref="Cluster.TagKey"/> that keeps the signatures valid without the CA key. HMAC
     /// replaces a key of more than 64 bytes with its hash (RFC 2104), so both give the same signatures.</summary>

@@ -29,6 +29,6 @@ public sealed record TaskToken(TaskId Task, string AccountId, DateTimeOffset Exp
         return $"{claims}.{Base64Url.EncodeToString(HMACSHA256.HashData(key, Encoding.UTF8.GetBytes(claims)))}";
     }
 
-    public bool IsSignedAs(string text, ReadOnlySpan<byte> key) => !key.IsEmpty
-        && CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(Sign(key)), Encoding.UTF8.GetBytes(text));
+    public bool IsSignedAs(string text, ReadOnlySpan<byte> key) =>
+        !key.IsEmpty && CredentialDigest.FixedTimeEquals(Sign(key), text);
 }

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Orchestrator.Core.Primitives;
 using Orchestrator.Core.Security;
 
 namespace Orchestrator.Core.Transport;
@@ -85,6 +86,15 @@ public sealed class ClusterConnector
         };
     }
 
+    /// <summary>A request for a client of <see cref="CreateStreamingClient"/>. It must use HTTP/2.</summary>
+    public static HttpRequestMessage Request(HttpMethod method, string path, HttpContent? content = null) =>
+        new(method, new Uri(path, UriKind.Relative))
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = content,
+        };
+
     /// <exception cref="PeerException">for any failure but a cancelled <paramref name="ct"/></exception>
     public Task<SslStream> ConnectAsync(DnsEndPoint manager, CancellationToken ct) =>
         ConnectAsync(manager, ConnectTimeout, ct);
@@ -123,20 +133,17 @@ public sealed class ClusterConnector
         DnsEndPoint manager, SslClientAuthenticationOptions options, CancellationToken ct)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        SslStream? stream = null;
+        await socket.ConnectOrDisposeAsync(manager, ct);
+        var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
         try
         {
-            await socket.ConnectAsync(manager, ct);
-            stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
             await stream.AuthenticateAsClientAsync(options, ct);
             OnConnected?.Invoke(socket);
             return stream;
         }
         catch
         {
-            if (stream is not null)
-                await stream.DisposeAsync();
-            socket.Dispose();
+            await stream.DisposeAsync();
             throw;
         }
     }

@@ -127,8 +127,7 @@ internal sealed partial class GroupJoiner(
         }
         finally
         {
-            await outdated.CancelAsync();
-            await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await outdated.CancelAndWaitAsync(watching);
         }
 
         async Task WatchAsync()

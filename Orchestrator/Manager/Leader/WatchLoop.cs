@@ -42,8 +42,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
         finally
         {
             // An enumerator must not be disposed during MoveNextAsync. This also cancels work that steps started.
-            await lifetime.CancelAsync();
-            await (_nextChange ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAndWaitAsync(_nextChange ?? Task.CompletedTask);
         }
     }
 

@@ -12,7 +12,7 @@ internal sealed record ClosedPorts(Node Node, string Reason)
             yield break;
         // A node reports a port that another process holds as "tcp/80 nginx (812)".
         string[] prefixes = [.. service.IngressPorts.Select(
-            port => $"{RejectionDetails.ProtocolOf(port.Protocol)}/{port.Published} ")];
+            port => $"{ProtocolName.Of(port.Protocol)}/{port.Published} ")];
         foreach (var node in state.Nodes.Values.Where(node => node.IsReady))
             if (ProblemOf(node) is { } problem)
                 yield return new ClosedPorts(node, problem);

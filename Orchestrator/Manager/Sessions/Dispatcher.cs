@@ -83,8 +83,7 @@ public sealed class Dispatcher
         {
             // First, so that the agents connect to the next leader as early as possible.
             _shared.Sessions.Stop("this manager is no longer the leader");
-            await stop.CancelAsync();
-            await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(loops);
         }
     }
 

@@ -105,17 +105,16 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
 
     private async Task SendAsync(Stream output, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(Timeout.InfiniteTimeSpan, context.Dispatch.Time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(Timeout.InfiniteTimeSpan, context.Dispatch.Time, ct);
         await foreach (var message in session.Outbound.Reader.ReadAllAsync(ct))
         {
             try
             {
-                var writing = FrameStream.WriteFrameAsync(output, message, linked.Token);
+                var writing = FrameStream.WriteFrameAsync(output, message, deadline.Token);
                 if (!writing.IsCompleted)
-                    timeout.CancelAfter(WriteTimeout);
+                    deadline.Restart(WriteTimeout);
                 await writing;
-                timeout.CancelAfter(Timeout.InfiniteTimeSpan);
+                deadline.Suspend();
             }
             catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {

@@ -30,8 +30,7 @@ internal sealed class ResticSession(
         {
             await previousSession;
             var result = await TryExecuteAsync(home, searchPath, lifetime.Token);
-            await reportsStop.CancelAsync();
-            await reporting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await reportsStop.CancelAndWaitAsync(reporting);
             _input.Writer.TryComplete();
             await SendAsync(new ResticReport { Result = result }, lifetime.Token);
             // Wait for the leader to close the stream. Closing it first could discard the result.
@@ -39,8 +38,7 @@ internal sealed class ResticSession(
         }
         finally
         {
-            await lifetime.CancelAsync();
-            await Task.WhenAll(receiving, reporting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAndWaitAsync(receiving, reporting);
             _completed.SetResult();
         }
     }

@@ -30,8 +30,7 @@ internal static class EngineRelay
             }
             finally
             {
-                await stop.CancelAsync();
-                await input.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await stop.CancelAndWaitAsync(input);
             }
         }
     }

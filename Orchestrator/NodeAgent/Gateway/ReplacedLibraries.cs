@@ -1,5 +1,4 @@
 using Orchestrator.NodeAgent.Networks.HelperProcess;
-using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Gateway;
 

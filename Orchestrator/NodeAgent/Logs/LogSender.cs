@@ -70,8 +70,7 @@ internal static class LogSender
         finally
         {
             // An enumerator must not be disposed while a MoveNextAsync call is pending.
-            await stop.CancelAsync();
-            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(next);
         }
     }
 }

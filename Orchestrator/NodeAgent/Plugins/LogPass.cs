@@ -32,14 +32,13 @@ internal sealed class LogPass(
 
     public async Task<PassOutcome> RunAsync(CancellationToken ct)
     {
-        using var idleTimer = new CancellationTokenSource(Timeout.InfiniteTimeSpan, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, idleTimer.Token);
+        using var idle = new Deadline(Timeout.InfiniteTimeSpan, clock, ct);
         var options = new LogOptions { Follow = true, Since = _resumption.Since };
         try
         {
-            await foreach (var piece in runtime.LogsAsync(container, options, linked.Token))
+            await foreach (var piece in runtime.LogsAsync(container, options, idle.Token))
             {
-                idleTimer.CancelAfter(Timeout.InfiniteTimeSpan); // stops the timer
+                idle.Suspend();
                 var line = _utf8Joiner.Join(piece);
                 if (line.Stream == LogStream.System)
                 {
@@ -52,10 +51,10 @@ internal sealed class LogPass(
                     return PassOutcome.StoppedToReopen;
                 var isQueued = await QueueIfNewAsync(line, ct);
                 if (isQueued && WantsReopen && _wasRunning)
-                    idleTimer.CancelAfter(IdleTimeout);
+                    idle.Restart(IdleTimeout);
             }
         }
-        catch (OperationCanceledException) when (idleTimer.IsCancellationRequested && !ct.IsCancellationRequested)
+        catch (OperationCanceledException) when (idle.HasExpired && !ct.IsCancellationRequested)
         {
             return PassOutcome.StoppedToReopen;
         }

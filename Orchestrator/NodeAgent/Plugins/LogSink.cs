@@ -66,9 +66,7 @@ internal sealed class LogSink(
         }
         finally
         {
-            await stop.CancelAsync();
-            await Task.WhenAll([sending, .. _runs.Values.Select(run => run.Work)])
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(_runs.Values.Select(run => run.Work).Prepend(sending));
             checkpoints.Save();
         }
     }

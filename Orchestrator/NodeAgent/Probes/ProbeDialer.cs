@@ -23,15 +23,7 @@ internal sealed record ProbeDialer(int Pid, IPAddress Address)
         // The daemon's own namespace is not entered, so that probes in it need no root.
         var netns = new FileInfo(path).LinkTarget == new FileInfo("/proc/self/ns/net").LinkTarget ? "" : path;
         var socket = NamespaceThread.OpenSocket(netns, SocketType.Stream);
-        try
-        {
-            await socket.ConnectAsync(new IPEndPoint(Address, port), ct);
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
+        await socket.ConnectOrDisposeAsync(new IPEndPoint(Address, port), ct);
+        return socket;
     }
 }

@@ -58,7 +58,7 @@ internal sealed class ProbeRunner(IContainerRuntime runtime, TimeProvider clock)
         return end.ExitCode switch
         {
             0 => ProbeResult.Success,
-            null => ProbeResult.Failure($"the probe command timed out after {FormatDuration(timeout)}{detail}"),
+            null => ProbeResult.Failure($"the probe command timed out after {DurationSyntax.Format(timeout)}{detail}"),
             { } code => ProbeResult.Failure($"the probe command exited with code {code}{detail}"),
         };
     }
@@ -86,7 +86,7 @@ internal sealed class ProbeRunner(IContainerRuntime runtime, TimeProvider clock)
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return ProbeResult.Failure($"{target}: no response within {FormatDuration(timeout)}");
+            return ProbeResult.Failure($"{target}: no response within {DurationSyntax.Format(timeout)}");
         }
         catch (HttpRequestException e) when (e.InnerException is NetworkException closed)
         {
@@ -97,7 +97,4 @@ internal sealed class ProbeRunner(IContainerRuntime runtime, TimeProvider clock)
             return ProbeResult.Failure($"{target}: {(e.InnerException as SocketException ?? e).Message}");
         }
     }
-
-    private static string FormatDuration(TimeSpan timeout) =>
-        DurationSyntax.Format(timeout.Ticks * TimeSpan.NanosecondsPerTick);
 }

@@ -71,8 +71,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
 
     private async Task StopAsync()
     {
-        await _stop.CancelAsync();
-        await _probing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _stop.CancelAndWaitAsync(_probing);
         _pid = 0;
     }
 

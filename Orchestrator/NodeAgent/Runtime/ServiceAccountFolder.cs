@@ -68,10 +68,8 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
         if (File.Exists(path) && File.ReadAllText(path) == text)
             return;
         File.Delete(temporary);
-        using (var writer = new StreamWriter(temporary, new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserWrite,
-        }))
+        using (var file = RestrictedFile.OpenWrite(temporary, FileMode.CreateNew, UnixFileMode.UserWrite))
+        using (var writer = new StreamWriter(file))
             writer.Write(text);
         Protect(temporary, isSecret);
         File.Move(temporary, path, overwrite: true);

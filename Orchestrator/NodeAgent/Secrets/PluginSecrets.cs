@@ -7,20 +7,15 @@ namespace Orchestrator.NodeAgent.Secrets;
 /// new one each time, but probes and output redaction need the value that the container received.</remarks>
 internal sealed record PluginSecrets(string Folder)
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-
     public bool Has(FileId secret) => File.Exists(PathOf(secret));
 
     public void Add(FileId secret, ReadOnlyMemory<byte> data)
     {
         if (Has(secret))
             return;
-        Directory.CreateDirectory(Folder, OwnerOnly | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(Folder, DurableFile.OwnerOnlyDirectory);
         var staging = PathOf(secret) + ".new";
-        using (var file = new FileStream(staging, new FileStreamOptions
-        {
-            Mode = FileMode.Create, Access = FileAccess.Write, UnixCreateMode = OwnerOnly,
-        }))
+        using (var file = RestrictedFile.OpenWrite(staging, FileMode.Create))
             file.Write(data.Span);
         File.Move(staging, PathOf(secret));
     }

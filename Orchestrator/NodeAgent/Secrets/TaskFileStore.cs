@@ -359,10 +359,7 @@ internal sealed class TaskFileStore(string root)
     private static void WriteFile(string path, FileReference reference, ReadOnlyMemory<byte> data)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!, OwnerOnly);
-        using (var file = new FileStream(path, new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserWrite,
-        }))
+        using (var file = RestrictedFile.OpenWrite(path, FileMode.CreateNew, UnixFileMode.UserWrite))
             file.Write(data.Span);
         TaskFolder.SetOwnerAndMode(
             path, ParseId(reference.User), ParseId(reference.Group), (UnixFileMode)(reference.Mode & 0xFFF));

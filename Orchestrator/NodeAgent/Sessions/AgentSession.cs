@@ -44,8 +44,7 @@ internal sealed class AgentSession(
     {
         // Cancelling "session" ends the send loop, which then cancels "receiving".
         using var session = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        using var timeout = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
-        using var handshake = CancellationTokenSource.CreateLinkedTokenSource(session.Token, timeout.Token);
+        using var handshake = new Deadline(HandshakeTimeout, agent.Clock, session.Token);
         using var receiving = new CancellationTokenSource();
         var sending = Task.CompletedTask; // the send loop, once the HTTP client has called StartSending
         context.Outbox.Restart();
@@ -57,10 +56,10 @@ internal sealed class AgentSession(
                 await connection.OpenAsync(ClusterPaths.Session, StartSending, EndAsync, handshake.Token);
             await using var stream = await response.Content.ReadAsStreamAsync(handshake.Token);
             await HandshakeAsync(stream, handshake.Token);
-            timeout.CancelAfter(Timeout.InfiniteTimeSpan);
+            handshake.Suspend();
             await ReceiveLoopAsync(stream, connection, receiving.Token);
         }
-        catch (OperationCanceledException) when (timeout.IsCancellationRequested && !ct.IsCancellationRequested)
+        catch (OperationCanceledException) when (handshake.HasExpired && !ct.IsCancellationRequested)
         {
             throw new SessionException($"the manager did not respond within {HandshakeTimeout.TotalSeconds:0} s");
         }

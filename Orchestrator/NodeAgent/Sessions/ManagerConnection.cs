@@ -19,13 +19,8 @@ internal sealed class ManagerConnection(
     public async Task<HttpResponseMessage> OpenAsync(
         string path, Func<Stream, CancellationToken, Task> write, Func<Task> end, CancellationToken ct)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(path, UriKind.Relative))
-        {
-            Version = HttpVersion.Version20,
-            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = new PushContent(write),
-        };
-        request.Content.Headers.ContentType = new MediaTypeHeaderValue(ClusterPaths.BodyType);
+        using var request = ClusterConnector.Request(HttpMethod.Post, path, new PushContent(write));
+        request.Content!.Headers.ContentType = new MediaTypeHeaderValue(ClusterPaths.BodyType);
         var response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, ct);
         if (response.IsSuccessStatusCode)
             return response;

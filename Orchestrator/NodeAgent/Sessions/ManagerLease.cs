@@ -1,6 +1,5 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
-using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Sessions;

@@ -155,8 +155,7 @@ internal sealed partial class SessionLoop(AgentContext agent, AgentSessionContex
         }
         finally
         {
-            await lifetime.CancelAsync();
-            await ((Task)watching).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAndWaitAsync(watching);
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Net;
 using Orchestrator.Core.Transport;
 
 namespace Orchestrator.NodeAgent.Streams;
@@ -22,14 +21,9 @@ internal sealed class StreamDialer(ClusterConnector connector, TimeProvider time
     /// <exception cref="HttpRequestException">the manager is unreachable, or no longer expects the stream</exception>
     public async Task<Connection> DialAsync(DialBackMessage dialBack, CancellationToken ct)
     {
-        using var request = new HttpRequestMessage(
-            HttpMethod.Connect,
-            new Uri($"{ClusterPaths.Streams}/{Uri.EscapeDataString(dialBack.StreamId)}", UriKind.Relative))
-        {
-            Version = HttpVersion.Version20,
-            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Headers = { Protocol = Protocol },
-        };
+        using var request = ClusterConnector.Request(
+            HttpMethod.Connect, $"{ClusterPaths.Streams}/{Uri.EscapeDataString(dialBack.StreamId)}");
+        request.Headers.Protocol = Protocol;
         var client = TakeIdle(dialBack.Manager)
             ?? connector.CreateStreamingClient(dialBack.Manager, PingInterval, windowBytes: WindowBytes);
         HttpResponseMessage? response = null;

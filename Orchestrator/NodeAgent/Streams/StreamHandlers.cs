@@ -75,8 +75,7 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
         }
         finally
         {
-            await stop.CancelAsync();
-            await closed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(closed);
         }
 
         async Task CancelOnCloseAsync()
@@ -99,8 +98,7 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
         }
         finally
         {
-            await stop.CancelAsync();
-            await ((Task)Task.WhenAll(readings)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(readings);
         }
     }
 

@@ -3,8 +3,6 @@ namespace Orchestrator.Client.Commands.Recovery;
 /// <summary>An owner-only file that gets its final name atomically, once it is complete and durable.</summary>
 internal sealed class OutputFile : IDisposable
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-
     private readonly string _path;
     private readonly bool _overwrite;
     private readonly FileStream _file;
@@ -14,10 +12,7 @@ internal sealed class OutputFile : IDisposable
     {
         _path = path;
         _overwrite = overwrite;
-        _file = new FileStream($"{path}.{Environment.ProcessId}.tmp", new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = OwnerOnly,
-        });
+        _file = RestrictedFile.OpenWrite($"{path}.{Environment.ProcessId}.tmp", FileMode.CreateNew);
     }
 
     public Stream Stream => _file;

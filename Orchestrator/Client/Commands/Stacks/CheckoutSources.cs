@@ -72,11 +72,11 @@ internal static class CheckoutSources
     }
 
     /// <summary>Placeholder files, which only keep an empty folder in version control, do not count as data.</summary>
-    private static bool HasData(Invocation cli, string path) => OptionalRead.Try(
+    private static bool HasData(Invocation cli, string path) => FileErrors.OrElse(
         () => cli.Context.ListFolder(path) is { } names
             ? !names.All(LocalTree.IsPlaceholder)
             : cli.Context.PathExists(path),
-        ifUnreadable: true); // a database makes its folder private
+        fallback: true); // a database makes its folder private
 
     /// <summary>A project folder, located by one of its paths: if ./a is /srv/shop/a, ./b is /srv/shop/b.</summary>
     private readonly record struct Checkout(string KnownName, string KnownSource)

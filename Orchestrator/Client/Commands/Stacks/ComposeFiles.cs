@@ -123,5 +123,5 @@ internal static class ComposeFiles
 
     /// <summary>An unreadable file counts as existing. The error is reported when the file is loaded.</summary>
     private static bool IsPresent(InputFiles files, string name) =>
-        OptionalRead.Try(() => files.Read(files.FullPath(name)) is not null, ifUnreadable: true);
+        FileErrors.OrElse(() => files.Read(files.FullPath(name)) is not null, fallback: true);
 }

@@ -33,7 +33,7 @@ internal static class DeletedMounts
     private static string[] LinesOf(Invocation cli, string process)
     {
         // The file is unreadable if the process has ended, or is hidden.
-        var content = OptionalRead.Try(() => cli.Context.ReadFile($"/proc/{process}/mountinfo"), ifUnreadable: []);
+        var content = FileErrors.OrElse(() => cli.Context.ReadFile($"/proc/{process}/mountinfo"), fallback: []);
         var table = Encoding.UTF8.GetString(content);
         return table.Contains(Suffix, StringComparison.Ordinal) ? table.Split('\n') : [];
     }

@@ -13,7 +13,7 @@ internal static partial class ManifestFiles
 
     /// <summary>Whether a stack's files are manifests. An unreadable file is reported when it is read.</summary>
     public static bool AreManifests(InputFiles files) =>
-        files.Named.Any(name => OptionalRead.Try(() => HasManifests(files, name), ifUnreadable: false));
+        files.Named.Any(name => FileErrors.OrElse(() => HasManifests(files, name), fallback: false));
 
     /// <returns>at least one object</returns>
     /// <exception cref="CliException">a file is missing, too large or invalid</exception>

@@ -58,8 +58,7 @@ internal static class ExecCommand
         }
         finally
         {
-            await lifetime.CancelAsync();
-            await ((Task)forwarding).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAndWaitAsync(forwarding);
         }
     }
 

@@ -28,7 +28,7 @@ public static class NetworkRejections
             group.Networks.PublisherOf(port) is { } other && other.Id != group.Request.Service);
         var name = Namespaces.Describe(group.Request.Spec.Namespace, group.Networks.PublisherOf(port)!);
         return new(
-            $"port {port.Number}/{RejectionDetails.ProtocolOf(port.Protocol)} is published on every node by {name}",
+            $"port {port.Number}/{ProtocolName.Of(port.Protocol)} is published on every node by {name}",
             $"publish another port, or remove the port from {name}");
     }
 

@@ -128,11 +128,12 @@ public static class RejectionDetails
                 return new($"requires port {port.Number}/tcp, which the gateway uses on this node",
                     "publish another port, or use a node that is outside the gateway: see swarmnet gateway inspect");
             else if (!candidate.Allocated.IsFree(port))
-                return new($"requires port {port.Number}/{ProtocolOf(port.Protocol)}, which is in use",
+                return new($"requires port {port.Number}/{ProtocolName.Of(port.Protocol)}, which is in use",
                     $"publish another port, or {stopAdvice}");
         var range = group.Request.PortRanges[0];
         return new(
-            $"requires a port in {range.Published}-{range.PublishedEnd}/{ProtocolOf(range.Protocol)}, all are in use",
+            $"requires a port in {range.Published}-{range.PublishedEnd}/{ProtocolName.Of(range.Protocol)}, "
+                + "all are in use",
             $"publish a larger range, or {stopAdvice}");
     }
 
@@ -169,11 +170,4 @@ public static class RejectionDetails
             _ => "change the constraint, or use another node",
         };
     }
-
-    public static string ProtocolOf(PortProtocol protocol) => protocol switch
-    {
-        PortProtocol.Tcp => "tcp",
-        PortProtocol.Udp => "udp",
-        PortProtocol.Sctp => "sctp",
-    };
 }

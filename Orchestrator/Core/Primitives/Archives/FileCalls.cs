@@ -69,7 +69,7 @@ public static class FileCalls
     }
 
     public static SafeFileHandle? CreateFile(SafeFileHandle parent, string name) =>
-        Open(DescriptorOf(parent), name, CreateNew, (uint)(UnixFileMode.UserRead | UnixFileMode.UserWrite));
+        Open(DescriptorOf(parent), name, CreateNew, (uint)DurableFile.OwnerOnly);
 
     public static bool CreateDirectory(SafeFileHandle parent, string name, UnixFileMode mode) =>
         LibC.mkdirat(DescriptorOf(parent), LibC.CString(name), (uint)mode) == 0;

@@ -7,15 +7,9 @@ public static class FileSystems
     {
         while (!Path.Exists(path) && Path.GetDirectoryName(path) is { } parent)
             path = parent;
-        try
-        {
-            return new DriveInfo(path).DriveFormat.Split('.')[^1] is "nfs" or "nfs4" or "cifs" or "smb2" or "smb3"
-                or "ceph" or "ceph-fuse" or "glusterfs" or "lustre" or "gfs2" or "ocfs2" or "gpfs" or "beegfs"
-                or "juicefs" or "sshfs";
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return false;
-        }
+        var format = FileErrors.OrElse(() => new DriveInfo(path).DriveFormat, fallback: "");
+        return format.Split('.')[^1] is "nfs" or "nfs4" or "cifs" or "smb2" or "smb3"
+            or "ceph" or "ceph-fuse" or "glusterfs" or "lustre" or "gfs2" or "ocfs2" or "gpfs" or "beegfs"
+            or "juicefs" or "sshfs";
     }
 }

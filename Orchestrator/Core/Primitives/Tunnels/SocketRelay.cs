@@ -29,8 +29,7 @@ public static class SocketRelay
         }
         finally
         {
-            await lifetime.CancelAsync();
-            await Task.WhenAll(sending, receiving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAndWaitAsync(sending, receiving);
         }
     }
 

@@ -94,8 +94,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
         }
         finally
         {
-            await lifetime.CancelAsync();
-            await ((Task)work).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAndWaitAsync(work);
         }
     }
 

@@ -59,8 +59,7 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
         }
         finally
         {
-            await lifetime.CancelAsync();
-            await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAndWaitAsync(reading);
         }
 
         async Task SendAsync(ReadOnlyMemory<byte> data, CancellationToken token)

@@ -40,8 +40,7 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
         }
         finally
         {
-            await stop.CancelAsync();
-            await Task.WhenAll(result, heartbeats, input).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(result, heartbeats, input);
         }
 
         async Task SendAsync(ResticInput frame)

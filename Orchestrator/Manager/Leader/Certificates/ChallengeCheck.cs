@@ -67,7 +67,7 @@ internal sealed class ChallengeCheck(
         try
         {
             return [.. (await resolve(host, ct).WaitAsync(StepTimeout, time, ct))
-                .Select(ip => ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip).Distinct()];
+                .Select(ClientAddress.Unmap).Distinct()];
         }
         catch (Exception e) when (e is SocketException or TimeoutException)
         {
@@ -107,15 +107,7 @@ internal sealed class ChallengeCheck(
     private static async ValueTask<Stream> ConnectAsync(IPAddress address, CancellationToken ct)
     {
         var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            await socket.ConnectAsync(address, 80, ct);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
+        await socket.ConnectOrDisposeAsync(new IPEndPoint(address, 80), ct);
+        return new NetworkStream(socket, ownsSocket: true);
     }
 }

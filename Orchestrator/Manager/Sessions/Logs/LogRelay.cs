@@ -1,4 +1,3 @@
-using System.Net;
 using System.Runtime.CompilerServices;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
@@ -96,13 +95,8 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
 
     private async Task<Stream> PostAsync(byte[] body, CancellationToken ct)
     {
-        using var request = new HttpRequestMessage(
-            HttpMethod.Post, new Uri(ClusterPaths.ManagerLogs, UriKind.Relative))
-        {
-            Version = HttpVersion.Version20,
-            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = new ByteArrayContent(body),
-        };
+        using var request = ClusterConnector.Request(
+            HttpMethod.Post, ClusterPaths.ManagerLogs, new ByteArrayContent(body));
         _response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, ct);
         return _response.IsSuccessStatusCode
             ? await _response.Content.ReadAsStreamAsync(ct)

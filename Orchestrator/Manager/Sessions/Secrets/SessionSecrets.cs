@@ -34,8 +34,7 @@ internal sealed class SessionSecrets(NodeId node, SecretFetcher fetcher, Action 
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync();
-        await Task.WhenAll(_fetches.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _stop.CancelAndWaitAsync(_fetches.Values);
         _stop.Dispose();
     }
 

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
@@ -82,8 +80,7 @@ internal static class VolumeIdentities
     }
 
     private static bool IsAuthentic(StateSnapshot state, VolumeIdentity identity) =>
-        CryptographicOperations.FixedTimeEquals(
-            Encoding.UTF8.GetBytes(Signed(state, identity).Signature), Encoding.UTF8.GetBytes(identity.Signature));
+        CredentialDigest.FixedTimeEquals(Signed(state, identity).Signature, identity.Signature);
 
     private static VolumeIdentity Signed(StateSnapshot state, VolumeIdentity identity) => identity with
     {

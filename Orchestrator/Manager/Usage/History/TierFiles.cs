@@ -7,8 +7,6 @@ namespace Orchestrator.Manager.Usage.History;
 /// time span. Times are Unix seconds. Safe for one writer and many readers.</summary>
 internal sealed class TierFiles(string directory, HistoryTier tier) : IDisposable
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-
     private readonly string _prefix = string.Create(CultureInfo.InvariantCulture, $"v1-{tier.Step}s-");
     private volatile ImmutableDictionary<long, HistorySegment> _segments =
         ImmutableDictionary<long, HistorySegment>.Empty;
@@ -38,7 +36,7 @@ internal sealed class TierFiles(string directory, HistoryTier tier) : IDisposabl
         var start = HistoryTier.Floor(time, tier.SegmentSpan);
         if (_segments.TryGetValue(start, out var segment))
             return segment;
-        Directory.CreateDirectory(directory, OwnerOnly);
+        Directory.CreateDirectory(directory, DurableFile.OwnerOnlyDirectory);
         segment = HistorySegment.Open(
             Path.Combine(directory, _prefix + start.ToString(CultureInfo.InvariantCulture)), tier, start);
         _segments = _segments.Add(start, segment);

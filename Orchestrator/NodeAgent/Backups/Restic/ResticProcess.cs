@@ -75,15 +75,14 @@ internal sealed class ResticProcess(
         finally
         {
             await StopAsync(process);
-            await stop.CancelAsync();
-            await Task.WhenAll(reading, writing, errors).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(reading, writing, errors);
         }
         var exit = await errors with { Code = process.ExitCode };
         if (!isStalled)
             return exit;
         var firstError = exit.Errors.IsEmpty ? "" : $" ({exit.Errors[0]})";
         throw new ResticException(
-            $"restic made no progress for {DurationSyntax.Format(stallLimit.Ticks * TimeSpan.NanosecondsPerTick)}: "
+            $"restic made no progress for {DurationSyntax.Format(stallLimit)}: "
             + $"check that this node can reach {access.Location}{firstError}");
 
         async Task WriteAsync()

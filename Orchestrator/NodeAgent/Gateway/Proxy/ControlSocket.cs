@@ -4,23 +4,13 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
 /// <summary>The socket on which the daemon sends configurations and reads counters, one request at a time.</summary>
-internal sealed class ControlSocket : IDisposable
+internal sealed class ControlSocket(string path) : IDisposable
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(100);
 
-    private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-
-    public ControlSocket(string path)
-    {
-        // Clients delete a socket that refuses connections, so it is renamed into place only once it listens.
-        var temporary = Path.ChangeExtension(path, "new");
-        File.Delete(temporary);
-        _socket.Bind(new UnixDomainSocketEndPoint(temporary));
-        File.SetUnixFileMode(temporary, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-        _socket.Listen();
-        File.Move(temporary, path, overwrite: true);
-    }
+    // Clients delete a socket that refuses connections, so it is renamed into place only once it listens.
+    private readonly Socket _socket = SocketCalls.ListenUnix(path, temporary: Path.ChangeExtension(path, "new"));
 
     /// <summary>Takes over connections on which the daemon watches for requests that need a scale from zero.</summary>
     public ActivationFeed? Activations { get; set; }

@@ -1,5 +1,3 @@
-using Orchestrator.NodeAgent.Networks.Linux;
-
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>Derives the DNS records of Kubernetes Services (<see cref="RoutedName"/>). Pure.</summary>

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text;
 using Orchestrator.NodeAgent.Gateway;
-using Orchestrator.NodeAgent.Networks.Linux;
 using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall;

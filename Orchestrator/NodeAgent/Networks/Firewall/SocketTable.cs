@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Net;
 using Orchestrator.Core.Transport;
-using Orchestrator.NodeAgent.Networks.Linux;
-using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 

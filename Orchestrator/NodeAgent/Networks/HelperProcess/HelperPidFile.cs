@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;

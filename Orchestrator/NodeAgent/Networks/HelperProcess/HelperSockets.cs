@@ -52,13 +52,6 @@ internal static class HelperSockets
     internal static Socket OpenPlugin(string path)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        var temporary = $"{path}.{Environment.ProcessId}";
-        File.Delete(temporary);
-        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        socket.Bind(new UnixDomainSocketEndPoint(temporary));
-        File.SetUnixFileMode(temporary, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-        socket.Listen();
-        File.Move(temporary, path, overwrite: true);
-        return socket;
+        return SocketCalls.ListenUnix(path, temporary: $"{path}.{Environment.ProcessId}");
     }
 }

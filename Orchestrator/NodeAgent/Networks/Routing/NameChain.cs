@@ -1,6 +1,5 @@
 using System.Net;
 using Orchestrator.NodeAgent.Gateway;
-using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 

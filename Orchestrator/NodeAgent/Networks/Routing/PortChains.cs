@@ -2,7 +2,6 @@ using System.Net;
 using Orchestrator.Core.Names;
 using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Networks.Firewall;
-using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 

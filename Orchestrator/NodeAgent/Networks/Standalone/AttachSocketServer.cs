@@ -42,8 +42,7 @@ internal sealed partial class AttachSocketServer(AgentContext agent, StandaloneA
 
     private async Task ListenAsync(string path, CancellationToken ct)
     {
-        Directory.CreateDirectory(
-            Path.GetDirectoryName(path)!, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!, DurableFile.OwnerOnlyDirectory);
         File.Delete(path); // left by an earlier run
         using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(path));

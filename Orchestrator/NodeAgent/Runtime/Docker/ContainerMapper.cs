@@ -215,7 +215,7 @@ internal static class ContainerMapper
     private static Engine.PortBinding Binding(PortConfig port) =>
         new() { HostIP = port.HostIp, HostPort = port.Published == 0 ? "" : $"{port.Published}" };
 
-    private static string PortKey(PortConfig port) => $"{port.Target}/{PortNames.Name(port.Protocol)}";
+    private static string PortKey(PortConfig port) => $"{port.Target}/{ProtocolName.Of(port.Protocol)}";
 
     /// <summary>An empty list would override the image's default, whereas null is omitted from the request.</summary>
     private static IList<string>? OrNull(ImmutableArray<string> items) => items.IsDefaultOrEmpty ? null : [.. items];

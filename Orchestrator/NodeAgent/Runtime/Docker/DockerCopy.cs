@@ -80,8 +80,7 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         }
         finally
         {
-            await lifetime.CancelAsync();
-            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAndWaitAsync(sending);
         }
     }
 

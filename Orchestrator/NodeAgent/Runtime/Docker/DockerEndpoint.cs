@@ -1,5 +1,3 @@
-using System.Net.Sockets;
-
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>A Docker engine's address. Only <c>unix:///path</c> is supported.</summary>
@@ -31,18 +29,5 @@ public sealed record DockerEndpoint
 
     public override string ToString() => Scheme + Path;
 
-    internal async ValueTask<Stream> ConnectAsync(CancellationToken ct)
-    {
-        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        try
-        {
-            await socket.ConnectAsync(new UnixDomainSocketEndPoint(Path), ct);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
+    internal ValueTask<Stream> ConnectAsync(CancellationToken ct) => SocketCalls.ConnectUnixAsync(Path, ct);
 }

@@ -67,8 +67,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         }
         finally
         {
-            await stop.CancelAsync();
-            await inputs.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(inputs);
         }
     }
 

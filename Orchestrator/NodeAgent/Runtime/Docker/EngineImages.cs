@@ -61,8 +61,7 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
     /// <exception cref="IOException">the engine stalled</exception>
     public async Task SaveAsync(string name, Stream target, CancellationToken ct)
     {
-        using var stall = new CancellationTokenSource(SaveStartTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, stall.Token);
+        using var stall = new Deadline(SaveStartTimeout, time, ct);
         try
         {
             await client.RequestAsync(
@@ -72,11 +71,11 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
                     var buffer = new byte[SaveBufferBytes];
                     while (await archive.ReadAsync(buffer, token) is > 0 and var count)
                     {
-                        stall.CancelAfter(StallTimeout);
+                        stall.Restart(StallTimeout);
                         await target.WriteAsync(buffer.AsMemory(0, count), token);
                     }
                 },
-                Timeout.InfiniteTimeSpan, linked.Token);
+                Timeout.InfiniteTimeSpan, stall.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -129,13 +128,12 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
         Func<long, bool> hasSpace, CancellationToken ct)
     {
         var bytesToUnpack = 0L;
-        using var stall = new CancellationTokenSource(StallTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, stall.Token);
+        using var stall = new Deadline(StallTimeout, time, ct);
         try
         {
             await transfer.WriteArchiveAsync(
                 input, pipe.AsStream(leaveOpen: true), tag, blobs, RequireSpace,
-                () => stall.CancelAfter(StallTimeout), linked.Token);
+                () => stall.Restart(StallTimeout), stall.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {

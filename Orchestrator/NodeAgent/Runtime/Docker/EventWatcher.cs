@@ -34,8 +34,7 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
         }
         finally
         {
-            await stop.CancelAsync();
-            await pump.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(pump);
         }
     }
 

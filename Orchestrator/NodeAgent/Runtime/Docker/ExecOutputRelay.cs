@@ -57,8 +57,7 @@ internal sealed class ExecOutputRelay(ExecOutput output, ExecStatus status, Task
         }
         finally
         {
-            await query.CancelAsync();
-            await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await query.CancelAndWaitAsync(reading);
         }
     }
 

@@ -121,12 +121,11 @@ internal sealed class ImageFetcher(EngineClient client, TimeProvider time, Image
         var registry = ImageName.TryParse(task.Container.Image, out var name) ? name.Registry : "";
         if (_unresponsive.TryGetValue(registry, out var since) && time.GetElapsedTime(since) < Cooldown)
             return TimeoutError;
-        using var timeout = new CancellationTokenSource(ResponseTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        var onProgress = () => timeout.CancelAfter(Timeout.InfiniteTimeSpan);
+        using var deadline = new Deadline(ResponseTimeout, time, ct);
+        Action onProgress = deadline.Suspend;
         try
         {
-            return await _puller.PullAsync(task.Container.Image, task.RegistryAuth, onProgress, linked.Token);
+            return await _puller.PullAsync(task.Container.Image, task.RegistryAuth, onProgress, deadline.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {

@@ -58,8 +58,7 @@ internal sealed class ImagePuller(EngineClient client, TimeProvider time)
         }
         finally
         {
-            await stop.CancelAsync();
-            await pull.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(pull);
         }
     }
 

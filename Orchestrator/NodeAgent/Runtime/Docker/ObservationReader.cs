@@ -34,7 +34,7 @@ internal static class ObservationReader
             Exposed =
             [
                 .. (details.Config?.ExposedPorts?.Keys ?? Enumerable.Empty<string>()).Select(key => key.Split('/'))
-                    .Where(port => PortNames.Parse(port.ElementAtOrDefault(1)) == PortProtocol.Tcp)
+                    .Where(port => ProtocolName.Parse(port.ElementAtOrDefault(1)) == PortProtocol.Tcp)
                     .Select(port => ParsePort(port[0])).Where(number => number > 0).Order(),
             ],
             AnonymousVolumes = AnonymousVolumes(details.Mounts),
@@ -121,7 +121,7 @@ internal static class ObservationReader
 
     private static BoundPort? Port(uint target, string? protocol, uint published, string? address)
     {
-        if (target == 0 || published == 0 || PortNames.Parse(protocol) is not { } known)
+        if (target == 0 || published == 0 || ProtocolName.Parse(protocol) is not { } known)
             return null;
         var config = new PortConfig
         {

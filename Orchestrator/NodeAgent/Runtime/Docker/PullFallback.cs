@@ -62,9 +62,7 @@ internal sealed class PullFallback(TimeProvider time)
         finally
         {
             _stallTimers.TryRemove(timer, out _);
-            await stop.CancelAsync();
-            await Task.WhenAll(pulling, copying ?? Task.CompletedTask)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(pulling, copying ?? Task.CompletedTask);
         }
     }
 

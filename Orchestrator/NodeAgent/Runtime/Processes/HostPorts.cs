@@ -1,5 +1,4 @@
 using System.Net;
-using Orchestrator.NodeAgent.Runtime.Docker;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
@@ -22,7 +21,7 @@ internal static class HostPorts
             var chosen = port with { Published = port.Published == 0 ? Pick(port, others) : port.Published };
             if (others.Contains(chosen.Published) || !PortUse.IsFree(chosen))
                 throw RuntimeException.Rejected(
-                    $"port {chosen.Published}/{PortNames.Name(port.Protocol)} is already in use on this host");
+                    $"port {chosen.Published}/{ProtocolName.Of(port.Protocol)} is already in use on this host");
             ports.Add(chosen);
         }
 
@@ -53,6 +52,6 @@ internal static class HostPorts
                 return (uint)bound.Port;
         }
 
-        throw RuntimeException.Rejected($"there is no free {PortNames.Name(port.Protocol)} port on this host");
+        throw RuntimeException.Rejected($"there is no free {ProtocolName.Of(port.Protocol)} port on this host");
     }
 }

@@ -66,8 +66,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         }
         finally
         {
-            await lifetime.CancelAsync();
-            await watchers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAndWaitAsync(watchers);
         }
     }
 

@@ -37,8 +37,7 @@ internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessIn
         finally
         {
             // Cancelling closes the helper's input. The helper then ends its command by itself, so it is not killed.
-            await lifetime.CancelAsync();
-            await Task.WhenAll(input, stderr).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAndWaitAsync(input, stderr);
         }
     }
 

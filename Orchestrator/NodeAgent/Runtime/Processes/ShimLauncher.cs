@@ -28,22 +28,21 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
     /// <exception cref="RuntimeException">the task cannot join its networks; it was not started</exception>
     internal async Task<string> LaunchAsync(TaskDirectory directory, ProcessPlan plan, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(StartTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(StartTimeout, time, ct);
         using var process = ChildProcess.Start(StartInfo(options.SelfPath, "task-shim", directory));
         try
         {
             // The shim closes stdout and stderr once the task runs. It writes nothing more unless it crashes.
-            var errorText = ReadAsync(process.Errors, linked.Token);
-            if (await process.Output.ReadLineAsync(linked.Token) is { } threadId)
+            var errorText = ReadAsync(process.Errors, deadline.Token);
+            if (await process.Output.ReadLineAsync(deadline.Token) is { } threadId)
             {
-                timeout.CancelAfter(Timeout.InfiniteTimeSpan);
+                deadline.Suspend();
                 await options.JoinNetworks(plan.Owner, int.Parse(threadId), plan.Sandbox.Attachments, ct);
-                timeout.CancelAfter(StartTimeout);
+                deadline.Restart(StartTimeout);
                 // The shim waits for this byte, and exits if its input is closed without it.
-                await process.Input.WriteAsync(Confirmation, linked.Token);
+                await process.Input.WriteAsync(Confirmation, deadline.Token);
             }
-            await process.Output.ReadToEndAsync(linked.Token);
+            await process.Output.ReadToEndAsync(deadline.Token);
             return await errorText;
         }
         catch (IOException)

@@ -129,12 +129,7 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
 
     private static SafeFileHandle Open(string path)
     {
-        using (new FileStream(path, new FileStreamOptions
-        {
-            Mode = FileMode.OpenOrCreate,
-            Access = FileAccess.Write,
-            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-        }))
+        using (RestrictedFile.OpenWrite(path, FileMode.OpenOrCreate))
             return File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
 using BCrypt.Net;
+using Orchestrator.Core.Security;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
 
@@ -17,9 +18,9 @@ internal static class PasswordHashes
     public static bool Verify(byte[] password, string hash)
     {
         if (hash.StartsWith(Sha, StringComparison.Ordinal))
-            return AreEqual(hash, Sha + Convert.ToBase64String(SHA1.HashData(password)));
+            return CredentialDigest.FixedTimeEquals(hash, Sha + Convert.ToBase64String(SHA1.HashData(password)));
         if (hash.StartsWith(Apache, StringComparison.Ordinal))
-            return AreEqual(hash, ApacheMd5(password, hash[Apache.Length..].Split('$')[0]));
+            return CredentialDigest.FixedTimeEquals(hash, ApacheMd5(password, hash[Apache.Length..].Split('$')[0]));
         try
         {
             return BCrypt.Net.BCrypt.Verify(Encoding.UTF8.GetString(password), hash);
@@ -29,9 +30,6 @@ internal static class PasswordHashes
             return false;
         }
     }
-
-    private static bool AreEqual(string expected, string other) =>
-        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(expected), Encoding.UTF8.GetBytes(other));
 
     /// <summary>MD5-crypt, as in <c>apr_md5_encode</c>, which dictates every step and the byte order.</summary>
     private static string ApacheMd5(byte[] password, string saltText)

@@ -1,7 +1,7 @@
-namespace Orchestrator.NodeAgent.Runtime;
+namespace Orchestrator.Core.Primitives;
 
 /// <summary>Runs file operations that may fail with an I/O error or for lack of permission.</summary>
-internal static class FileErrors
+public static class FileErrors
 {
     public static T OrElse<T>(Func<T> operation, T fallback)
     {

@@ -1,8 +1,9 @@
-namespace Orchestrator.NodeAgent.Runtime.Docker;
+namespace Orchestrator.Core.Model;
 
-internal static class PortNames
+/// <summary>The names of port protocols, as used by Docker Engine, in nftables rules and in messages.</summary>
+public static class ProtocolName
 {
-    public static string Name(PortProtocol protocol) => protocol switch
+    public static string Of(PortProtocol protocol) => protocol switch
     {
         PortProtocol.Tcp => "tcp",
         PortProtocol.Udp => "udp",

@@ -1,0 +1,40 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Orchestrator.Core.Primitives;
+
+public static class SocketCalls
+{
+    public static async Task ConnectOrDisposeAsync(this Socket socket, EndPoint target, CancellationToken ct)
+    {
+        try
+        {
+            await socket.ConnectAsync(target, ct);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    public static async ValueTask<Stream> ConnectUnixAsync(string path, CancellationToken ct)
+    {
+        var target = new UnixDomainSocketEndPoint(path);
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        await socket.ConnectOrDisposeAsync(target, ct);
+        return new NetworkStream(socket, ownsSocket: true);
+    }
+
+    /// <summary>Listens at the temporary path, for the owner only, and then renames the socket to its path.</summary>
+    public static Socket ListenUnix(string path, string temporary)
+    {
+        File.Delete(temporary);
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        socket.Bind(new UnixDomainSocketEndPoint(temporary));
+        File.SetUnixFileMode(temporary, DurableFile.OwnerOnly);
+        socket.Listen();
+        File.Move(temporary, path, overwrite: true);
+        return socket;
+    }
+}
