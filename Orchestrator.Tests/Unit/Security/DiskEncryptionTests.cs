@@ -42,7 +42,7 @@ public sealed class DiskEncryptionTests
         Assert.That(restarted.TryUnlock(UnlockKeys.Parse(_second)!));
         Assert.That(Files.Select(restarted.ReadText), Has.All.EqualTo(Canary));
         Assert.That(restarted.NeedsNewLogKey);
-        restarted.LogKeyReplaced();
+        restarted.RecordNewLogKey();
         Assert.That(Start().NeedsNewLogKey, Is.False);
 
         restarted.ApplyKey(() => "");

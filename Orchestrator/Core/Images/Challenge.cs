@@ -35,9 +35,9 @@ internal sealed record Challenge(Uri? Realm, string Service, string Scope)
             var name = text[at..sign].Trim(' ', ',');
             var isQuoted = sign + 1 < text.Length && text[sign + 1] == '"';
             var start = isQuoted ? sign + 2 : sign + 1;
-            var end = text.IndexOf(isQuoted ? '"' : ',', Math.Min(start, text.Length));
+            var end = text.IndexOf(isQuoted ? '"' : ',', start);
             end = end < 0 ? text.Length : end;
-            parts[name] = text[Math.Min(start, end)..end];
+            parts[name] = text[start..end];
             at = end + 1;
         }
         return parts;

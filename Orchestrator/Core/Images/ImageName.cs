@@ -37,7 +37,7 @@ public sealed record ImageName
 
     public string Text => Name + (Tag.Length > 0 ? $":{Tag}" : "") + (Digest.Length > 0 ? $"@{Digest}" : "");
 
-    private string TagOrDefault => Tag.Length > 0 ? Tag : DefaultTag;
+    internal string TagOrDefault => Tag.Length > 0 ? Tag : DefaultTag;
 
     private string ListedName => Registry == DockerHub ? PathWithoutLibrary : Name;
 

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Formats.Tar;
 using System.Security.Cryptography;
 using System.Text;
+using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.Core.Images;
 
@@ -13,7 +14,6 @@ namespace Orchestrator.Core.Images;
 public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
 {
     private const int ChunkBytes = 64 * 1024;
-    private const int TarBlock = 512;
     private const long MaxLayerBytes = 1L << 40;
 
     /// <summary>Checks the received layers against their digests. An engine ignores the data of a layer that it already
@@ -69,7 +69,9 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
         Stream input, Stream output, string tag, List<LayerBlob>? blobs, Action<long> reserve, Action onChunkWritten,
         CancellationToken ct)
     {
-        using var blobHash = blobs is null ? null : IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        // An OCI manifest refers to each layer by the digest of its bytes as they were sent, which may be compressed.
+        var isOci = blobs is not null;
+        using var blobHash = isOci ? IncrementalHash.CreateHash(HashAlgorithmName.SHA256) : null;
         var buffer = new byte[ChunkBytes];
         int? mismatch = null;
         for (var layer = OmittedLayers; layer < Config.Layers.Length; layer++)
@@ -92,7 +94,7 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
                 await output.WriteAsync(chunk, ct);
                 onChunkWritten();
             }
-            await output.WriteAsync(new byte[-length & (TarBlock - 1)], ct); // pads to a whole tar block
+            await output.WriteAsync(new byte[-length & (TarHeader.BlockBytes - 1)], ct); // pads to a whole tar block
             blobs?.Add(new LayerBlob(
                 Config.Layers[layer], mediaType, $"sha256:{Convert.ToHexStringLower(blobHash!.GetHashAndReset())}",
                 length));
@@ -124,18 +126,15 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
     }
 
     /// <summary>Written by hand, because <see cref="TarWriter"/> cannot stream a file without seeking.</summary>
-    /// <remarks>The size is binary, as in GNU tar, because octal digits end at 8 GiB.</remarks>
     private static byte[] FileHeader(string name, long length)
     {
-        var header = new byte[TarBlock];
+        var header = new byte[TarHeader.BlockBytes];
         Encoding.ASCII.GetBytes(name, header);
-        "0000644"u8.CopyTo(header.AsSpan(100));
-        header[124] = 0x80;
-        BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(128), length);
-        "        0"u8.CopyTo(header.AsSpan(148)); // 8 spaces as the checksum's placeholder, then type 0 (regular file)
-        "ustar  "u8.CopyTo(header.AsSpan(257));
-        var checksum = Convert.ToString(header.Sum(value => value), 8).PadLeft(6, '0');
-        Encoding.ASCII.GetBytes(checksum + '\0', header.AsSpan(148));
+        "0000644"u8.CopyTo(header.AsSpan(TarHeader.Mode));
+        TarHeader.WriteNumber(header.AsSpan(TarHeader.Size), length);
+        header[TarHeader.TypeOffset] = (byte)TarEntryType.RegularFile;
+        "ustar  "u8.CopyTo(header.AsSpan(TarHeader.MagicOffset));
+        TarHeader.WriteChecksum(header);
         return header;
     }
 

@@ -6,41 +6,33 @@ namespace Orchestrator.Core.Images;
 public static class RegistryNotification
 {
     /// <summary>Whether no event gives a tag a new image, as with pulls and layer uploads. False if unknown.</summary>
-    public static bool ChangesNoTag(ReadOnlyMemory<byte> body)
-    {
-        if (body.IsEmpty)
-            return false;
-        try
-        {
-            using var json = JsonDocument.Parse(body);
-            return Member(json.RootElement, "events") is { ValueKind: JsonValueKind.Array } events
-                ? events.EnumerateArray().All(IsOtherDistributionEvent)
-                : IsOtherHarborEvent(json.RootElement);
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            return false;
-        }
-    }
+    public static bool ChangesNoTag(ReadOnlyMemory<byte> body) => !body.IsEmpty && IsJsonWhere(body, root =>
+        Member(root, "events") is { ValueKind: JsonValueKind.Array } events
+            ? events.EnumerateArray().All(IsOtherDistributionEvent)
+            : IsOtherHarborEvent(root));
 
     /// <summary>Whether the notification reports only pushes of other repositories or tags. False if unknown.</summary>
     public static bool IsAboutOtherImages(ReadOnlyMemory<byte> body, ImageName image)
     {
+        return IsJsonWhere(body, root => PushesIn(root).ToList() is [_, ..] pushes && pushes.TrueForAll(IsOther));
+
+        // A proxy or a mirror may add a prefix to the image's path.
+        bool IsOther((string Repository, string Tag) push) =>
+            (push.Repository.Length > 0 && !$"/{image.Path}".EndsWith($"/{push.Repository}", StringComparison.Ordinal))
+            || (push.Tag.Length > 0 && push.Tag != image.TagOrDefault);
+    }
+
+    private static bool IsJsonWhere(ReadOnlyMemory<byte> body, Func<JsonElement, bool> matches)
+    {
         try
         {
             using var json = JsonDocument.Parse(body);
-            var pushes = PushesIn(json.RootElement).ToList();
-            return pushes.Count > 0 && pushes.TrueForAll(IsOther);
+            return matches(json.RootElement);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             return false;
         }
-
-        // A proxy or a mirror may add a prefix to the image's path.
-        bool IsOther((string Repository, string Tag) push) =>
-            (push.Repository.Length > 0 && !$"/{image.Path}".EndsWith($"/{push.Repository}", StringComparison.Ordinal))
-            || (push.Tag.Length > 0 && push.Tag != (image.Tag.Length > 0 ? image.Tag : "latest"));
     }
 
     /// <summary>Reads the formats of distribution, Docker Hub and Harbor. An unknown part is empty.</summary>

@@ -21,10 +21,15 @@ internal sealed class RegistrySession(
     private static readonly ProductInfoHeaderValue UserAgent =
         new("swarmnet", typeof(RegistrySession).Assembly.GetName().Version?.ToString(3));
 
+    /// <summary>The URL of <c>/v2/</c>; null until the first request has decided between HTTPS and HTTP.</summary>
     private Uri? _base;
+
     private AuthenticationHeaderValue? _authorization = credentials?.RegistryToken is { Length: > 0 } token
         ? new AuthenticationHeaderValue("Bearer", token)
         : null;
+
+    private AuthenticationHeaderValue? BasicAuthorization =>
+        string.IsNullOrEmpty(credentials?.User) ? null : new("Basic", credentials.Basic);
 
     /// <param name="path">below <c>/v2/</c></param>
     public Task<RegistryResponse> GetAsync(string path, ImmutableArray<string> types, CancellationToken ct) =>
@@ -52,15 +57,22 @@ internal sealed class RegistrySession(
         for (var mayRetry = true; ; mayRetry = false)
         {
             using var response = await SendAsync(method, path, types, ct);
-            if (response.StatusCode != HttpStatusCode.Unauthorized || !mayRetry
-                || Challenge.Read(response.Headers.WwwAuthenticate) is not { } challenge
-                || (challenge.Realm is null && string.IsNullOrEmpty(credentials?.User)))
+            var isChallenged = mayRetry && response.StatusCode == HttpStatusCode.Unauthorized;
+            var authorization = isChallenged ? await AuthorizationForAsync(response, ct) : null;
+            if (authorization is null)
                 return await read(response);
-            _authorization = challenge.Realm is null
-                ? new AuthenticationHeaderValue("Basic", credentials!.Basic)
-                : new AuthenticationHeaderValue("Bearer", await TokenAsync(challenge, challenge.Realm, ct));
+            _authorization = authorization;
         }
     }
+
+    /// <returns>null if the challenge is not supported, or is Basic and there is no user</returns>
+    private async Task<AuthenticationHeaderValue?> AuthorizationForAsync(
+        HttpResponseMessage response, CancellationToken ct) => Challenge.Read(response.Headers.WwwAuthenticate) switch
+    {
+        null => null,
+        { Realm: { } tokenServer } bearer => new("Bearer", await TokenAsync(bearer, tokenServer, ct)),
+        _ => BasicAuthorization,
+    };
 
     private async Task<HttpResponseMessage> SendAsync(
         HttpMethod method, string path, ImmutableArray<string> types, CancellationToken ct)
@@ -78,6 +90,7 @@ internal sealed class RegistrySession(
             catch (HttpRequestException e) when (insecure.Contains(address.Host)
                 && e.HttpRequestError is HttpRequestError.SecureConnectionError or HttpRequestError.ConnectionError)
             {
+                // An insecure registry may serve plain HTTP only.
                 _base = new Uri($"http://{host}/v2/");
             }
         }
@@ -131,8 +144,7 @@ internal sealed class RegistrySession(
         var query = string.Join('&', fields.Select(pair => $"{pair.Key}={Uri.EscapeDataString(pair.Value)}"));
         var request = new HttpRequestMessage(
             HttpMethod.Get, new UriBuilder(realm) { Query = $"{realm.Query.TrimStart('?')}&{query}".Trim('&') }.Uri);
-        if (!string.IsNullOrEmpty(credentials?.User))
-            request.Headers.Authorization = new AuthenticationHeaderValue("Basic", credentials.Basic);
+        request.Headers.Authorization = BasicAuthorization;
         return request;
     }
 

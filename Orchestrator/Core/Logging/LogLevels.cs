@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.Core.Logging;
@@ -77,13 +76,13 @@ public sealed class LogLevels
     }
 
     private static string KnownArea(string text) =>
-        Areas.Contains(text.ToLower(CultureInfo.InvariantCulture))
-            ? text.ToLower(CultureInfo.InvariantCulture)
+        Areas.Contains(text.ToLowerInvariant())
+            ? text.ToLowerInvariant()
             : throw new FormatException($"unknown log area '{text}': use one of {string.Join(", ", Areas)}");
 
     private static LogLevel LevelOf(string text)
     {
-        var levelName = text.ToLower(CultureInfo.InvariantCulture) switch
+        var levelName = text.ToLowerInvariant() switch
         {
             "information" => Default,
             "warn" => "warning",

@@ -47,8 +47,6 @@ public sealed record PluginResponse(int Status, ReadOnlyMemory<byte> Body)
 public sealed class PluginUnavailableException(string plugin, string reason, string? publicReason = null)
     : Exception($"plugin {plugin} is unavailable: {reason}")
 {
-    public string Plugin => plugin;
-
     /// <summary>May quote the host's paths and the plugin's output, which can hold any namespace's data.</summary>
     public string Reason => reason;
 

@@ -14,6 +14,7 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
     private readonly Lock _lock = new();
     private readonly List<PluginRunner> _locals = [];
 
+    /// <summary>By plugin name. A new runner waits for this stop, because it uses the same socket.</summary>
     private readonly Dictionary<string, Task> _previousRunnerStops = new(StringComparer.Ordinal);
 
     private volatile RunnerSet _current = new([]);
@@ -119,7 +120,7 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             _locals.Add(new PluginRunner(
-                record, options, time, log, new($"{name}.{++_localCount}.sock", Task.CompletedTask)));
+                record, options, time, log, $"{name}.{++_localCount}.sock", previousStop: Task.CompletedTask));
             return new LocalPlugin(this, _locals[^1]);
         }
     }
@@ -148,16 +149,16 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
             return;
         foreach (var runner in outdated)
             _previousRunnerStops[runner.Record.Name] = StopAsync(runner);
-        _current = new RunnerSet(
-        [
-            .. desired.Select(plugin => old.Find(plugin.Name) is { } kept && !outdated.Contains(kept)
-                ? kept
-                : new PluginRunner(
-                    plugin, options, time, log,
-                    new($"{plugin.Name}.sock",
-                        _previousRunnerStops.GetValueOrDefault(plugin.Name, Task.CompletedTask)))),
-        ]);
+        _current = new RunnerSet([.. desired.Select(RunnerFor)]);
         old.Replaced.TrySetResult();
+
+        PluginRunner RunnerFor(PluginRecord plugin)
+        {
+            if (old.Find(plugin.Name) is { } kept && !outdated.Contains(kept))
+                return kept;
+            var previousStop = _previousRunnerStops.GetValueOrDefault(plugin.Name, Task.CompletedTask);
+            return new PluginRunner(plugin, options, time, log, $"{plugin.Name}.sock", previousStop);
+        }
     }
 
     private static Task StopAsync(PluginRunner runner) => runner.DisposeAsync().AsTask();

@@ -24,7 +24,10 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     private volatile Status _status;
     private int _failures;
 
-    public PluginRunner(PluginRecord record, PluginHostOptions options, TimeProvider time, ILogger log, Launch launch)
+    /// <param name="previousStop">the previous runner's stop, so that a plugin's processes never overlap</param>
+    public PluginRunner(
+        PluginRecord record, PluginHostOptions options, TimeProvider time, ILogger log, string socketName,
+        Task previousStop)
     {
         (Record, _options, _time, _log) = (record, options, time, log);
         _directory = new PluginDirectory(options.PluginDirectory);
@@ -34,7 +37,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
             Name = record.Name, Phase = PluginPhase.Starting, Since = time.GetUtcNow(),
             RecordVersion = record.Meta.Version,
         });
-        _running = RunAsync(launch, _stop.Token);
+        _running = RunAsync(socketName, previousStop, _stop.Token);
     }
 
     public PluginRecord Record { get; }
@@ -76,16 +79,16 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task RunAsync(Launch launch, CancellationToken ct)
+    private async Task RunAsync(string socketName, Task previousStop, CancellationToken ct)
     {
         Activity.Current = null;
-        await launch.PreviousStopped.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await previousStop.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (!ct.IsCancellationRequested)
         {
             var delay = _options.ProbeInterval;
             try
             {
-                delay = await AttemptAsync(launch.Socket, ct);
+                delay = await AttemptAsync(socketName, ct);
             }
             catch (OperationCanceledException) when (ct.IsCancellationRequested)
             {
@@ -129,7 +132,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
             failure = $"it cannot be started: {e.Message}";
         }
         if (failure is null)
-            return TimeSpan.Zero;
+            return TimeSpan.Zero; // the plugin's files were replaced
         var delay = _options.Restarts.Delay(++_failures, random: 0);
         Publish(PluginPhase.Failed, failure);
         LogFailed(_log, Record.Name, failure, delay.TotalSeconds);
@@ -149,32 +152,33 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     {
         var (fingerprint, redaction) = (_directory.FingerprintOf(manifest), new PluginRedaction(manifest, Record));
         using var connection = new PluginConnection(socket, redaction, _time);
-        using var watching = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        using var reading = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _time);
+        using var stopProbing = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var stopReading = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _time);
         using var process = new PluginProcess(
             [_directory.ProgramOf(manifest), .. manifest.Command[1..]], _directory.FolderOf(Record.Name), socket);
-        var output = _output.CopyAsync(process.Output, redaction, reading.Token);
-        var watch = InitializeAndProbeAsync(manifest, fingerprint, connection, watching.Token);
-        var hasExited = await WaitForEndAsync(process, watch, watching, ct);
+        var output = _output.CopyAsync(process.Output, redaction, stopReading.Token);
+        var probing = InitializeAndProbeAsync(manifest, fingerprint, connection, stopProbing.Token);
+        var hasExited = await WaitForEndAsync(process, probing, stopProbing, ct);
         Publish(PluginPhase.Starting, _status.Report.Error); // new calls wait for the next process
         await process.StopAsync(_options.StopGrace, _time);
-        reading.CancelAfter(_options.StopGrace);
+        stopReading.CancelAfter(_options.StopGrace); // a process that has left the group may keep the pipe open
         var lastLine = await output;
         ct.ThrowIfCancellationRequested();
         return hasExited
             ? $"it exited with code {process.ExitCode}"
                 + (lastLine.Length > 0 ? $": {redaction.Redact(lastLine, PluginConnection.MaxErrorLength)}" : "")
-            : await watch;
+            : await probing;
     }
 
     /// <returns>true if the process has exited by itself; false if it must be stopped</returns>
     private async Task<bool> WaitForEndAsync(
-        PluginProcess process, Task<string?> watch, CancellationTokenSource watching, CancellationToken ct)
+        PluginProcess process, Task<string?> probing, CancellationTokenSource stopProbing, CancellationToken ct)
     {
-        await Task.WhenAny(watch, process.Exited);
-        await watching.CancelAndWaitAsync(watch);
+        await Task.WhenAny(probing, process.Exited);
+        await stopProbing.CancelAndWaitAsync(probing);
         // A request fails a moment before the crash that caused it is reported.
-        if (watch.IsCompletedSuccessfully && await watch is not null)
+        var hasRequestFailed = probing.IsCompletedSuccessfully && await probing is not null;
+        if (hasRequestFailed)
             await process.Exited.WaitAsync(TimeSpan.FromMilliseconds(100), _time, ct)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return process.Exited.IsCompleted;
@@ -272,10 +276,6 @@ internal sealed partial class PluginRunner : IAsyncDisposable
 
     [LoggerMessage(LogLevel.Error, "the supervision of plugin {Plugin} failed")]
     private static partial void LogInternalError(ILogger logger, string plugin, Exception exception);
-
-    /// <param name="Socket">the name of the socket's file</param>
-    /// <param name="PreviousStopped">the previous runner's stop, so that a plugin's processes never overlap</param>
-    internal sealed record Launch(string Socket, Task PreviousStopped);
 
     /// <param name="Session">null unless the plugin is running</param>
     private sealed record Status(PluginReport Report, PluginSession? Session = null)

@@ -11,11 +11,11 @@ public static class CsvFields
     /// <summary>The key is converted to lower case. The value is null when there is no <c>=</c>.</summary>
     private static KeyValuePair<string, string?> ToPair(string field)
     {
-        var equals = field.IndexOf('=', StringComparison.Ordinal);
-        var key = (equals < 0 ? field : field[..equals]).Trim().ToLowerInvariant();
+        var parts = field.Split('=', 2);
+        var key = parts[0].Trim().ToLowerInvariant();
         return key.Length == 0
             ? throw new FormatException($"the field \"{field}\" has no key: write key=value,key=value")
-            : new(key, equals < 0 ? null : field[(equals + 1)..]);
+            : new(key, parts.ElementAtOrDefault(1));
     }
 
     public static IReadOnlyList<string> Split(string text)

@@ -31,6 +31,10 @@ public sealed class IdSource(Action<Span<byte>> fill)
         return BinaryPrimitives.ReadUInt128LittleEndian(bytes);
     }
 
+    /// <summary>Whether the text is base 36 of that length, by default an ID.</summary>
+    public static bool IsValid(string text, int length = Length) =>
+        text.Length == length && text.All(c => char.IsAsciiDigit(c) || char.IsAsciiLetterLower(c));
+
     /// <summary>Big-endian bytes as base 36, padded with zeros on the left.</summary>
     public static string ToBase36(ReadOnlySpan<byte> bytes, int length)
     {

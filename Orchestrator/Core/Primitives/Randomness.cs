@@ -3,15 +3,10 @@ using System.Security.Cryptography;
 namespace Orchestrator.Core.Primitives;
 
 /// <summary>Random numbers in [0, 1) for jitter.</summary>
-public sealed class Randomness
+/// <param name="next">replaces the secure source in tests</param>
+public sealed class Randomness(Func<double>? next = null)
 {
     private const int Steps = 1 << 30;
 
-    private readonly Func<double> _next;
-
-    public Randomness() => _next = static () => RandomNumberGenerator.GetInt32(Steps) / (double)Steps;
-
-    public Randomness(Func<double> next) => _next = next;
-
-    public double Next() => _next();
+    public double Next() => next?.Invoke() ?? RandomNumberGenerator.GetInt32(Steps) / (double)Steps;
 }

@@ -20,13 +20,12 @@ public static class TextFile
         for (var (offset, length) = (0, 0); offset < bytes.Length; offset += length)
         {
             if (Rune.DecodeFromUtf8(bytes[offset..], out _, out length) != OperationStatus.Done)
-                throw EncodingError(bytes[..offset].Count((byte)'\n'),
+                throw EncodingError(bytes[..offset],
                     $"byte 0x{bytes[offset]:X2} is not valid UTF-8 (the "
                     + "encoding may be Latin-1, Windows-1252 or similar)");
             if (bytes[offset] == 0)
                 throw EncodingError(
-                    bytes[..offset].Count((byte)'\n'),
-                    "found a NUL byte (the encoding may be UTF-16 without a byte order mark)");
+                    bytes[..offset], "found a NUL byte (the encoding may be UTF-16 without a byte order mark)");
         }
         return Encoding.UTF8.GetString(bytes);
     }
@@ -44,6 +43,6 @@ public static class TextFile
         }
     }
 
-    private static FormatException EncodingError(int linesBefore, string reason) =>
-        new($"line {linesBefore + 1}: {reason}: save the file as UTF-8");
+    private static FormatException EncodingError(ReadOnlySpan<byte> before, string reason) =>
+        new($"line {before.Count((byte)'\n') + 1}: {reason}: save the file as UTF-8");
 }

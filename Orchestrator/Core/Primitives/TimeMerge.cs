@@ -52,6 +52,7 @@ public sealed class TimeMerge<T>(
         }
     }
 
+    /// <summary>Puts the source's next item on the heap. A pump takes over if it stalls, or the item is new.</summary>
     private async Task AdvanceAsync(Source source, CancellationToken ct)
     {
         if (!source.Reader.TryRead(out var item))
@@ -69,7 +70,7 @@ public sealed class TimeMerge<T>(
         if (time < newFrom.GetValueOrDefault(DateTimeOffset.MaxValue))
             _heads.Enqueue(new Head(source, item), (time, source.Number));
         else
-            _pumps.Add(PumpAsync(source, ForwardAsync(item, ct), ct));
+            _pumps.Add(PumpFromAsync(source, item, ct));
     }
 
     private async Task<bool> WaitForItemAsync(Source source, Task next, CancellationToken ct)
@@ -86,10 +87,10 @@ public sealed class TimeMerge<T>(
         return first == next;
     }
 
-    private async Task<bool> ForwardAsync(T item, CancellationToken ct)
+    private async Task PumpFromAsync(Source source, T first, CancellationToken ct)
     {
-        await _unsorted.Writer.WriteAsync(item, ct);
-        return true;
+        await _unsorted.Writer.WriteAsync(first, ct);
+        await PumpAsync(source, source.Reader.WaitToReadAsync(ct).AsTask(), ct);
     }
 
     /// <param name="next">completes with true if the source has more items</param>

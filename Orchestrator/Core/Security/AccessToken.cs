@@ -17,8 +17,7 @@ public sealed class AccessToken
 
     /// <returns>null if the text is malformed</returns>
     public static AccessToken? TryParse(string text) =>
-        text.Split('.') is [var id, var secret] && Base36.IsValid(id, IdSource.Length)
-            && Base36.IsValid(secret, IdSource.Length)
+        text.Split('.') is [var id, var secret] && IdSource.IsValid(id) && IdSource.IsValid(secret)
             ? new AccessToken(id, secret)
             : null;
 

@@ -25,8 +25,10 @@ public static class CaCatchUp
             if (CertificateCheck.OfNode(leaf, root, cluster.Id, CertificateCheck.ClientAuthentication) is null)
                 return response; // no error: the certificate is still valid, so the node only needs the roots
         }
-        if (PeerIdentity.Of(leaf) is not { } peer || peer.ClusterId != cluster.Id || nodeOf(peer.NodeId) is not { } node
-            || node.Tls?.Certificate != PemText.Fingerprint(request.Certificate)) // Tls is from the latest session
+        var peer = PeerIdentity.Of(leaf);
+        var node = peer?.ClusterId == cluster.Id ? nodeOf(peer.NodeId) : null;
+        var latestSessionCertificate = node?.Tls?.Certificate;
+        if (peer is null || node is null || latestSessionCertificate != PemText.Fingerprint(request.Certificate))
             throw Rejected("is not from the cluster's CA, and belongs to no node of the cluster");
         var remaining = Validity.Of(leaf).NotAfter - now;
         if (remaining < TimeSpan.Zero)
@@ -55,8 +57,8 @@ public static class CaCatchUp
                 ? null
                 : identity.With(identity.CertificatePem, trusted.Concat(response.Roots));
         var next = identity.With(response.Certificate, response.Roots);
-        if (next.NodeId == identity.NodeId && next.ClusterId == identity.ClusterId
-            && next.Tls.Issuer != identity.Tls.Issuer)
+        var isSameNode = next.NodeId == identity.NodeId && next.ClusterId == identity.ClusterId;
+        if (isSameNode && next.Tls.Issuer != identity.Tls.Issuer)
             return next;
         next.Dispose();
         throw new InvalidDataException("its certificate does not replace the one of this node");

@@ -5,9 +5,10 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>Rotates the cluster's CA in three phases: all nodes trust the new CA, all nodes get certificates from it,
-/// and the old CA is dropped. The cluster also stores each new CA certificate with a signature by the previous CA, as
-/// a "succession". A node that was down verifies that chain to catch up (<see cref="CaCatchUp"/>).</summary>
+/// <summary>Rotates the cluster's CA in three phases: all nodes trust the new CA, all nodes get certificates from it
+/// (<see cref="CaRotation.IsIssuing"/>), and the old CA is dropped (<see cref="Cluster.Rotation"/> is null again). The
+/// cluster also stores each new CA certificate with a signature by the previous CA, as a cross-signature. A node that
+/// was down verifies that chain to catch up (<see cref="CaCatchUp"/>).</summary>
 public static class CaRotations
 {
     /// <summary>A node can catch up after missing this many rotations.</summary>
@@ -38,7 +39,7 @@ public static class CaRotations
             },
             CrossSignatures =
                 [.. cluster.CrossSignatures.TakeLast(KeptCrossSignatures - 1), current.CrossSign(next.CertificatePem)],
-            TagKey = TagSignature.StableKey(cluster),
+            TagKey = TagSignature.StableKey(cluster), // keeps what was signed with the old CA key valid
         };
     }
 
@@ -100,7 +101,8 @@ public static class CaRotations
     public static TrustSettings? SettingsOf(Cluster? cluster, Node? node, int nodeCount)
     {
         // If there was no rotation, a node has a second trusted CA only if the cluster was restored from an old backup.
-        if (cluster is null || (cluster.CrossSignatures.IsEmpty && node?.Tls is not { Roots.Length: > 1 }))
+        var trustsSeveralCas = node?.Tls is { Roots.Length: > 1 };
+        if (cluster is null || (cluster.CrossSignatures.IsEmpty && !trustsSeveralCas))
             return null;
         var roots = RootsOf(cluster);
         return new TrustSettings

@@ -30,7 +30,7 @@ public static class CertificateCheck
         X509Certificate2 leaf, X509Certificate2 ca, ClusterId cluster, DateTimeOffset now) =>
         OfNode(leaf, ca, cluster, ClientAuthentication) ?? OfValidity(leaf, ca, now, "the node");
 
-    /// <summary>Runs the checks that do not depend on the time.</summary>
+    /// <summary>Runs the checks that do not depend on the time; null if valid.</summary>
     public static PeerException? OfNode(
         X509Certificate2 leaf, X509Certificate2 ca, ClusterId? cluster, string purpose)
     {

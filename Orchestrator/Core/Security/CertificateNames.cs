@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography.X509Certificates;
 using Orchestrator.Core.Model;
 using Orchestrator.Core.Primitives;
@@ -42,9 +41,8 @@ public static class CertificateNames
             if (!parts.TryAdd(type, part.GetSingleElementValue() ?? ""))
                 return null;
         }
-        return parts.Count == 3
-            && TryId(parts, CommonName, out var node)
-            && TryId(parts, Organization, out var cluster)
+        var (node, cluster) = (parts.GetValueOrDefault(CommonName, ""), parts.GetValueOrDefault(Organization, ""));
+        return parts.Count == 3 && IdSource.IsValid(node) && IdSource.IsValid(cluster)
             && RoleOf(parts.GetValueOrDefault(OrganizationalUnit)) is { } role
                 ? new PeerIdentity(new NodeId(node), role, new ClusterId(cluster))
                 : null;
@@ -56,8 +54,4 @@ public static class CertificateNames
         WorkerUnit => NodeRole.Worker,
         _ => null,
     };
-
-    private static bool TryId(
-        SortedDictionary<string, string> parts, string type, [NotNullWhen(true)] out string? id) =>
-        parts.TryGetValue(type, out id) && Base36.IsValid(id, IdSource.Length);
 }

@@ -13,10 +13,10 @@ namespace Orchestrator.Core.Security;
 public sealed class DiskEncryption(string keyFile, ImmutableArray<string> files)
 {
     private readonly Lock _lock = new();
-    private volatile byte[]? _diskKey;
-    private volatile string _unlockKey = "";
+    private volatile byte[]? _diskKey; // null while autolock is off or the host is locked
+    private volatile string _unlockKey = ""; // writes are encrypted unless this is empty
     private volatile State _state = State.Off;
-    private bool _isConverted = true;
+    private bool _isConverted = true; // false until the protected files match the state
 
     private enum State : byte
     {
@@ -100,7 +100,7 @@ public sealed class DiskEncryption(string keyFile, ImmutableArray<string> files)
     }
 
     /// <summary>Records that the Raft log's key was replaced since autolock was enabled.</summary>
-    public void LogKeyReplaced()
+    public void RecordNewLogKey()
     {
         lock (_lock)
             if (_state == State.Enabling)

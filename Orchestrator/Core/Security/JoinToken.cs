@@ -62,8 +62,8 @@ public sealed class JoinToken
             return $"the join token has {text.Length} characters instead of {Length}; copy the whole token";
         var separator = Prefix.Length + DigestLength;
         return text[separator] == '-'
-            && Base36.IsValid(text[Prefix.Length..separator], DigestLength)
-            && Base36.IsValid(text[(separator + 1)..], SecretLength)
+            && IdSource.IsValid(text[Prefix.Length..separator], DigestLength)
+            && IdSource.IsValid(text[(separator + 1)..], SecretLength)
                 ? ""
                 : "the join token contains invalid characters (only 0-9 and a-z are allowed); copy the whole token";
     }

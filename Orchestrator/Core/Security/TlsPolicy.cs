@@ -49,30 +49,22 @@ public static class TlsPolicy
     public static SslClientAuthenticationOptions ForClient(
         NodeIdentity identity, TimeProvider clock, Action<PeerException> onRejected)
     {
-        var options = ForClient(ManagerValidator(identity.Roots, identity.ClusterId, clock, onRejected));
+        var options = ToManager(identity.Roots, identity.ClusterId, clock, onRejected);
         options.ClientCertificateContext = identity.TlsContext;
-        options.CertificateChainPolicy = CertificateCheck.PolicyFor(identity.CaCertificate);
         return options;
     }
 
     /// <summary>For a host that joins: it has no certificate yet, but knows the CA from its token.</summary>
     public static SslClientAuthenticationOptions ForJoining(
-        X509Certificate2 ca, TimeProvider clock, Action<PeerException> onRejected)
-    {
-        var options = ForClient(ManagerValidator([ca], null, clock, onRejected));
-        options.CertificateChainPolicy = CertificateCheck.PolicyFor(ca);
-        return options;
-    }
+        X509Certificate2 ca, TimeProvider clock, Action<PeerException> onRejected) =>
+        ToManager([ca], cluster: null, clock, onRejected);
 
     /// <summary>Accepts any certificate: only for public data that the caller verifies itself.</summary>
-    internal static SslClientAuthenticationOptions Unverified()
-    {
-        var options = ForClient((_, presented, _, _) => presented is not null);
-        options.CertificateChainPolicy = CertificateCheck.OfflinePolicy();
-        return options;
-    }
+    internal static SslClientAuthenticationOptions Unverified() =>
+        ClientOptions(CertificateCheck.OfflinePolicy(), (_, presented, _, _) => presented is not null);
 
-    private static SslClientAuthenticationOptions ForClient(RemoteCertificateValidationCallback check) => new()
+    private static SslClientAuthenticationOptions ClientOptions(
+        X509ChainPolicy policy, RemoteCertificateValidationCallback check) => new()
     {
         TargetHost = CertificateNames.ManagerUnit,
         EnabledSslProtocols = SslProtocols.Tls13,
@@ -80,16 +72,18 @@ public static class TlsPolicy
         AllowRenegotiation = false,
         AllowTlsResume = false,
         CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+        CertificateChainPolicy = policy,
         RemoteCertificateValidationCallback = check,
     };
 
-    private static RemoteCertificateValidationCallback ManagerValidator(
+    private static SslClientAuthenticationOptions ToManager(
         ImmutableArray<X509Certificate2> roots, ClusterId? cluster, TimeProvider clock,
-        Action<PeerException> onRejected) =>
+        Action<PeerException> onRejected) => ClientOptions(
+        CertificateCheck.PolicyFor(roots[0]),
         (_, presented, _, _) => presented is X509Certificate2 certificate && Accepts(
             CertificateCheck.OfManager(
                 certificate, CertificateCheck.IssuerAmong(certificate, roots), cluster, clock.GetUtcNow()),
-            onRejected);
+            onRejected));
 
     private static bool Accepts(PeerException? problem, Action<PeerException> onRejected)
     {

@@ -63,8 +63,7 @@ public sealed partial class WebCertificate : IDisposable
         {
             if (_isTemporary && !_diskEncryption.IsLocked)
                 (_leaf, _isTemporary) = (null, false);
-            if (_selfSignedName is not null
-                && (_leaf is null || _leaf.NotAfter - _time.GetUtcNow().UtcDateTime < RenewBefore))
+            if (_selfSignedName is not null && NeedsRenewal())
                 EnsureSelfSigned();
             else if (!_isTemporary && WriteTimes() != _loadedWriteTimes)
                 Reload();
@@ -73,6 +72,8 @@ public sealed partial class WebCertificate : IDisposable
     }
 
     public void Dispose() => _leaf?.Dispose();
+
+    private bool NeedsRenewal() => _leaf is null || _leaf.NotAfter - _time.GetUtcNow().UtcDateTime < RenewBefore;
 
     private (DateTime, DateTime) WriteTimes() =>
         (File.GetLastWriteTimeUtc(_certificatePath), File.GetLastWriteTimeUtc(_keyPath));
@@ -127,7 +128,7 @@ public sealed partial class WebCertificate : IDisposable
         if (_leaf is null && !_isTemporary && File.Exists(_certificatePath))
         {
             Reload();
-            if (_leaf is not null && _leaf.NotAfter - _time.GetUtcNow().UtcDateTime >= RenewBefore)
+            if (!NeedsRenewal())
                 return;
         }
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -22,7 +22,7 @@ public sealed class FrameBatch : IBufferWriter<byte>
     public void Add<T>(T message) where T : class
     {
         var start = Length;
-        GetSpan(HeaderBytes);
+        GetMemory(HeaderBytes);
         Length += HeaderBytes;
         RecordSerializer.Serialize(this, message);
         BinaryPrimitives.WriteInt32BigEndian(_bytes.AsSpan(start), Length - start - HeaderBytes);
@@ -37,13 +37,9 @@ public sealed class FrameBatch : IBufferWriter<byte>
 
     void IBufferWriter<byte>.Advance(int count) => Length += count;
 
-    Memory<byte> IBufferWriter<byte>.GetMemory(int sizeHint)
-    {
-        GetSpan(sizeHint);
-        return _bytes.AsMemory(Length);
-    }
+    public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
-    public Span<byte> GetSpan(int sizeHint = 0)
+    public Memory<byte> GetMemory(int sizeHint = 0)
     {
         var needed = Length + Math.Max(sizeHint, 1);
         if (needed > _bytes.Length)
@@ -51,7 +47,7 @@ public sealed class FrameBatch : IBufferWriter<byte>
             var size = Math.Max(needed, Math.Max(InitialBytes, 2 * _bytes.Length));
             Replace(size <= MaxPooledBytes ? ArrayPool<byte>.Shared.Rent(size) : new byte[size]);
         }
-        return _bytes.AsSpan(Length);
+        return _bytes.AsMemory(Length);
     }
 
     private void Replace(byte[] next)

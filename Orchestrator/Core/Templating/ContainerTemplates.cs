@@ -22,14 +22,10 @@ public static class ContainerTemplates
     private static bool MayHaveAny(Mount mount) => HasAction(mount.Source) || HasAction(mount.Target)
         || mount.Volume is { Labels.IsEmpty: false } or { Driver.Options.IsEmpty: false };
 
-    private static string MapEnv(string entry, Func<string, string> expand)
-    {
-        var equals = entry.IndexOf('=', StringComparison.Ordinal);
-        return equals < 0
-            ? entry
-            : entry[..(equals + 1)]
-                + ExpandField($"environment variable {entry[..equals]}", entry[(equals + 1)..], expand);
-    }
+    private static string MapEnv(string entry, Func<string, string> expand) =>
+        entry.Split('=', 2) is [var name, var value]
+            ? $"{name}={ExpandField($"environment variable {name}", value, expand)}"
+            : entry;
 
     private static Mount MapMount(Mount mount, Func<string, string> expand) => mount with
     {

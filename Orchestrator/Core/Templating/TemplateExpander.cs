@@ -11,38 +11,11 @@ public static class TemplateExpander
 {
     /// <summary>Returns an error message, or null if valid. Does not check that referenced labels exist.</summary>
     /// <param name="isFile">the text is the content of a secret or config</param>
-    public static string? Validate(string text, bool isFile = false)
-    {
-        try
-        {
-            Parse(text, isFile);
-            return null;
-        }
-        catch (TemplateException e)
-        {
-            return e.Message;
-        }
-    }
+    public static string? Validate(string text, bool isFile = false) => ErrorOf(() => Parse(text, isFile));
 
     /// <summary>Returns the error for the spec's first invalid template, or null if all are valid.</summary>
-    public static string? Validate(ContainerSpec spec)
-    {
-        if (!ContainerTemplates.MayHaveAny(spec))
-            return null;
-        try
-        {
-            ContainerTemplates.Map(spec, text =>
-            {
-                Parse(text);
-                return text;
-            });
-            return null;
-        }
-        catch (TemplateException e)
-        {
-            return e.Message;
-        }
-    }
+    public static string? Validate(ContainerSpec spec) =>
+        ContainerTemplates.MayHaveAny(spec) ? ErrorOf(() => ForEach(spec, text => Parse(text))) : null;
 
     /// <exception cref="TemplateException">the template is invalid, or refers to a missing label</exception>
     public static string Expand(string text, TemplateContext context) => Render(text, context, isFile: false);
@@ -76,12 +49,27 @@ public static class TemplateExpander
     private static bool Any(ContainerSpec spec, Func<string, bool> matches)
     {
         var found = false;
-        ContainerTemplates.Map(spec, text =>
-        {
-            found = found || (ContainerTemplates.HasAction(text) && matches(text));
-            return text;
-        });
+        ForEach(spec, text => found = found || (ContainerTemplates.HasAction(text) && matches(text)));
         return found;
+    }
+
+    private static void ForEach(ContainerSpec spec, Action<string> visit) => ContainerTemplates.Map(spec, text =>
+    {
+        visit(text);
+        return text;
+    });
+
+    private static string? ErrorOf(Action parse)
+    {
+        try
+        {
+            parse();
+            return null;
+        }
+        catch (TemplateException e)
+        {
+            return e.Message;
+        }
     }
 
     public static bool HasPodFields(string text)

@@ -39,8 +39,7 @@ public static class LocalAddresses
 
     private static IPAddress Unwrap(IPAddress address)
     {
-        if (address.IsIPv4MappedToIPv6)
-            return address.MapToIPv4();
+        address = ClientAddress.Unmap(address);
         var isNat64 = address.AddressFamily == AddressFamily.InterNetworkV6 && Nat64.Contains(address);
         return isNat64 ? new IPAddress(address.GetAddressBytes()[^4..]) : address;
     }

@@ -25,6 +25,7 @@ public sealed class PushContent(Func<Stream, CancellationToken, Task> write) : H
     /// <summary>Writes the request body until <paramref name="ct"/> or <paramref name="bodyClosed"/> is cancelled. Only
     /// then does it stop the response reader: at once if the writer has failed or <paramref name="ct"/> is cancelled,
     /// and after <see cref="ResponseTimeout"/> if the server has stopped reading.</summary>
+    /// <param name="reading">the source of the response reader's token, which this method cancels</param>
     /// <param name="bodyClosed">cancelled when the server stops reading the body</param>
     public static async Task WriteBodyAsync(
         Func<CancellationToken, Task> write, CancellationTokenSource reading, CancellationToken bodyClosed,
@@ -49,6 +50,7 @@ public sealed class PushContent(Func<Stream, CancellationToken, Task> write) : H
         }
         if (bodyClosed.IsCancellationRequested)
             reading.CancelAfter(ResponseTimeout); // the end of the response may be lost with the connection
+        // Registered only now, because the body must end before the reader stops. It outlives this method.
         ct.UnsafeRegister(static source => ((CancellationTokenSource)source!).CancelSoon(), reading);
     }
 

@@ -42,7 +42,7 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
             if (autolock.NeedsNewLogKey)
             {
                 await ReplaceLogKeyAsync(ct);
-                autolock.LogKeyReplaced();
+                autolock.RecordNewLogKey();
                 LogOldKeysRetired(logger);
             }
             var roots = CaRotations.RootsOf(cluster);

@@ -6,9 +6,8 @@ namespace Orchestrator.Core.Primitives.Archives;
 public sealed class ArchiveEnd
 {
     private const int MarkerBytes = 1024;
-    private const int MagicOffset = 257;
 
-    private readonly byte[] _start = new byte[MagicOffset + 5];
+    private readonly byte[] _start = new byte[TarHeader.MagicOffset + 5];
     private long _length;
     private long _trailingZeros;
 
@@ -25,7 +24,8 @@ public sealed class ArchiveEnd
     /// <exception cref="TaskAccessException">the marker is missing</exception>
     public void Require()
     {
-        if (_trailingZeros < MarkerBytes && (_length == 0 || _start.AsSpan(MagicOffset).SequenceEqual("ustar"u8)))
+        var isTar = _start.AsSpan(TarHeader.MagicOffset).SequenceEqual("ustar"u8);
+        if (_trailingZeros < MarkerBytes && (_length == 0 || isTar))
             throw new TaskAccessException(TaskFailure.Failed, "the archive is truncated");
     }
 }

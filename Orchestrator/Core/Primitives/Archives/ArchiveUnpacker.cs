@@ -19,7 +19,7 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
     private readonly byte[] _buffer = new byte[TaskFrame.MaxPayloadBytes];
     private readonly string _temporary = $".swarmnet-{Path.GetRandomFileName()}";
     private readonly List<(string[] Path, TarEntry Entry)> _directories = [];
-    private string _target = "";
+    private Target _target = new("", [], []);
 
     /// <summary>The destination's file type and path. A link to a file or to a missing path is resolved.</summary>
     public static (string Path, PathKind Kind) Resolve(string destination)
@@ -31,21 +31,18 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
         return (isLink ? File.ResolveLinkTarget(path, returnFinalTarget: true)!.FullName : destination, kind);
     }
 
-    public void ExtractInto(Stream archive, string directory) => Extract(archive, _ => (directory, path => path));
+    public void ExtractInto(Stream archive, string directory) => Extract(archive, _ => new Target(directory, [], []));
 
-    /// <summary>Extracts the archive of one source path, as <c>docker cp</c> does. Only its copy is changed.</summary>
+    /// <summary>Extracts the archive of one source path, as <c>docker cp</c> does. An entry outside that path is
+    /// rejected, so the archive cannot change the destination's other files.</summary>
     /// <param name="source">the result of <see cref="CopyPlan.NameOf"/></param>
     public void ExtractCopy(Stream archive, string source, string destination) => Extract(archive, first =>
     {
         var isContents = source == CopyPlan.Contents; // as in "docker cp dir/."
         var isDirectory = isContents || first.EntryType == TarEntryType.Directory;
         var plan = CopyPlan.For(source, isDirectory, destination, PrepareDestination(destination, isDirectory));
-        // Entry paths start with the source's name (root), which is replaced by the name of the copy.
-        string[] root = isContents ? [] : [.. Split(first.Name).Take(1)];
-        string[] copy = plan.Name == CopyPlan.Contents ? [] : [plan.Name];
-        return (plan.Directory, names => names.AsSpan().StartsWith(root)
-            ? [.. copy, .. names.AsSpan(root.Length)]
-            : throw EntryError(string.Join('/', names), "is not part of the requested path"));
+        string[] sourceName = isContents ? [] : [.. Split(first.Name).Take(1)];
+        return new Target(plan.Directory, sourceName, CopyName: plan.Name == CopyPlan.Contents ? [] : [plan.Name]);
     });
 
     /// <summary>The destination's file type. A link there is not followed: an earlier download may have planted it.
@@ -94,16 +91,16 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
         }
     }
 
-    /// <param name="plan">given the first entry, returns the target directory and the mapping of entry paths</param>
-    private void Extract(Stream archive, Func<TarEntry, (string Directory, Func<string[], string[]> Map)> plan)
+    /// <param name="targetFor">receives the first entry</param>
+    private void Extract(Stream archive, Func<TarEntry, Target> targetFor)
     {
         using var reader = new TarReader(archive, leaveOpen: true);
         if (Next(reader) is { } first)
         {
-            (_target, var map) = plan(first);
-            using var root = FileCalls.OpenRoot(_target);
+            _target = targetFor(first);
+            using var root = FileCalls.OpenRoot(_target.Directory);
             for (var entry = first; entry is not null; entry = Next(reader))
-                Create(root, entry, map);
+                Create(root, entry);
             // Directory attributes are set last, deepest first: a mode may forbid writes, and writes change the mtime.
             foreach (var (path, entry) in _directories.OrderByDescending(directory => directory.Path.Length))
             {
@@ -118,9 +115,9 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
                 throw new TaskAccessException(TaskFailure.Failed, "the archive has data after its end marker");
     }
 
-    private void Create(SafeFileHandle root, TarEntry entry, Func<string[], string[]> map)
+    private void Create(SafeFileHandle root, TarEntry entry)
     {
-        var path = map(Split(entry.Name));
+        var path = _target.PathOf(entry.Name);
         var isDirectory = entry.EntryType == TarEntryType.Directory;
         if (path.Length == 0)
         {
@@ -147,7 +144,7 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
                     Check(FileCalls.CreateSymbolicLink(parent, _temporary, entry.LinkName), "create", path);
                     SetOwner(parent, _temporary, entry, path);
                     break;
-                case TarEntryType.HardLink when map(Split(entry.LinkName)) is [.. var folder, var original]:
+                case TarEntryType.HardLink when _target.PathOf(entry.LinkName) is [.. var folder, var original]:
                     using (var source = OpenDirectory(root, folder, createMode: null))
                         Check(FileCalls.CreateHardLink(parent, _temporary, source, original), "link", path);
                     break;
@@ -238,5 +235,19 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
             throw FileCalls.Failure(action, FullPath(path));
     }
 
-    private string FullPath(ReadOnlySpan<string> path) => Path.Join(_target, string.Join('/', path));
+    private string FullPath(ReadOnlySpan<string> path) => Path.Join(_target.Directory, string.Join('/', path));
+
+    /// <summary>Where the entries go. <c>cp app /srv/web</c> has the directory <c>/srv</c>, the source name <c>app</c>
+    /// and the copy name <c>web</c>. Each name is one path component, or none for a directory's contents.</summary>
+    private sealed record Target(string Directory, string[] SourceName, string[] CopyName)
+    {
+        /// <summary>The entry's path below the directory, with the copy's name in place of the source's.</summary>
+        public string[] PathOf(string entryName)
+        {
+            var parts = Split(entryName);
+            return parts.AsSpan().StartsWith(SourceName)
+                ? [.. CopyName, .. parts.AsSpan(SourceName.Length)]
+                : throw EntryError(string.Join('/', parts), "is not part of the requested path");
+        }
+    }
 }

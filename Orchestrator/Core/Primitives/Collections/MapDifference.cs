@@ -37,6 +37,7 @@ public static class MapDifference
         }
     }
 
+    /// <summary>A cursor over a tree's entries. While a leaf is read, the next page is the one after it.</summary>
     private sealed class Reader<T>(Page<T>? root) where T : class
     {
         /// <summary>The positions in the ancestors of <see cref="_branch"/>.</summary>

@@ -51,7 +51,7 @@ internal struct Slots<TValue>(int capacity)
 
     public void SetFirstKey(in SortKey key)
     {
-        Reserve(Count);
+        Reserve(Count); // unshares the keys
         _keys[0] = key;
     }
 
@@ -66,7 +66,7 @@ internal struct Slots<TValue>(int capacity)
 
     public void RemoveAt(int index)
     {
-        Reserve(Count);
+        Reserve(Count); // unshares the keys
         _keys.AsSpan((index + 1)..Count).CopyTo(_keys.AsSpan(index));
         _values.AsSpan((index + 1)..Count).CopyTo(_values.AsSpan(index));
         Count--;

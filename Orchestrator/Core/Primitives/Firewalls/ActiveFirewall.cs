@@ -42,15 +42,15 @@ public abstract class ActiveFirewall
             .Concat(required.UnencryptedPeers.Select(peer => new Inbound(peer, required.DataPort + 1, "udp")));
         if (required.ClusterPort is { } port)
             needed = required.Peers.DefaultIfEmpty().Select(peer => new Inbound(peer, port, "tcp")).Concat(needed);
-        return [.. Allow([.. needed.Where(traffic => !Allows(traffic))]).Distinct()];
+        return [.. CommandsToUnblock([.. needed.Where(traffic => !Allows(traffic))]).Distinct()];
     }
 
     /// <summary>If the source is unknown, a rule for any source counts, because it may cover the next node.</summary>
     private protected abstract bool Allows(Inbound traffic);
 
-    /// <summary>The commands that unblock the traffic. The cluster's TCP port is opened to all sources, because it
-    /// authenticates its clients and new nodes join through it.</summary>
-    private protected abstract IEnumerable<string> Allow(IReadOnlyList<Inbound> blocked);
+    /// <summary>The cluster's TCP port is opened to all sources, because it authenticates its clients and new nodes
+    /// join through it.</summary>
+    private protected abstract IEnumerable<string> CommandsToUnblock(IReadOnlyList<Inbound> blocked);
 
     /// <summary>The interface of the most specific route to the source.</summary>
     private protected string? InterfaceOf(Inbound traffic)

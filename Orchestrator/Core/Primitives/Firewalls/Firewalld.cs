@@ -30,7 +30,7 @@ internal sealed partial class Firewalld(ILookup<string, string> report) : Active
     }
 
     /// <summary>Changes both the permanent and the runtime rules, because a reload would interrupt traffic.</summary>
-    private protected override IEnumerable<string> Allow(IReadOnlyList<Inbound> blocked)
+    private protected override IEnumerable<string> CommandsToUnblock(IReadOnlyList<Inbound> blocked)
     {
         var changes = blocked.Select(traffic => $"--zone={ZoneOf(traffic).Name} {OptionFor(traffic)}").ToList();
         foreach (var device in ClusterDevices.Where(device => !ZoneOf(device).AcceptsAll))

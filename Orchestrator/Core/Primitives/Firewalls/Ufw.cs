@@ -26,7 +26,7 @@ internal sealed partial class Ufw(ILookup<string, string> report) : ActiveFirewa
     private protected override bool Allows(Inbound traffic) => RulesFor(traffic).FirstOrDefault()?.Allows
         ?? _allowsByDefault;
 
-    private protected override IEnumerable<string> Allow(IReadOnlyList<Inbound> blocked)
+    private protected override IEnumerable<string> CommandsToUnblock(IReadOnlyList<Inbound> blocked)
     {
         foreach (var traffic in blocked)
         {
@@ -34,7 +34,8 @@ internal sealed partial class Ufw(ILookup<string, string> report) : ActiveFirewa
             var ports = $"{traffic.Port}/{traffic.Protocol}";
             // The TCP port authenticates its clients, so it is opened to all. A deny rule is lifted only for the peer.
             var source = traffic.Protocol == "tcp" && denial is null ? null : traffic.Source?.ToString();
-            // The first matching rule wins, so the new rule is prepended. Only "allow" replaces an identical deny rule.
+            // The first matching rule wins, so the new rule is prepended. The exception is a deny rule with the same
+            // ports and source: "ufw allow" replaces that rule, and "ufw prepend allow" does not.
             var replaces = denial is { Device: "" } && denial.Ports == ports && denial.Source == (source ?? Anywhere);
             var command = denial is null || replaces ? "ufw allow" : "ufw prepend allow";
             yield return source is null
@@ -53,7 +54,8 @@ internal sealed partial class Ufw(ILookup<string, string> report) : ActiveFirewa
             && (rule.Source == Anywhere ? rule.IsIpv6 == isIpv6 : traffic.IsFrom(rule.Source)));
     }
 
-    /// <summary>A rule's destination address is assumed to be the node's.</summary>
+    /// <summary>Matches <c>2377/tcp on eth0  ALLOW IN  10.0.0.0/8</c>. A rule's destination address is assumed to be
+    /// the node's.</summary>
     [GeneratedRegex("""
         ^(?:(?:\S+\ )?(?<ports>\d+(?:[,:]\d+)*(?:/[a-z]+)?)|Anywhere|[\da-f.:]+(?:/\d+)?)
         (?:\ \(.*\))?(?:\ on\ (?<device>\S+))?\ +(?:(?<allow>ALLOW|LIMIT)|DENY|REJECT)\ IN

@@ -61,7 +61,8 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
         _ => throw new UnreachableException(),
     };
 
-    /// <summary>Iterates, because recursion over an unlimited number of stages could overflow the stack.</summary>
+    /// <summary>The parser makes each stage the last argument of the next: <c>f | g x</c> is <c>g x (f)</c>. This
+    /// method iterates, because recursion over an unlimited number of stages could overflow the stack.</summary>
     /// <remarks>A stage's error is deferred until the next stage, which may short-circuit, reads its input.</remarks>
     private T EvaluatePipeline(CallNode last, T dot)
     {

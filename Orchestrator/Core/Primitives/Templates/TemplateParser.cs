@@ -75,12 +75,14 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
         var variables = keyword == "range" ? ParseVariables() : [];
         var condition = ParseRestOfAction();
         var block = new BlockNode(keyword, variables, condition, ParseList(depth, out var closer), [], position);
-        if (closer == "else" && IsAtChainedBlock)
-            return block with { Else = [ParseBlock(depth + 1)] }; // consumes the {{end}} of both blocks
-        if (closer == "else" && Next is not null)
-            throw new TemplateException("nothing can follow else", Position);
         if (closer == "else")
+        {
+            if (IsAtChainedBlock)
+                return block with { Else = [ParseBlock(depth + 1)] }; // consumes the {{end}} of both blocks
+            if (Next is not null)
+                throw new TemplateException("nothing can follow else", Position);
             block = block with { Else = ParseList(depth, out closer) };
+        }
         return closer switch
         {
             null when isPortable => throw new TemplateException(

@@ -10,7 +10,8 @@ public static class SocketRelay
     public static async Task RunAsync(Socket socket, TaskChannel channel, CancellationToken ct)
     {
         socket.NoDelay = true;
-        // Until the peer's end frame arrives, a normal close would make truncated data look complete.
+        // Until the peer's end frame arrives, a normal close would make truncated data look complete. So a close
+        // resets the connection, until ReceiveAsync has received that frame.
         socket.LingerState = new LingerOption(enable: true, seconds: 0);
         await using var connection = new NetworkStream(socket, ownsSocket: false);
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -18,6 +19,8 @@ public static class SocketRelay
         var receiving = ReceiveAsync(connection, channel, sending, lifetime.Token);
         try
         {
+            // A failure to send ends the relay at once. Otherwise the peer's data is delivered first, and then sending
+            // continues for as long as the peer is there.
             if (await Task.WhenAny(sending, receiving) == sending && sending.IsFaulted)
                 await sending;
             await receiving;

@@ -24,15 +24,15 @@ public sealed class TaskChannel : IAsyncDisposable
     private readonly CancellationTokenSource _lifetime;
     private readonly CancellationTokenSource _ended = new();
     private readonly SemaphoreSlim _writing = new(1);
-    private readonly SemaphoreSlim _granted = new(0);
+    private readonly SemaphoreSlim _granted = new(0); // wakes the sender when the peer returns credit
     private readonly Channel<(TaskFrame Frame, byte[] Buffer)> _ordered =
         Channel.CreateUnbounded<(TaskFrame, byte[])>();
     private readonly Channel<TaskFrame> _controls = Channel.CreateBounded<TaskFrame>(
         new BoundedChannelOptions(MaxQueuedControls) { FullMode = BoundedChannelFullMode.DropOldest });
 
-    private int _credit = WindowBytes;
-    private int _peerCredit = WindowBytes;
-    private int _consumed;
+    private int _credit = WindowBytes; // bytes that this end may still send
+    private int _peerCredit = WindowBytes; // bytes that the peer may still send
+    private int _consumed; // bytes that were read, and are not yet returned to the peer as credit
     private byte[]? _rentedBuffer;
     private string _disconnectReason = "the connection was lost";
 
@@ -84,7 +84,7 @@ public sealed class TaskChannel : IAsyncDisposable
         Invariant.Require(frame.Payload.Length <= TaskFrame.MaxPayloadBytes, "a payload fits into a frame");
         ct.ThrowIfCancellationRequested();
         Ended.ThrowIfCancellationRequested();
-        if (frame.Kind <= TaskFrameKind.Error) // the ordered kinds
+        if (frame.IsOrdered)
         {
             while (Volatile.Read(ref _credit) < frame.Cost)
             {
@@ -167,20 +167,20 @@ public sealed class TaskChannel : IAsyncDisposable
 
     private void Accept(TaskFrame frame, byte[] buffer)
     {
-        switch (frame.Kind)
+        switch (frame)
         {
-            case <= TaskFrameKind.Error: // the ordered kinds
+            case { IsOrdered: true }:
                 if (Interlocked.Add(ref _peerCredit, -frame.Cost) < 0)
                     throw new InvalidDataException("it sent more data than its credit allows");
                 _ordered.Writer.TryWrite((frame, buffer));
                 break;
-            case TaskFrameKind.Credit:
+            case { Kind: TaskFrameKind.Credit }:
                 if (frame.Number is <= 0 or > WindowBytes || Interlocked.Add(ref _credit, frame.Number) > WindowBytes)
                     throw new InvalidDataException("it returned credit that was not used");
                 if (_granted.CurrentCount == 0)
                     _granted.Release();
                 break;
-            case TaskFrameKind.Resize or TaskFrameKind.Signal:
+            case { Kind: TaskFrameKind.Resize or TaskFrameKind.Signal }:
                 _controls.Writer.TryWrite(TaskFrame.Of(frame.Kind, frame.Number));
                 break;
             default:

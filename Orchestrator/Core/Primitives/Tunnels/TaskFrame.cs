@@ -54,6 +54,9 @@ public readonly record struct TaskFrame(TaskFrameKind Kind, ReadOnlyMemory<byte>
     /// <summary>The flow-control credit it uses. The fixed part limits how many tiny frames can be queued.</summary>
     public int Cost => Payload.Length + 64;
 
+    /// <summary>Ordered frames are queued, and need credit. The others overtake them.</summary>
+    internal bool IsOrdered => Kind <= TaskFrameKind.Error;
+
     public int Number => Payload.Length == sizeof(int)
         ? BinaryPrimitives.ReadInt32BigEndian(Payload.Span)
         : throw new InvalidDataException($"a frame of the kind {Kind} must hold 4 bytes, not {Payload.Length}");
