@@ -19,8 +19,7 @@ internal static class HostNetworks
         var listed = (await engine.GetAsync("/networks", http.RequestAborted, http.Version())).Items()
             .Where(network => state is null || EngineNetwork.Read(network).ClusterId.Length == 0)
             .Select(network => ToClient(network, context.Node).Deserialize(WireJson.Default.NetworkDto)!);
-        IReadOnlyList<NetworkDto> list = [.. NetworkList.Filter(state, listed, http)];
-        await Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListNetworkDto);
+        await NetworkList.RespondAsync(http, state, listed);
     }
 
     public static async Task InspectAsync(HttpContext http, ApiContext context, NodeEngine engine)

@@ -11,19 +11,14 @@ namespace Orchestrator.Manager.Api.Networks;
 internal static class NetworkList
 {
     /// <param name="state">null unless this node is a manager</param>
-    /// <param name="local">the user-created networks of this node's engine</param>
-    public static IEnumerable<NetworkDto> Find(
-        StateSnapshot? state, IReadOnlyList<NetworkDto> local, HttpContext http) =>
-        Filter(state, PredefinedNetworks.All.Concat(local), http);
-
     /// <param name="local">all networks of this node's engine that are not the cluster's</param>
-    public static IEnumerable<NetworkDto> Filter(StateSnapshot? state, IEnumerable<NetworkDto> local, HttpContext http)
+    public static Task RespondAsync(HttpContext http, StateSnapshot? state, IEnumerable<NetworkDto> local)
     {
         var filters = ListFilters.Of(http, "name", "id", "driver", "scope", "type", "label", "dangling");
         var (names, ids) = (Patterns(filters["name"]), Patterns(filters["id"]));
         var inUse = state is null ? null : new InUse(state);
         var predefined = local.ToLookup(network => NodeNetworks.Has(network.Name));
-        return predefined[true]
+        var matching = predefined[true]
             .Concat(state?.Networks.Values.Select(network => NetworkMapper.ToDto(network, state.Scope)) ?? [])
             .Concat(predefined[false])
             .Where(network =>
@@ -34,6 +29,7 @@ internal static class NetworkList
                 && filters.Any("type", type => IsOfType(type, network))
                 && filters.Labels("label", network.Labels ?? StringMap.Empty)
                 && filters.Any("dangling", text => Flag(text) == IsUnused(inUse, network)));
+        return Respond.JsonAsync(http, [.. matching], WireJson.Default.IReadOnlyListNetworkDto);
     }
 
     /// <summary>An invalid regular expression is matched literally.</summary>

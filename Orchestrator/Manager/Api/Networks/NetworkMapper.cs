@@ -114,17 +114,11 @@ internal static class NetworkMapper
                 Internal = spec.Internal,
                 Attachable = spec.Attachable,
                 Ingress = spec.Ingress,
-                IpamOptions = new()
-                {
-                    Driver = new() { Name = DefaultIpam }, Configs = Wire.ListOrNull(spec.Pools, Stored),
-                },
+                IpamOptions = StoredIpam(spec.Pools),
                 Scope = PredefinedNetworks.SwarmScope,
             },
             DriverState = new() { Name = spec.Driver, Options = Wire.OrNull(spec.Options) },
-            IpamOptions = new()
-            {
-                Driver = new() { Name = DefaultIpam }, Configs = Wire.ListOrNull([.. Pools(network)], Stored),
-            },
+            IpamOptions = StoredIpam([.. Pools(network)]),
         };
     }
 
@@ -186,6 +180,9 @@ internal static class NetworkMapper
         foreach (var subnet in network.ExtraSubnets)
             yield return new AddressPool { Subnet = subnet };
     }
+
+    private static StoredIpamDto StoredIpam(ImmutableArray<AddressPool> pools) =>
+        new() { Driver = new() { Name = DefaultIpam }, Configs = Wire.ListOrNull(pools, Stored) };
 
     private static StoredPoolDto Stored(AddressPool pool) => new()
     {

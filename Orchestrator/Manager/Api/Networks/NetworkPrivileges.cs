@@ -39,7 +39,8 @@ internal static class NetworkPrivileges
 
     public static void RequireToRemove(Caller caller, SwarmNetwork network)
     {
-        if (Namespaces.FromStored(network.Namespace) is var owner && owner != caller.Namespace)
+        var owner = Namespaces.FromStored(network.Namespace);
+        if (owner != caller.Namespace)
             throw ApiException.Forbidden(
                 $"network {network.Spec.Name} belongs to namespace {owner}, and can be removed only there");
         if (network.Spec.Ingress)

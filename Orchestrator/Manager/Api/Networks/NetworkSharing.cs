@@ -1,6 +1,7 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Networks;
 
@@ -17,9 +18,8 @@ internal static class NetworkSharing
         var added = StoredNames(state, network, names).Except(network.SharedWith).ToArray();
         if (added.Length == 0)
             return [];
-        if (state.Nodes.Values.FirstOrDefault(LeaksDnsNames) is { } older)
-            throw ApiException.Unavailable($"shared networks are not available yet: node {older.Description.Hostname} "
-                + "runs an older version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
+        // The DNS server of version 0.2 would expose other namespaces' names to the default namespace.
+        OptionSupport.RequireNodes(state.Nodes.Values, AgentCapabilities.MultiTenancy, "shared networks");
         if (added.FirstOrDefault(ns => state.In(ns).NetworkNamed(network.Spec.Name) is not null) is { } taken)
             throw ApiException.Conflict(
                 $"namespace {Namespaces.FromStored(taken)} already has a network named {network.Spec.Name}");
@@ -60,10 +60,6 @@ internal static class NetworkSharing
         }
         return removed.Length == 0 ? [] : changes;
     }
-
-    /// <summary>The DNS server of version 0.2 would expose other namespaces' names to the default namespace.</summary>
-    private static bool LeaksDnsNames(Node node) => node is { IsDown: false, Description.Networking: not null }
-        && !node.Description.Capabilities.HasFlag(AgentCapabilities.MultiTenancy);
 
     private static SwarmNetwork FindOwned(StateSnapshot state, string nameOrId)
     {

@@ -4,6 +4,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Api.Networks;
 
 /// <summary>The objects that use a network and so prevent its removal.</summary>
+/// <param name="Names">service names, the counterpart of Kubernetes Services</param>
 internal sealed record NetworkUsers(
     ImmutableArray<Service> Services, ImmutableArray<ServiceTask> Tasks, ImmutableArray<AttachedContainer> Containers,
     ImmutableArray<ServiceNameRecord> Names)

@@ -57,8 +57,13 @@ internal static class NetworkWrites
         ManagerContext manager, Func<SwarmNetwork, bool> filter, CancellationToken ct)
     {
         ImmutableArray<SwarmNetwork> unused = [.. Unused(manager.State)];
-        if (!unused.IsEmpty)
-            await manager.CommitAsync(state => (unused = [.. Unused(state)]).Select(Change.Delete), ct);
+        if (unused.IsEmpty)
+            return [];
+        await manager.CommitAsync(state =>
+        {
+            unused = [.. Unused(state)];
+            return unused.Select(Change.Delete);
+        }, ct);
         return [.. unused.Select(network => network.Spec.Name)];
 
         IEnumerable<SwarmNetwork> Unused(StateSnapshot state)
@@ -79,10 +84,10 @@ internal static class NetworkWrites
     private static bool AreUsersStopping(StateSnapshot state, NetworkId network)
     {
         var users = NetworkUsers.Of(state, network);
-        // Names are the objects that correspond to Kubernetes Services.
-        return users is { Services.IsEmpty: true, Containers.IsEmpty: true, Names.IsEmpty: true }
-            && users.Tasks.All(task => IsTerminating(state, task))
-            && (!users.Removed.IsEmpty || users.Tasks.Any(task => !IsNodeLost(state, task)));
+        if (!users.Services.IsEmpty || !users.Containers.IsEmpty || !users.Names.IsEmpty)
+            return false;
+        var hasUserToAwait = !users.Removed.IsEmpty || users.Tasks.Any(task => !IsNodeLost(state, task));
+        return hasUserToAwait && users.Tasks.All(task => IsTerminating(state, task));
     }
 
     private static bool IsTerminating(StateSnapshot state, ServiceTask task) =>
@@ -107,7 +112,8 @@ internal static class NetworkWrites
             throw ApiException.Bad($"ingress network {network.Spec.Name} cannot be removed because service "
                 + $"{Name(publisher)} depends on it: the service publishes ports through the routing mesh",
                 ErrorCodes.InUse);
-        var users = NetworkUsers.IncludingUpdates(state, network.Id); // an unfinished update may still need it
+        // Any user in this namespace blocks the removal. Abandoned tasks of all namespaces are detached instead.
+        var users = NetworkUsers.IncludingUpdates(state, network.Id);
         var abandoned = NetworkUsers.Of(state.AllNamespaces, network.Id).Tasks
             .Where(task => IsAbandoned(state, task)).ToArray();
         var listedTasks = users.Services.IsEmpty ? users.Tasks.Except(abandoned) : [];

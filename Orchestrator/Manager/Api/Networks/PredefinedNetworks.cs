@@ -16,7 +16,7 @@ internal static class PredefinedNetworks
 
     private static readonly string[] Names = [NodeNetworks.Bridge, NodeNetworks.Host, NodeNetworks.None];
 
-    public static IEnumerable<NetworkDto> All => Names.Select(name => ToDto(name, IdOf(name), LocalScope));
+    public static IEnumerable<NetworkDto> All => Names.Select(name => ToDto(name, LocalScope));
 
     /// <param name="text">a name, or a short or full id</param>
     /// <returns>null if it is not a predefined network</returns>
@@ -24,14 +24,13 @@ internal static class PredefinedNetworks
         name => name == text || (text.Length >= ShortId && IdOf(name).StartsWith(text, StringComparison.Ordinal)));
 
     /// <param name="scope">swarm scope returns the form that services can attach to</param>
-    public static NetworkDto? Find(string text, string scope) => NameOf(text) is not { } name
-        ? null
-        : ToDto(name, scope == SwarmScope ? name : IdOf(name), scope == SwarmScope ? SwarmScope : LocalScope);
+    public static NetworkDto? Find(string text, string scope) =>
+        NameOf(text) is { } name ? ToDto(name, scope == SwarmScope ? SwarmScope : LocalScope) : null;
 
-    private static NetworkDto ToDto(string name, string id, string scope) => new()
+    private static NetworkDto ToDto(string name, string scope) => new()
     {
         Name = name,
-        Id = id,
+        Id = scope == SwarmScope ? name : IdOf(name),
         Scope = scope,
         Driver = name == NodeNetworks.None ? "null" : name,
         EnableIpv4 = true,

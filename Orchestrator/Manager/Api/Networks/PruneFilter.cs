@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Globalization;
 using Orchestrator.Manager.Api.Http;
 
@@ -6,8 +5,6 @@ namespace Orchestrator.Manager.Api.Networks;
 
 internal sealed class PruneFilter(ListFilters filters, DateTimeOffset now)
 {
-    private static readonly SearchValues<char> Number = SearchValues.Create("0123456789.");
-
     private readonly DateTimeOffset? _until = filters["until"] switch
     {
         [] => null,
@@ -43,7 +40,7 @@ internal sealed class PruneFilter(ListFilters filters, DateTimeOffset now)
         var total = 0.0;
         while (!rest.IsEmpty)
         {
-            var digits = rest.IndexOfAnyExcept(Number);
+            var digits = rest.IndexOfAnyExcept(DecimalText.Characters);
             if (digits <= 0 || !double.TryParse(
                 rest[..digits], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
                 return null;

@@ -30,9 +30,31 @@ internal sealed class NodeEndpoints(ApiContext context)
         if (http.Argument("filters").Length == 0)
             return Respond.BytesAsync(http, StatusCodes.Status200OK,
                 _all.Get(state, context.TlsInfo.Write(state.Cluster), manager.Group.Status));
-        IReadOnlyList<NodeDto> list = [.. NodeList.Find(state, http).Select(Mapper(manager, state).ToDto)];
+        IReadOnlyList<NodeDto> list = [.. Filter(state, http).Select(Mapper(manager, state).ToDto)];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListNodeDto);
     }
+
+    private static IEnumerable<Node> Filter(StateSnapshot state, HttpContext http)
+    {
+        var filters = ListFilters.Of(http, "id", "name", "label", "node.label", "role", "membership");
+        if (filters.IsEmpty)
+            return state.Nodes.Values;
+        return state.Nodes.Values.Where(node =>
+            filters.AnyPrefix("id", node.Id.Value)
+            && filters.AnyPrefix("name", node.Description.Hostname)
+            && filters.Labels("label", node.Description.EngineLabels)
+            && filters.Labels("node.label", node.Spec.Labels)
+            && filters.Any("role", role => ApiEnums.Role(role) == node.Spec.Role)
+            && filters.Any("membership", IsAccepted));
+    }
+
+    /// <summary>A node record exists only after the node was accepted.</summary>
+    private static bool IsAccepted(string membership) => membership switch
+    {
+        "accepted" => true,
+        "pending" => false,
+        _ => throw ApiException.Bad($"Invalid filter 'membership={membership}'"),
+    };
 
     private Task InspectAsync(HttpContext http)
     {

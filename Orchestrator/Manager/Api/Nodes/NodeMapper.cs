@@ -58,7 +58,7 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
         new() { Architecture = Wire.OrNull(platform.Architecture), Os = Wire.OrNull(platform.Os) };
 
     /// <summary>Parses a value such as <c>Volume/local</c>.</summary>
-    public static PluginDto Plugin(string plugin)
+    private static PluginDto Plugin(string plugin)
     {
         var slash = plugin.IndexOf('/', StringComparison.Ordinal);
         return new() { Type = plugin[..Math.Max(slash, 0)], Name = plugin[(slash + 1)..] };

@@ -63,10 +63,8 @@ internal static class NodeWrites
                 RequireRemovable(node, group, force);
                 return ManagerLoss.Preconditions(state, group, node, force).Concat(removal);
             }
-            if (node.IsReady && !force)
-                throw ApiException.Bad($"node {node.Id} is not down and can't be removed");
             if (!force)
-                RequireTasksStopped(state, node);
+                RequireStopped(state, node);
             return removal;
         }, ct);
 
@@ -84,8 +82,10 @@ internal static class NodeWrites
         }, ct);
 
     /// <summary>Removal replaces tasks at once, so exclusive ones (never to run twice) must have stopped.</summary>
-    private static void RequireTasksStopped(StateSnapshot state, Node node)
+    private static void RequireStopped(StateSnapshot state, Node node)
     {
+        if (node.IsReady)
+            throw ApiException.Bad($"node {node.Id} is not down and can't be removed");
         var running = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources()).ToArray();
         if (node.Status.State == NodeState.Unknown && running.Length > 0)
             throw ApiException.Bad($"node {node.Id} is not down and can't be removed: its state is still unknown. "

@@ -69,8 +69,10 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     {
         var rows = group.ConvertAll(volume => RowOf(volume, group));
         List<string> warnings = [];
-        // One restore also covers the volumes saved with it. FillRow marks them, and this lazy filter then skips them.
-        foreach (var row in rows.Where(row => !row.Included))
+        foreach (var row in rows)
+        {
+            if (row.Included) // the restore of an earlier row covers it, because the volumes were saved together
+                continue;
             try
             {
                 var set = await _previews.PreviewAsync(row.Name, target, ct);
@@ -83,6 +85,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
             {
                 row.Reason = e.Message;
             }
+        }
         if (!CanRestore(rows))
             return rows;
         _warnings.AddRange(warnings);
@@ -95,6 +98,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     private void FillRow(RestorePreview preview, List<LostVolumeDto> rows, string requested)
     {
         var run = preview.Run;
+        // A volume outside the group is not lost with this one. A row with a snapshot gets other data in this plan.
         if (rows.Find(other => other.Name == run.Volume) is not { Snapshot: null } row)
             throw StorageException.Conflict($"it was saved together with volume {run.Volume}, which has other data "
                 + $"now. To restore both: swarmnet volume restore {BackupCatalog.Arguments(run.Namespace, requested)}");

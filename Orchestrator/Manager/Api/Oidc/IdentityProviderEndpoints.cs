@@ -27,12 +27,9 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
 
     private Task ListAsync(HttpContext http)
     {
-        IReadOnlyList<IdentityProviderDto> list =
-        [
-            .. context.RequireManager(http).State.All(StoredKinds.IdentityProviders).Values
-                .OrderBy(provider => provider.Name, StringComparer.Ordinal).Select(ProviderMapper.ToDto),
-        ];
-        return Respond.JsonAsync(http, list, OidcJson.Wire.IReadOnlyListIdentityProviderDto);
+        var providers = context.RequireManager(http).State.All(StoredKinds.IdentityProviders).Values
+            .OrderBy(provider => provider.Name, StringComparer.Ordinal).Select(ProviderMapper.ToDto);
+        return Respond.JsonAsync(http, [.. providers], OidcJson.Wire.IReadOnlyListIdentityProviderDto);
     }
 
     private Task InspectAsync(HttpContext http) => Respond.JsonAsync(

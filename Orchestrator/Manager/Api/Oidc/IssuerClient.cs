@@ -87,8 +87,7 @@ internal sealed class IssuerClient(IdentityProvider provider, TimeProvider time)
     private async Task<T> WithTimeoutAsync<T>(
         TimeSpan limit, Func<HttpClient, CancellationToken, Task<T>> work, CancellationToken aborted)
     {
-        using var timer = new CancellationTokenSource(limit, time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, aborted);
+        using var stop = new Deadline(limit, time, aborted);
         var handler = ExternalHttp.CreateHandler(provider.Issuer, provider.CaCertificate);
         using var http = new HttpClient(handler) { MaxResponseContentBufferSize = MaxResponseBytes };
         http.DefaultRequestHeaders.Accept.ParseAdd("application/json");

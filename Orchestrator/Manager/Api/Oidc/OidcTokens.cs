@@ -18,42 +18,7 @@ internal static class OidcTokens
 
     /// <returns>null unless a trusted issuer has signed the token</returns>
     /// <exception cref="ApiException">a genuine token gives no access, or its issuer is unavailable</exception>
-    public static ValueTask<CredentialCheck?> CreateCheckAsync(
-        ManagerContext manager, string token, CancellationToken ct) =>
-        manager.Store.Current.All(StoredKinds.IdentityProviders).Count == 0
-            ? new((CredentialCheck?)null)
-            : new(SelectAndValidateAsync(manager, token, ct));
-
-    /// <inheritdoc cref="CreateCheckAsync"/>
-    public static async Task<TokenClaims?> ValidateAsync(
-        IdentityProvider provider, string token, TimeProvider time, CancellationToken ct)
-    {
-        var cache = IssuerCache.Of(provider, time);
-        var keys = (await cache.GetAsync().WaitAsync(ct)).SigningKeys;
-        var result = await VerifyAsync(provider, token, keys, checksClaims: true);
-        // For an unknown key, the library reports a claim error instead of the signature error, so verify that first.
-        if (!result.IsValid && !(await VerifyAsync(provider, token, keys, checksClaims: false)).IsValid)
-        {
-            keys = (await cache.GetAsync(needsNewKeys: true).WaitAsync(ct)).SigningKeys; // they may have been rotated
-            if (!(await VerifyAsync(provider, token, keys, checksClaims: false)).IsValid)
-                return null;
-            result = await VerifyAsync(provider, token, keys, checksClaims: true);
-        }
-        if (result is not { IsValid: true, SecurityToken: JsonWebToken valid })
-            return Explain(result.Exception, provider) is { } reason
-                ? throw UserAuthentication.Unauthenticated(reason)
-                : null;
-        // Some providers list other clients in the audience of a token, whose holder could then use it here.
-        if (provider.SignIn && valid.Azp.Length > 0 && valid.Azp != provider.Audience)
-            throw UserAuthentication.Unauthenticated("the token was issued to another client of the identity provider");
-        using var payload = JsonDocument.Parse(Base64Url.DecodeFromChars(valid.EncodedPayload));
-        var claims = new TokenClaims(payload.RootElement.Clone(), new DateTimeOffset(valid.ValidTo, TimeSpan.Zero));
-        return claims.PrincipalFor(provider) is null
-            ? throw ApiException.Forbidden(claims.RejectionFor(provider))
-            : claims;
-    }
-
-    private static async Task<CredentialCheck?> SelectAndValidateAsync(
+    public static async ValueTask<CredentialCheck?> CreateCheckAsync(
         ManagerContext manager, string token, CancellationToken ct)
     {
         if (Select(manager.Store.Current, token) is not { } provider
@@ -67,13 +32,53 @@ internal static class OidcTokens
                 : null;
     }
 
+    /// <inheritdoc cref="CreateCheckAsync"/>
+    public static async Task<TokenClaims?> ValidateAsync(
+        IdentityProvider provider, string token, TimeProvider time, CancellationToken ct)
+    {
+        var cache = IssuerCache.Of(provider, time);
+        var keys = (await cache.GetAsync().WaitAsync(ct)).SigningKeys;
+        var result = await VerifyAsync(provider, token, keys, checksClaims: true);
+        // For an unknown key, the library reports a claim error instead of the signature error. So after any failure,
+        // the signature is checked on its own. If no cached key has signed the token, the keys may have been rotated.
+        if (!result.IsValid && !await IsSignedAsync())
+        {
+            keys = (await cache.GetAsync(needsNewKeys: true).WaitAsync(ct)).SigningKeys;
+            if (!await IsSignedAsync())
+                return null;
+            result = await VerifyAsync(provider, token, keys, checksClaims: true);
+        }
+        if (result is { IsValid: true, SecurityToken: JsonWebToken valid })
+            return ClaimsOf(valid, provider);
+        if (Explain(result.Exception, provider) is { } reason)
+            throw UserAuthentication.Unauthenticated(reason);
+        return null;
+
+        async Task<bool> IsSignedAsync() => (await VerifyAsync(provider, token, keys, checksClaims: false)).IsValid;
+    }
+
+    private static TokenClaims ClaimsOf(JsonWebToken valid, IdentityProvider provider)
+    {
+        // Some providers list other clients in the audience of a token, whose holder could then use it here.
+        if (provider.SignIn && valid.Azp.Length > 0 && valid.Azp != provider.Audience)
+            throw UserAuthentication.Unauthenticated("the token was issued to another client of the identity provider");
+        using var payload = JsonDocument.Parse(Base64Url.DecodeFromChars(valid.EncodedPayload));
+        var claims = new TokenClaims(payload.RootElement.Clone(), new DateTimeOffset(valid.ValidTo, TimeSpan.Zero));
+        if (claims.PrincipalFor(provider) is null)
+            throw ApiException.Forbidden(claims.RejectionFor(provider));
+        return claims;
+    }
+
     /// <summary>Reads the unverified token only to choose among the stored providers.</summary>
     private static IdentityProvider? Select(StateSnapshot state, string token)
     {
+        var providers = state.All(StoredKinds.IdentityProviders);
+        if (providers.Count == 0)
+            return null;
         try
         {
             var unverified = new JsonWebToken(token);
-            return state.All(StoredKinds.IdentityProviders).Values.Where(stored => stored.Issuer == unverified.Issuer)
+            return providers.Values.Where(stored => stored.Issuer == unverified.Issuer)
                 .OrderBy(stored => !unverified.Audiences.Contains(stored.Audience, StringComparer.Ordinal))
                 .ThenBy(stored => stored.Name, StringComparer.Ordinal).FirstOrDefault();
         }

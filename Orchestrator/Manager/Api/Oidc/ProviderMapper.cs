@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
@@ -148,27 +146,11 @@ internal static class ProviderMapper
             : throw ApiException.Bad(
                 $"{field}: expected 1 to {MaxTextLength} characters, without control characters or surrounding spaces");
 
-    /// <summary>Keeps only the certificates, in case the file also holds a key.</summary>
-    private static string ReadCertificates(string pem)
+    private static string ReadCertificates(string pem) => pem.Length switch
     {
-        var certificates = new X509Certificate2Collection();
-        try
-        {
-            if (pem.Length <= MaxCaLength)
-                certificates.ImportFromPem(pem);
-            return certificates.Count > 0 || pem.Length == 0
-                ? certificates.ExportCertificatePems()
-                : throw new CryptographicException();
-        }
-        catch (CryptographicException)
-        {
-            throw ApiException.Bad(
-                $"CaCertificate: expected up to {MaxCaLength >> 10} KiB of certificates in PEM format");
-        }
-        finally
-        {
-            foreach (var certificate in certificates)
-                certificate.Dispose();
-        }
-    }
+        0 => "",
+        <= MaxCaLength when PemCertificates.Extract(pem) is { } certificates => certificates,
+        _ => throw ApiException.Bad(
+            $"CaCertificate: expected up to {MaxCaLength >> 10} KiB of certificates in PEM format"),
+    };
 }

@@ -132,20 +132,22 @@ internal sealed class SignInFlows(IdentityProvider provider, OpenIdConnectConfig
     private static string Digest(string text) =>
         Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 
+    /// <summary>Offline access yields a refresh token. Configured scopes override what the provider offers.</summary>
     private bool RequestsOfflineAccess(bool offline)
     {
         var isOffered = metadata.ScopesSupported.Contains(OfflineScope);
-        if (provider.Scopes.IsEmpty)
-            return offline && (IsGoogle || isOffered);
-        return offline && (provider.Scopes.Contains(OfflineScope) || (provider.AddsOfflineScope && isOffered));
+        var isEnabled = provider.Scopes.IsEmpty
+            ? IsGoogle || isOffered
+            : provider.Scopes.Contains(OfflineScope) || (provider.AddsOfflineScope && isOffered);
+        return offline && isEnabled;
     }
 
-    private string[] Scopes(bool offline) =>
-    [
-        .. (provider.Scopes.IsEmpty ? DefaultScopes.Intersect(metadata.ScopesSupported) : provider.Scopes)
-            .Except([OfflineScope]).Concat(RequestsOfflineAccess(offline) && !IsGoogle ? [OfflineScope] : [])
-            .Prepend("openid").Distinct(),
-    ];
+    private string[] Scopes(bool offline)
+    {
+        var chosen = provider.Scopes.IsEmpty ? DefaultScopes.Intersect(metadata.ScopesSupported) : provider.Scopes;
+        string[] online = ["openid", .. chosen.Except(["openid", OfflineScope])];
+        return RequestsOfflineAccess(offline) && !IsGoogle ? [.. online, OfflineScope] : online;
+    }
 
     private string Require(Dictionary<string, string> response, string member)
     {

@@ -32,13 +32,10 @@ internal sealed class PluginEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var state = manager.State;
         var statuses = await PluginStatusQuery.RunAsync(context, manager, state.Nodes.Values, "", http.RequestAborted);
-        IReadOnlyList<ClusterPluginDto> plugins =
-        [
-            .. statuses.SelectMany(node => node.Reports).Select(report => report.Name)
-                .Union(state.All(StoredKinds.Plugins).Keys).Order(StringComparer.Ordinal)
-                .Select(name => PluginMapper.ToDto(RecordOf(state, name), statuses)),
-        ];
-        await Respond.JsonAsync(http, plugins, PluginJson.Wire.IReadOnlyListClusterPluginDto);
+        var plugins = statuses.SelectMany(node => node.Reports).Select(report => report.Name)
+            .Union(state.All(StoredKinds.Plugins).Keys).Order(StringComparer.Ordinal)
+            .Select(name => PluginMapper.ToDto(RecordOf(state, name), statuses));
+        await Respond.JsonAsync(http, [.. plugins], PluginJson.Wire.IReadOnlyListClusterPluginDto);
     }
 
     private async Task InspectAsync(HttpContext http)
@@ -58,17 +55,13 @@ internal sealed class PluginEndpoints(ApiContext context)
         var (manager, name, ct) = (context.RequireManager(http), NameOf(http), http.RequestAborted);
         var request = await RequestBody.ReadAsync(http, PluginJson.Wire.PluginUpdateDto);
         ClusterFormat.Require(manager, Formats.Plugins, "plugins");
-        var local = FindLocal(manager.State, name);
+        var local = RequireKnown(manager.State, name);
         var planned = PluginWrites.Apply(RecordOf(manager.State, name), local, request, enables);
-        // Changing only the failure policy is the way to bypass a broken admission plugin, so it skips the node checks.
-        var nodes = manager.State.Nodes.Values.Where(
-            node => planned.RunsOn(node.Spec.Role) && (enables || !PluginWrites.SetsOnlyPolicy(request)));
-        var statuses = await PluginStatusQuery.RunAsync(context, manager, nodes, name, ct);
-        // New settings may repair a broken plugin, so only nodes on which the plugin is running can block the change.
-        if (!enables)
-            statuses = statuses.RemoveAll(node => node.Of(name).Phase != PluginPhase.Running);
+        var statuses = enables
+            ? await QueryNodesAsync(manager, planned, ct)
+            : await QueryNodesForSetAsync(manager, planned, request, ct);
         var warnings = PluginWrites.CheckNodes(planned, statuses, request.Force);
-        warnings = [.. warnings, .. EventSinkWarning.Of(planned, manager.State)];
+        warnings.AddRange(EventSinkWarning.Of(planned, manager.State));
         manager.Audit?.Name = Describe(name, request);
         await manager.CommitAsync(
             state => PluginWrites.Save(
@@ -78,12 +71,28 @@ internal sealed class PluginEndpoints(ApiContext context)
             http, new PluginUpdateResponseDto { Warnings = warnings }, PluginJson.Wire.PluginUpdateResponseDto);
     }
 
+    private Task<ImmutableArray<NodePlugins>> QueryNodesAsync(
+        ManagerContext manager, PluginRecord plugin, CancellationToken ct) => PluginStatusQuery.RunAsync(
+        context, manager, manager.State.Nodes.Values.Where(node => plugin.RunsOn(node.Spec.Role)), plugin.Name, ct);
+
+    /// <summary>New settings may repair a broken plugin, so only the nodes that run it can block them.</summary>
+    private async Task<ImmutableArray<NodePlugins>> QueryNodesForSetAsync(
+        ManagerContext manager, PluginRecord plugin, PluginUpdateDto request, CancellationToken ct)
+    {
+        // Changing only the failure policy is the way to bypass a broken admission plugin, so no node may block it.
+        if (request is
+            { OnFailure: not null, Timeout: null, Settings: null or { Count: 0 }, Unset: null or { Count: 0 } })
+            return [];
+        var statuses = await QueryNodesAsync(manager, plugin, ct);
+        return statuses.RemoveAll(node => node.Of(plugin.Name).Phase != PluginPhase.Running);
+    }
+
     /// <summary>Needs neither the plugin's files nor its process, so it works for a broken plugin.</summary>
     private async Task DisableAsync(HttpContext http)
     {
         var (manager, name) = (context.RequireManager(http), NameOf(http));
         if (!manager.State.All(StoredKinds.Plugins).ContainsKey(name))
-            FindLocal(manager.State, name);
+            RequireKnown(manager.State, name);
         await manager.CommitAsync(
             state => RecordOf(state, name) is { Enabled: true } record
                 ? PluginWrites.Save(state, record with { Enabled = false }, manager.Time.GetUtcNow())
@@ -92,8 +101,9 @@ internal sealed class PluginEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
+    /// <returns>the plugin's status on this manager</returns>
     /// <exception cref="ApiException">neither this manager nor the cluster knows the plugin</exception>
-    private PluginReport FindLocal(StateSnapshot state, string name)
+    private PluginReport RequireKnown(StateSnapshot state, string name)
     {
         var local = context.Plugins?.Inspect(name)[0]
             ?? new PluginReport { Name = name, Phase = PluginPhase.Missing, Error = "it runs no plugins" };

@@ -28,7 +28,7 @@ internal static class PluginStatusQuery
     {
         var self = context.Node.Status.NodeId;
         using var permits = new SemaphoreSlim(MaxConcurrentNodes);
-        using var deadline = new CancellationTokenSource(TotalTimeout, manager.Time);
+        using var deadline = new Deadline(TotalTimeout, manager.Time, ct);
         var ordered = nodes.OrderBy(node => node.Id != self).ThenByDescending(node => node.Spec.Role)
             .ThenBy(node => node.Description.Hostname, StringComparer.Ordinal);
         return [.. await Task.WhenAll(ordered.Select(ReadAsync))];
@@ -41,9 +41,8 @@ internal static class PluginStatusQuery
                 return new(node, [], PluginPhase.Unknown, "the node is not ready");
             if (!node.Description.Capabilities.HasFlag(AgentCapabilities.Plugins)) // version 0.2 or earlier
                 return new(node, [], PluginPhase.Unsupported, "the node runs an older version of swarmnet");
-            await permits.WaitAsync(ct);
-            using var timeout = new CancellationTokenSource(NodeTimeout, manager.Time);
-            using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token, deadline.Token);
+            using var permit = await permits.AcquireAsync(ct);
+            using var stop = new Deadline(NodeTimeout, manager.Time, deadline.Token);
             try
             {
                 return new(node, await QueryAsync(manager.Streams, node.Id, name, stop.Token));
@@ -53,10 +52,6 @@ internal static class PluginStatusQuery
             {
                 var reason = e is OperationCanceledException ? "the node did not respond" : e.Message;
                 return new(node, [], PluginPhase.Unknown, reason);
-            }
-            finally
-            {
-                permits.Release();
             }
         }
     }

@@ -54,10 +54,6 @@ internal static class PluginWrites
         return settings;
     }
 
-    /// <summary>Such a request is how a user bypasses a broken admission plugin, so no node may block it.</summary>
-    public static bool SetsOnlyPolicy(PluginUpdateDto request) => request is
-        { OnFailure: not null, Timeout: null, Settings: null or { Count: 0 }, Unset: null or { Count: 0 } };
-
     private static ExtensionPoints ExtensionPointsToEnable(PluginReport local)
     {
         var points = ManifestOf(local).Points & ~ExtensionPoints.Discovery;
@@ -67,29 +63,26 @@ internal static class PluginWrites
         return points;
     }
 
+    /// <param name="nodes">only nodes that need the plugin</param>
     /// <returns>warnings about the nodes on which the plugin will not run, or may not</returns>
     /// <exception cref="ApiException">a node that needs the plugin cannot run it, and force is false</exception>
-    public static ImmutableArray<string> CheckNodes(PluginRecord next, ImmutableArray<NodePlugins> nodes, bool force)
+    public static List<string> CheckNodes(PluginRecord next, ImmutableArray<NodePlugins> nodes, bool force)
     {
-        var problems = (
+        var problems =
             from node in nodes
-            where next.RunsOn(node.Node.Spec.Role)
             let report = node.Of(next.Name)
             let problem = ProblemOf(report, next)
             where problem is not null
-            select (Text: $"{node.Node.Description.Hostname}: {problem}", IsKnown: report.Phase != PluginPhase.Unknown))
-            .ToArray();
-        var broken = Summary([.. problems.Where(found => found.IsKnown).Select(found => found.Text)]);
-        var unknown = Summary([.. problems.Where(found => !found.IsKnown).Select(found => found.Text)]);
-        if (broken is not null && !force)
-            throw ApiException.Conflict(
-                $"plugin {next.Name} cannot run on {broken}. Fix that, or enable the plugin anyway with --force");
-        string?[] warnings =
-        [
-            broken is null ? null : $"plugin {next.Name} cannot run on {broken}",
-            unknown is null ? null : $"plugin {next.Name} could not be checked on {unknown}",
-        ];
-        return [.. warnings.OfType<string>()];
+            select (Text: $"{node.Node.Description.Hostname}: {problem}", IsKnown: report.Phase != PluginPhase.Unknown);
+        var byIsKnown = problems.ToLookup(found => found.IsKnown, found => found.Text);
+        List<string> warnings = [];
+        if (Summary([.. byIsKnown[true]]) is { } broken)
+            warnings.Add($"plugin {next.Name} cannot run on {broken}");
+        if (warnings.Count > 0 && !force)
+            throw ApiException.Conflict($"{warnings[0]}. Fix that, or enable the plugin anyway with --force");
+        if (Summary([.. byIsKnown[false]]) is { } unknown)
+            warnings.Add($"plugin {next.Name} could not be checked on {unknown}");
+        return warnings;
     }
 
     /// <summary>A disabled plugin without settings needs no record.</summary>

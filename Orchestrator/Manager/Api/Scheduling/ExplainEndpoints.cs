@@ -20,6 +20,7 @@ using Orchestrator.Manager.Problems;
 namespace Orchestrator.Manager.Api.Scheduling;
 
 /// <summary>Explains placement decisions and pending tasks. Read-only, and evaluates every node.</summary>
+/// <remarks>The released API calls a filter's rejections "refusals". A verdict is one node's eligibility.</remarks>
 internal sealed class ExplainEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -49,9 +50,7 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var next = new Explainer(state, Now, usage).Explain(revision);
         var crashLoops = FailingSlot.Of(state, service.Id, Now);
         var explanation = ExplainMapper.ToDto(state, service, pending, next, crashLoops, UnreadyTasks(state, service));
-        var hasEligibleNode = explanation.Next.Fitting > 0;
-        var canReachData = hasEligibleNode || (pending is null && HasTaskOnLiveNode(state, service));
-        if (revision.Spec.Template.HasMounts() && canReachData)
+        if (revision.Spec.Template.HasMounts() && CanReachData(state, service, pending, next))
             OmitVolumeAdvice(explanation.Next);
         var domains = await DomainDiagnosis.RunAsync(manager, state, [service], http.RequestAborted);
         explanation.Domains = domains.Count == 0 ? null : [.. domains.Select(FindingMapper.ToDto)];
@@ -60,8 +59,14 @@ internal sealed class ExplainEndpoints(ApiContext context)
         await Respond.JsonAsync(http, explanation, WireJson.Default.ServiceExplanationDto);
     }
 
-    private static bool HasTaskOnLiveNode(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values.Any(
-        task => task is { Desired: <= TaskState.Complete, NodeId: { } id } && state.Node(id) is { IsDown: false });
+    /// <summary>Whether the next task has an eligible node, or none is pending and a task is on a live node.</summary>
+    private static bool CanReachData(StateSnapshot state, Service service, PendingTasks? pending, Explanation next)
+    {
+        if (next.EligibleCount > 0)
+            return true;
+        return pending is null && state.TasksOf(service.Id).Values.Any(task =>
+            task is { Desired: <= TaskState.Complete, NodeId: { } id } && state.Node(id) is { IsDown: false });
+    }
 
     /// <summary>While tasks can reach their data, moving or resetting a volume solves nothing.</summary>
     private static void OmitVolumeAdvice(PlacementDecisionDto next)
@@ -92,8 +97,8 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var next = state.IsUnscheduled(task) && revision is not null
             ? new Explainer(state, Now, usage).Explain(revision, task)
             : null;
-        var nodeEligibility = Explainer.VerdictOf(state, task, Now, usage);
-        var explanation = ExplainMapper.ToDto(state, task, nodeEligibility, next, FailingSlot.Of(state, task, Now));
+        var verdict = Explainer.VerdictOf(state, task, Now, usage);
+        var explanation = ExplainMapper.ToDto(state, task, verdict, next, FailingSlot.Of(state, task, Now));
         await Respond.JsonAsync(http, explanation, WireJson.Default.TaskExplanationDto);
     }
 
@@ -120,7 +125,7 @@ internal sealed class ExplainEndpoints(ApiContext context)
             manager, spec, await UsagePlacement.ReadAsync(manager, [spec], http.RequestAborted));
         var specWarnings = SpecWarnings.Of(spec, manager.State);
         var admissionWarnings = await AdmissionEndpoint.UnlessSkippedAsync(http, manager, changes);
-        var warnings = PluginAdmission.Join(specWarnings, admissionWarnings);
+        var warnings = Wire.OrNull([.. specWarnings ?? [], .. admissionWarnings]);
         await Respond.JsonAsync(http, ExplainMapper.ToDto(plan, warnings), WireJson.Default.PlacementPlanDto);
     }
 }

@@ -5,35 +5,17 @@ using Orchestrator.Manager.Api.Common;
 namespace Orchestrator.Manager.Api.Secrets;
 
 /// <summary>The differences between secrets and configs.</summary>
-internal sealed record FileKind
+/// <param name="SizeLimit">the exclusive upper limit on the data size</param>
+/// <param name="Find">looks up by id, name or id prefix</param>
+internal sealed record FileKind(
+    string Name, int SizeLimit, Func<FileId, string, SecretOrConfig> New,
+    Func<StateSnapshot, string, SecretOrConfig> Find, Func<StateSnapshot, IEnumerable<SecretOrConfig>> All)
 {
-    public static FileKind Secret { get; } = new()
-    {
-        Name = "secret",
-        SizeLimit = TaskFileSpecDto.SecretBytes,
-        New = (id, name) => new Secret { Id = id, Name = name },
-        Find = Lookups.Secret,
-        All = state => state.Secrets.Values,
-    };
+    public static FileKind Secret { get; } = new(
+        "secret", TaskFileSpecDto.SecretBytes, New: (id, name) => new Secret { Id = id, Name = name },
+        Find: Lookups.Secret, All: state => state.Secrets.Values);
 
-    public static FileKind Config { get; } = new()
-    {
-        Name = "config",
-        SizeLimit = TaskFileSpecDto.ConfigBytes,
-        New = (id, name) => new Config { Id = id, Name = name },
-        Find = Lookups.Config,
-        All = state => state.Configs.Values,
-    };
-
-    public required string Name { get; init; }
-
-    /// <summary>The exclusive upper limit on the data size.</summary>
-    public required int SizeLimit { get; init; }
-
-    public required Func<FileId, string, SecretOrConfig> New { get; init; }
-
-    /// <summary>Looks up by id, name or id prefix.</summary>
-    public required Func<StateSnapshot, string, SecretOrConfig> Find { get; init; }
-
-    public required Func<StateSnapshot, IEnumerable<SecretOrConfig>> All { get; init; }
+    public static FileKind Config { get; } = new(
+        "config", TaskFileSpecDto.ConfigBytes, New: (id, name) => new Config { Id = id, Name = name },
+        Find: Lookups.Config, All: state => state.Configs.Values);
 }

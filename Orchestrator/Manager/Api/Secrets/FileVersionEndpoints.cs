@@ -23,7 +23,7 @@ internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
         var state = context.RequireManager(http).State;
         var file = kind.Find(state, http.RouteText("id"));
         return Respond.JsonAsync(
-            http, SecretOrConfigMapper.WriteVersions(state, file), WireJson.Default.IReadOnlyListFileVersionDto);
+            http, SecretOrConfigMapper.ToVersionDtos(state, file), WireJson.Default.IReadOnlyListFileVersionDto);
     }
 
     private async Task AddAsync(HttpContext http)
@@ -31,7 +31,7 @@ internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
         var manager = context.RequireManager(http);
         var sent = await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto);
         await ReplyAsync(http, await FileVersionWrites.AddAsync(
-            manager, kind, http.RouteText("id"), current => SecretOrConfigMapper.ReadNext(kind, current, sent),
+            manager, kind, http.RouteText("id"), current => SecretOrConfigMapper.ToNextVersion(kind, current, sent),
             http.Argument("deferred").Split(','), http.RequestAborted));
     }
 

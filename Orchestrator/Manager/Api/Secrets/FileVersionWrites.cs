@@ -63,7 +63,7 @@ internal static class FileVersionWrites
             var (current, now) = (versions[0], manager.Time.GetUtcNow());
             var desired = build(versions);
             SecretOrConfigValidator.Check(kind, desired);
-            SecretOrConfigWrites.RequireFields(manager, desired); // checks the driver and the feature gates
+            SecretOrConfigValidator.RequireSupported(manager, desired);
             if (HasContentOf(current, desired))
             {
                 newest = current.Id;

@@ -31,13 +31,23 @@ internal sealed class SecretOrConfigEndpoints(ApiContext context, FileKind kind)
             ExtensionJson.Wire.SecretDriversDto);
     }
 
+    /// <summary>Lists only the current version of each name.</summary>
     private Task ListAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;
-        IReadOnlyList<TaskFileDto> list =
-            [.. SecretOrConfigList.Find(kind, state, http).Select(SecretOrConfigMapper.ToDto)];
-        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListTaskFileDto);
+        var filters = ListFilters.Of(http, "id", "name", "names", "label");
+        var files = kind.All(state)
+            .Where(file => !file.IsReplaced && IsNamed(file, filters) && filters.Labels("label", file.Labels))
+            .Select(SecretOrConfigMapper.ToDto);
+        return Respond.JsonAsync(http, [.. files], WireJson.Default.IReadOnlyListTaskFileDto);
     }
+
+    /// <summary>Unlike for other objects, the id and name filters are combined with OR.</summary>
+    private static bool IsNamed(SecretOrConfig file, ListFilters filters) =>
+        filters["id"].Count + filters["name"].Count + filters["names"].Count == 0
+        || filters["id"].Any(id => file.Id.Value.StartsWith(id, StringComparison.Ordinal))
+        || filters["name"].Any(name => file.Name.StartsWith(name, StringComparison.Ordinal))
+        || filters["names"].Contains(file.Name);
 
     private Task InspectAsync(HttpContext http)
     {

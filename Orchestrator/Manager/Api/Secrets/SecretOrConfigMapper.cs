@@ -44,7 +44,7 @@ internal static class SecretOrConfigMapper
     };
 
     /// <summary>Builds the next version. Omitted fields keep their value, except for the data.</summary>
-    public static SecretOrConfig ReadNext(FileKind kind, SecretOrConfig current, TaskFileSpecDto dto)
+    public static SecretOrConfig ToNextVersion(FileKind kind, SecretOrConfig current, TaskFileSpecDto dto)
     {
         if (dto.Name is { Length: > 0 } name && name != current.Name)
             throw ApiException.Bad($"Name: a new version cannot rename {kind.Name} {current.Name} to '{name}'");
@@ -56,13 +56,14 @@ internal static class SecretOrConfigMapper
             Labels = dto.Labels is null ? current.Labels : sent.Labels,
             IsTemplate = dto.Templating is null ? current.IsTemplate : sent.IsTemplate,
         };
-        return dto.Data is null && next.Driver is null && FileLabels.AllowsEmpty(next.Labels)
-            ? throw ApiException.Bad("Data: a new version needs data: send an empty string for an empty version")
-            : next;
+        // Omitted data must not empty a file by accident. The validator covers the files that may not be empty.
+        if (dto.Data is null && next.Driver is null && FileLabels.AllowsEmpty(next.Labels))
+            throw ApiException.Bad("Data: a new version needs data: send an empty string for an empty version");
+        return next;
     }
 
     /// <summary>All versions of a file, newest first, with the services that use each.</summary>
-    public static IReadOnlyList<FileVersionDto> WriteVersions(StateSnapshot state, SecretOrConfig file)
+    public static IReadOnlyList<FileVersionDto> ToVersionDtos(StateSnapshot state, SecretOrConfig file)
     {
         var revisions = state.Revisions.Values.SelectMany(
             revision => SpecReferences.FilesOf(revision.Spec).Select(used => used.Id).Distinct(),
@@ -80,7 +81,8 @@ internal static class SecretOrConfigMapper
                 Services =
                 [
                     .. state.Services.Values.Where(service => SpecReferences.Include(service.Spec, version))
-                        .Select(service => User(service, version)).OrderBy(user => user.Name, StringComparer.Ordinal),
+                        .Select(service => ToUserDto(service, version))
+                        .OrderBy(user => user.Name, StringComparer.Ordinal),
                 ],
             }),
         ];
@@ -90,7 +92,7 @@ internal static class SecretOrConfigMapper
         .Values.Count(task => task.Revision == revision.Number && task.Status.State == TaskState.Running);
 
     /// <summary>A service that references the file by name always follows its newest version.</summary>
-    private static FileUserDto User(Service service, SecretOrConfig version)
+    private static FileUserDto ToUserDto(Service service, SecretOrConfig version)
     {
         var references = SpecReferences.FilesOf(service.Spec).Where(used => used.Id == version.Id).ToList();
         var isPinned = references.Count > 0 && references.TrueForAll(used => used.IsPinned);
@@ -108,7 +110,7 @@ internal static class SecretOrConfigMapper
         IsPinned = dto.Follow == false,
     };
 
-    public static T Reference<T>(FileReference reference) where T : INamedFile, new() => new()
+    public static T ToDto<T>(FileReference reference) where T : INamedFile, new() => new()
     {
         Id = reference.Id.Value,
         Name = reference.Name,

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Unicode;
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Templating;
 using Orchestrator.Manager.Api.Common;
@@ -22,6 +23,30 @@ internal static class SecretOrConfigValidator
         TextChecks.Labels("Labels", file.Labels);
         if (file.IsTemplate && ProblemOf(file.Data.Span) is { } problem)
             throw ApiException.Bad($"{kind.Name} {file.Name} is not a valid template: {problem}");
+    }
+
+    /// <summary>Rejects fields that an older manager does not know, and a driver that cannot be used.</summary>
+    public static void RequireSupported(ManagerContext manager, SecretOrConfig file)
+    {
+        if (file.Driver is { } driver)
+            CheckDriver(manager, file, driver);
+        if (TemplatedFiles.HasPodFields(file))
+            ClusterFormat.Require(manager, Formats.Pods, PodFeatures.TemplateFields);
+    }
+
+    private static void CheckDriver(ManagerContext manager, SecretOrConfig file, DriverConfig driver)
+    {
+        if (!file.Data.IsEmpty)
+            throw ApiException.Bad("Data: a secret with a driver gets its value from the plugin: omit the data");
+        if (file.IsTemplate)
+            throw ApiException.Bad("Templating: a secret with a driver cannot be a template: include it in a "
+                + "templated config or secret instead");
+        TextChecks.Identifier("Driver.Name", driver.Name);
+        TextChecks.Labels("Driver.Options", driver.Options);
+        ClusterFormat.Require(manager, Formats.Plugins, "secrets with a driver");
+        if (DriverSecrets.ProviderOf(manager.State, driver) is null)
+            throw ApiException.Bad(
+                $"Driver: no secret provider plugin named '{driver.Name}' is enabled: see swarmnet plugin ls");
     }
 
     private static string? ProblemOf(ReadOnlySpan<byte> template) => Utf8.IsValid(template)

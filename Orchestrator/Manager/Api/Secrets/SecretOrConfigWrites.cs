@@ -18,7 +18,7 @@ internal static class SecretOrConfigWrites
     {
         SecretOrConfigValidator.Check(kind, file);
         ClusterFormat.Require(manager, Formats.Secrets, $"{kind.Name}s");
-        RequireFields(manager, file);
+        SecretOrConfigValidator.RequireSupported(manager, file);
         var created = file with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()), Namespace = manager.Namespace };
         return manager.CommitAsync(state => FileVersions.Of(state, created).Any()
             ? throw ApiException.Conflict($"{kind.Name} {file.Name} already exists")
@@ -41,14 +41,6 @@ internal static class SecretOrConfigWrites
         TextChecks.Labels("Labels", desired.Labels, file.Labels);
         return Relabelled(file, desired.Labels, manager.Time.GetUtcNow());
     }, ct);
-
-    /// <summary>Rejects fields that an older manager does not know, and a driver that cannot be used.</summary>
-    public static void RequireFields(ManagerContext manager, SecretOrConfig file)
-    {
-        DriverValidator.Check(manager, file);
-        if (TemplatedFiles.HasPodFields(file))
-            ClusterFormat.Require(manager, Formats.Pods, PodFeatures.TemplateFields);
-    }
 
     public static IEnumerable<Change> Relabelled(
         SecretOrConfig file, ImmutableSortedDictionary<string, string> labels, DateTimeOffset now) =>

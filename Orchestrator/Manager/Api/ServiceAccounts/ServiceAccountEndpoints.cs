@@ -29,12 +29,9 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var (state, ns) = (manager.State, manager.Namespace);
         var services = ServicesByAccount(state, ns);
-        IReadOnlyList<ServiceAccountDto> list =
-        [
-            .. state.AccountsIn(ns).OrderBy(account => account.Name, StringComparer.Ordinal)
-                .Select(account => Describe(account, services[account.Name])),
-        ];
-        return Respond.JsonAsync(http, list, ServiceAccountJson.Wire.IReadOnlyListServiceAccountDto);
+        var accounts = state.AccountsIn(ns).OrderBy(account => account.Name, StringComparer.Ordinal)
+            .Select(account => Describe(account, services[account.Name]));
+        return Respond.JsonAsync(http, [.. accounts], ServiceAccountJson.Wire.IReadOnlyListServiceAccountDto);
     }
 
     private async Task CreateAsync(HttpContext http)

@@ -29,16 +29,13 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         var filters = ListFilters.Of(http, "label", "name", "service");
-        IReadOnlyList<ServiceNameDto> list =
-        [
-            .. state.All(StoredKinds.ServiceNames).Values
-                .Where(name => filters.Labels("label", name.Spec.Labels) && filters.AnyPrefix("name", name.Spec.Name)
-                    && filters.Any("service", service => name.Spec.Services.Select(SlotTargets.ServiceOf)
-                        .Contains(service, StringComparer.OrdinalIgnoreCase)))
-                .OrderBy(name => name.Spec.Name, StringComparer.Ordinal)
-                .Select(name => ServiceNameMapper.ToDto(state, name)),
-        ];
-        return Respond.JsonAsync(http, list, ServiceNameJson.Wire.IReadOnlyListServiceNameDto);
+        var names = state.All(StoredKinds.ServiceNames).Values
+            .Where(name => filters.Labels("label", name.Spec.Labels) && filters.AnyPrefix("name", name.Spec.Name)
+                && filters.Any("service", service => name.Spec.Services.Select(SlotTargets.ServiceOf)
+                    .Contains(service, StringComparer.OrdinalIgnoreCase)))
+            .OrderBy(name => name.Spec.Name, StringComparer.Ordinal)
+            .Select(name => ServiceNameMapper.ToDto(state, name));
+        return Respond.JsonAsync(http, [.. names], ServiceNameJson.Wire.IReadOnlyListServiceNameDto);
     }
 
     private Task InspectAsync(HttpContext http) =>
@@ -68,11 +65,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
             var stored = Find(state, id);
             if (stored.Meta.Version != version)
                 throw ApiException.OutOfSequence();
-            var (spec, now) = (ServiceNameMapper.FromDto(state, request), manager.Time.GetUtcNow());
-            var handover = PortHandover.Of(state, stored, spec, now);
-            if (!handover.IsEmpty)
-                manager.Require(new Permission(Verb.Update, "service"), "it is needed to move published ports");
-            return ServiceNameWrites.Update(state, stored, spec, now).Concat(handover);
+            return ServiceNameWrites.Update(manager, state, stored, ServiceNameMapper.FromDto(state, request));
         }, http.RequestAborted);
         Respond.Warn(http, warnings);
         await ShowAsync(http, StatusCodes.Status200OK, manager.State, id);

@@ -1,8 +1,10 @@
 using Orchestrator.Contracts;
+using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.ServiceNames;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
@@ -95,7 +97,7 @@ internal static class ServiceNameMapper
                 yield return $"there is no service {listed}; it gets traffic once it exists";
             else if (backends.All(backend => backend.Id != service.Id))
                 yield return $"service {listed} gets no traffic, because it is not on the name's network";
-        if (ServiceNameWrites.FindOlderNode(state, spec) is { } older)
+        if (OptionSupport.FindOlderNode(state.Nodes.Values, ServiceNameRequirements.Of(spec)) is { } older)
             yield return $"node {older.Description.Hostname} runs an older version of swarmnet: its containers do not "
                 + "resolve the name, and it gets no new tasks on the name's network; upgrade it";
         if (spec is { Services.IsEmpty: true, ExternalName.Length: 0 }) // no selector, and so no endpoints

@@ -3,11 +3,13 @@ using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.ServiceNames;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
-/// <summary>Decides the creation and update of service names, the counterpart of Kubernetes Services. Pure.</summary>
+/// <summary>Decides the creation and update of service names, the counterpart of Kubernetes Services.</summary>
 internal static class ServiceNameWrites
 {
     /// <param name="state">the view of the name's namespace</param>
@@ -22,42 +24,37 @@ internal static class ServiceNameWrites
         return SaveWithVirtualIp(state, name, Change.Create);
     }
 
+    /// <summary>Also moves the published ports if the name now selects another workload.</summary>
     /// <inheritdoc cref="Create"/>
     public static IEnumerable<Change> Update(
-        StateSnapshot state, ServiceNameRecord stored, ServiceNameSpec spec, DateTimeOffset now)
+        ManagerContext manager, StateSnapshot state, ServiceNameRecord stored, ServiceNameSpec spec)
     {
+        var now = manager.Time.GetUtcNow();
+        var portMoves = new PortHandover(state, stored, spec).Changes(now);
+        if (!portMoves.IsEmpty)
+            manager.Require(new Permission(Verb.Update, "service"), "it is needed to move published ports");
         if (spec.Name != stored.Spec.Name)
             throw ApiException.Bad("Name: a service name cannot be renamed; change DnsName, or create another");
         // Only new features are checked, so that an older node that joins later does not block other changes.
         if (!ServiceNameRequirements.Of(stored.Spec).HasFlag(ServiceNameRequirements.Of(spec)))
             RequireUpgradedCluster(state, spec);
-        return ServiceNameRules.AreSame(Comparable(stored.Spec), Comparable(spec))
-            ? []
-            : SaveWithVirtualIp(state, stored with { Spec = spec, Meta = stored.Meta.Touched(now) }, Change.Update);
+        if (ServiceNameRules.AreSame(Comparable(stored.Spec), Comparable(spec)))
+            return portMoves;
+        var updated = stored with { Spec = spec, Meta = stored.Meta.Touched(now) };
+        return SaveWithVirtualIp(state, updated, Change.Update).Concat(portMoves);
     }
 
     private static ServiceNameSpecDto Comparable(ServiceNameSpec spec) =>
         ServiceNameMapper.ToDto(spec, spec.Network.Value);
 
     /// <summary>Version 0.2 has no service names, and version 0.3 none for single replicas.</summary>
-    public static Node? FindOlderNode(StateSnapshot state, ServiceNameSpec spec)
-    {
-        var required = ServiceNameRequirements.Of(spec);
-        return state.Nodes.Values.FirstOrDefault(node => node is { IsDown: false, Description.Networking: not null }
-            && !node.Description.Capabilities.HasFlag(required));
-    }
-
     private static void RequireUpgradedCluster(StateSnapshot state, ServiceNameSpec spec)
     {
         var hasSlot = spec.Services.Any(SlotTargets.HasSlot);
-        if (FindOlderNode(state, spec) is { } older)
-            throw Unavailable($"node {older.Description.Hostname}");
+        var feature = hasSlot ? "service names for single replicas" : "service names";
+        OptionSupport.RequireNodes(state.Nodes.Values, ServiceNameRequirements.Of(spec), feature);
         if (hasSlot && state.Format < Formats.DataSafety)
-            throw Unavailable("a manager");
-
-        ApiException Unavailable(string cause) => ApiException.Unavailable(
-            $"service names{(hasSlot ? " for single replicas" : "")} are not available yet: {cause} runs an older "
-            + "version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
+            throw OptionSupport.UpgradeRequired(feature, "a manager");
     }
 
     private static IEnumerable<Change> SaveWithVirtualIp(

@@ -17,27 +17,31 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         DeployWebhook webhook, string tag, string image, CancellationToken ct)
     {
         while (true)
+            if (await TryAsync(webhook, tag, image, ct) is { } response)
+                return response;
+    }
+
+    /// <returns>null if the image has changed concurrently: the resolved digest may then be the older one</returns>
+    private async Task<ServiceHookAnswerDto?> TryAsync(
+        DeployWebhook webhook, string tag, string image, CancellationToken ct)
+    {
+        var service = manager.State.Service(webhook.ServiceId)
+            ?? throw ApiException.Missing($"the service of deploy webhook {webhook.Id} no longer exists");
+        var before = service.Spec.Template.Container.Image;
+        var desired = RequestedImage(service.Spec, tag, image);
+        var found = await ResolveAsync(service, desired, isExplicit: tag.Length + image.Length > 0, ct);
+        var changed = found.Image != before;
+        string[] migrationWarnings = [.. MigrationWarnings.Of(WithImage(service.Spec, found), manager.State)];
+        var warnings = !changed ? [] : await ServiceWrites.ChangeAsync(
+            manager, webhook.ServiceId,
+            spec => spec.Template.Container.Image == before ? WithImage(spec, found) : null,
+            author: $"hook {webhook.Id}", ct);
+        return warnings is null ? null : new ServiceHookAnswerDto
         {
-            var service = manager.State.Service(webhook.ServiceId)
-                ?? throw ApiException.Missing($"the service of deploy webhook {webhook.Id} no longer exists");
-            var before = service.Spec.Template.Container.Image;
-            var desired = RequestedImage(service.Spec, tag, image);
-            var found = await ResolveAsync(service, desired, isExplicit: tag.Length + image.Length > 0, ct);
-            var changed = found.Image != before;
-            string[] skipped = [.. MigrationWarnings.Of(WithImage(service.Spec, found), manager.State)];
-            var warnings = !changed ? [] : await ServiceWrites.ChangeAsync(
-                manager, webhook.ServiceId,
-                spec => spec.Template.Container.Image == before ? WithImage(spec, found) : null,
-                $"hook {webhook.Id}", ct);
-            if (warnings is null)
-                continue; // The image changed concurrently. Resolve again: this digest may be older than the new one.
-            return new ServiceHookAnswerDto
-            {
-                Service = service.Spec.Name, Image = found.Image, Changed = changed,
-                Warning = Wire.OrNull(
-                    string.Join("; ", warnings.Concat(skipped).Prepend(found.Warning).OfType<string>())),
-            };
-        }
+            Service = service.Spec.Name, Image = found.Image, Changed = changed,
+            Warning = Wire.OrNull(
+                string.Join("; ", warnings.Concat(migrationWarnings).Prepend(found.Warning).OfType<string>())),
+        };
     }
 
     private ImageName RequestedImage(ServiceSpec spec, string tag, string image)
@@ -63,6 +67,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             throw ApiException.Bad("tag and image are mutually exclusive");
         if (!ImageName.TryParse(image, out var other))
             throw ApiException.Bad($"image: '{image}' is not a valid image name");
+        // A stack's built image, such as shop_web, is stored under a name that is private to the namespace.
         if (GeneratedTags.PrivateNameOf(ns, other) is { } privateName && privateName.Path == current.Path)
             other = privateName;
         return other.Registry == current.Registry && other.Path == current.Path ? other : throw ApiException.Bad(

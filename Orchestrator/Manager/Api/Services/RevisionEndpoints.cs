@@ -53,12 +53,12 @@ internal sealed class RevisionEndpoints(ApiContext context)
         var broken = ReferenceEquals(next, old)
             ? []
             : BrokenReferences.Of(manager.State, [Change.Update(next with { Meta = old.Meta })]);
-        var warnings = PluginAdmission.Join(
-            SpecWarnings.Of(spec, manager.State),
-            [
-                .. await AdmissionEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]),
-                .. BrokenReferenceWarnings.Of(manager.Caller, broken),
-            ]);
+        var warnings = Wire.OrNull(
+        [
+            .. SpecWarnings.Of(spec, manager.State) ?? [],
+            .. await AdmissionEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]),
+            .. BrokenReferenceWarnings.Of(manager.Caller, broken),
+        ]);
         await Respond.JsonAsync(
             http, RevisionMapper.ToDto(state, old, next, warnings), WireJson.Default.ServiceChangeDto);
     }

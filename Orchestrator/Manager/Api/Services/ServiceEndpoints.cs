@@ -11,7 +11,6 @@ using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Images;
-using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Api.Volumes.Paths;
@@ -36,7 +35,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var withStatus = http.Flag("status");
         var defaults = http.Flag("insertDefaults");
         List<ServiceDto> list = [];
-        foreach (var service in ServiceList.Find(state, http))
+        foreach (var service in Filter(state, http))
         {
             var dto = ServiceMapper.ToDto(state, service, defaults, now);
             dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
@@ -44,6 +43,25 @@ internal sealed class ServiceEndpoints(ApiContext context)
         }
         return Respond.JsonAsync<IReadOnlyList<ServiceDto>>(http, list, WireJson.Default.IReadOnlyListServiceDto);
     }
+
+    private static IEnumerable<Service> Filter(StateSnapshot state, HttpContext http)
+    {
+        var filters = ListFilters.Of(http, "id", "name", "label", "mode", "runtime");
+        return state.Services.Values.Where(service =>
+            filters.AnyPrefix("id", service.Id.Value)
+            && filters.AnyPrefix("name", service.Spec.Name)
+            && filters.Labels("label", service.Spec.Labels)
+            && filters.Any("mode", mode => mode == ModeName(service.Spec.Mode.Kind))
+            && filters.Any("runtime", runtime => runtime == "container"));
+    }
+
+    private static string ModeName(ModeKind kind) => kind switch
+    {
+        ModeKind.Replicated => ModeNames.Replicated,
+        ModeKind.Global => ModeNames.Global,
+        ModeKind.ReplicatedJob => ModeNames.ReplicatedJob,
+        ModeKind.GlobalJob => ModeNames.GlobalJob,
+    };
 
     private Task InspectAsync(HttpContext http)
     {
@@ -63,11 +81,10 @@ internal sealed class ServiceEndpoints(ApiContext context)
         spec = references.Resolve(spec); // within a stack, a reference to NAME may mean STACK_NAME
         var (id, writeWarnings) = await ServiceWrites.CreateAsync(
             manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
-        var imageWarnings = await ImageVolumeWarnings.FindAsync(context, http, id, previous: null);
-        var bindMountWarnings = UnpinnedPaths.WarningsAfterWrite(manager.State, id, http.Request.Headers.UserAgent);
-        string[] warnings = [.. writeWarnings, .. references.Warnings, .. imageWarnings, .. bindMountWarnings];
-        var allWarnings = PluginAdmission.Join(SpecWarnings.Of(spec, before), warnings); // null if there are none
-        var dto = new ServiceCreateResponseDto { Id = id.Value, Warnings = allWarnings };
+        var mountWarnings = await MountWarningsAsync(http, manager, id, previous: null);
+        var warnings = Wire.OrNull(
+            [.. SpecWarnings.Of(spec, before) ?? [], .. writeWarnings, .. references.Warnings, .. mountWarnings]);
+        var dto = new ServiceCreateResponseDto { Id = id.Value, Warnings = warnings };
         await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.ServiceCreateResponseDto);
     }
 
@@ -81,15 +98,14 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var before = manager.State;
         var stored = Lookups.Service(before, target.Name);
         var warnings = http.Argument("rollback") == "previous"
-            ? PluginAdmission.Join(
-                null, await ServiceWrites.RollBackAsync(manager, target, number: null, http.RequestAborted))
+            ? await ServiceWrites.RollBackAsync(manager, target, number: null, http.RequestAborted)
             : await UpdateSpecAsync(http, manager, target, body, before, stored);
-        await Respond.JsonAsync(
-            http, new ServiceUpdateResponseDto { Warnings = warnings }, WireJson.Default.ServiceUpdateResponseDto);
+        var dto = new ServiceUpdateResponseDto { Warnings = Wire.OrNull([.. warnings]) };
+        await Respond.JsonAsync(http, dto, WireJson.Default.ServiceUpdateResponseDto);
     }
 
-    /// <returns>the warnings; null if there are none</returns>
-    private async Task<IReadOnlyList<string>?> UpdateSpecAsync(
+    /// <returns>the warnings</returns>
+    private async Task<IReadOnlyList<string>> UpdateSpecAsync(
         HttpContext http, ManagerContext manager, ServiceVersion target, ServiceSpecDto body, StateSnapshot before,
         Service stored)
     {
@@ -99,32 +115,45 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var references = new StackReferences(manager, stored.Spec);
         var spec = references.Resolve(ServiceSpecMapper.FromDto(body));
         var isDeployment = http.Flag("deploy"); // a deployment resumes a paused rollout, and never promotes a canary
-        var warnings = new List<string>(await ServiceWrites.UpdateAsync(
-            manager, target, spec, RegistryAuth(http, omitsPod), http.RequestAborted, isDeployment));
-        warnings.AddRange(RunningPodWarnings.Of(manager.State, stored));
-        warnings.AddRange(references.Warnings);
-        if (isDeployment || UserAgents.IsDocker(manager.UserAgent)) // a whole new spec may affect maintenance pages
-            warnings.AddRange(MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id)));
-        else
-            warnings.AddRange(MigrationWarnings.Of(spec, before));
-        warnings.AddRange(await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec));
-        warnings.AddRange(UnpinnedPaths.WarningsAfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent));
-        return PluginAdmission.Join(SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
+        var writeWarnings = await ServiceWrites.UpdateAsync(
+            manager, target, spec, RegistryAuth(http, omitsPod), http.RequestAborted, isDeployment);
+        // A deployment replaces the whole spec, which may affect maintenance pages. It also updates the migrations,
+        // whereas an update of one service leaves them behind. Docker's client may be running "stack deploy".
+        var mayBeDeployment = isDeployment || UserAgents.IsDocker(manager.UserAgent);
+        string[] warnings =
+        [
+            .. writeWarnings,
+            .. RunningPodWarnings.Of(manager.State, stored),
+            .. references.Warnings,
+            .. mayBeDeployment
+                ? MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id))
+                : MigrationWarnings.Of(spec, before),
+            .. await MountWarningsAsync(http, manager, stored.Id, stored.Spec),
+        ];
+        return [.. SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before) ?? [], .. warnings];
     }
+
+    private async Task<string[]> MountWarningsAsync(
+        HttpContext http, ManagerContext manager, ServiceId id, ServiceSpec? previous) =>
+    [
+        .. await ImageVolumeWarnings.FindAsync(context, http, id, previous),
+        .. UnpinnedPaths.WarningsAfterWrite(manager.State, id, http.Request.Headers.UserAgent),
+    ];
 
     private async Task RemoveAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
         var target = http.RouteText("id");
-        // Removal by full ID is taken for "stack rm", and skips the check for dependents in the same stack. A client
-        // that removes only this service sets "single" to get that check.
+        // "stack rm" removes services by full ID, so such a request skips the check for dependents in the same stack.
+        // A client that removes only this service sets "single". Removing it by name then enables that check.
         if (http.Flag("single"))
             target = Lookups.Service(manager.State, target).Spec.Name;
         Respond.Warn(http, await ServiceWrites.RemoveAsync(manager, target, http.RequestAborted));
         await Respond.EmptyAsync(http);
     }
 
-    /// <summary>Selects the request's registry credentials, or the stored ones if it has no header.</summary>
+    /// <summary>Selects the request's registry credentials, or the stored ones if it has no header. An empty header
+    /// removes the credentials.</summary>
     private static Func<Service, string> RegistryAuth(HttpContext http, bool omitsPod)
     {
         var header = RegistryHeader.Text(http);

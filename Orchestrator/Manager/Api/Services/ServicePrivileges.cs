@@ -56,7 +56,7 @@ internal static class ServicePrivileges
     {
         if (IsExempt(manager.Caller))
             return;
-        // The task may have ended, or may outlive its service.
+        // The task may have ended, or may outlive its service. So its own spec is checked, and then the current one.
         var owner = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
         RequireControl(manager, state, owner);
         var nodeAccess = TransitiveAccess.HostAccessOnNode(state, task); // known only once the task has a node
@@ -70,8 +70,7 @@ internal static class ServicePrivileges
     public static void RequireControl(
         ManagerContext manager, StateSnapshot state, Service service, bool withFinishedTasks = false)
     {
-        var caller = manager.Caller;
-        if (IsExempt(caller))
+        if (IsExempt(manager.Caller))
             return;
         foreach (var linked in TransitiveAccess.TransitiveClosure(service, DependenciesAndDependents))
         {
@@ -80,19 +79,24 @@ internal static class ServicePrivileges
             foreach (var spec in TransitiveAccess.SpecsInUse(state, linked))
             {
                 var owner = ReferenceEquals(spec, linked.Spec) ? subject : $"an older revision of {subject}";
-                Require(caller, spec, HostPermissions.Of(spec, state, manager.TlsPort), owner);
-                if (state.AccountOf(spec) is { } account)
-                    RoleBindings.RequireCallerHas(
-                        caller, state, account.Bindings, $"{owner} has the service account {account.Name}");
+                RequireSpecPermissions(manager, state, spec, owner);
             }
-
             foreach (var task in state.TasksOf(linked.Id).Values)
                 if (withFinishedTasks || !task.Status.State.IsTerminal())
-                    Require(caller, linked.Spec, TransitiveAccess.HostAccessOnNode(state, task), subject);
+                    Require(manager.Caller, linked.Spec, TransitiveAccess.HostAccessOnNode(state, task), subject);
         }
 
         IEnumerable<Service> DependenciesAndDependents(Service other) =>
             TransitiveAccess.SharedServicesOf(state, other).Concat(TransitiveAccess.DependentServicesOf(state, other));
+    }
+
+    private static void RequireSpecPermissions(
+        ManagerContext manager, StateSnapshot state, ServiceSpec spec, string subject)
+    {
+        Require(manager.Caller, spec, HostPermissions.Of(spec, state, manager.TlsPort), subject);
+        if (state.AccountOf(spec) is { } account)
+            RoleBindings.RequireCallerHas(
+                manager.Caller, state, account.Bindings, $"{subject} has the service account {account.Name}");
     }
 
     private static void Require(Caller caller, ServiceSpec spec, IEnumerable<HostPermission> needs, string subject)

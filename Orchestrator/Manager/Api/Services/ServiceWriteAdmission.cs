@@ -6,27 +6,30 @@ using Orchestrator.Manager.Api.Access;
 namespace Orchestrator.Manager.Api.Services;
 
 /// <summary>Admission control for the creation or update of one service. It prevents privilege escalation.</summary>
-/// <remarks>A spec stores restrictions, such as "no host volumes", for permissions that its authors lacked. The
-/// scheduler and agents enforce them. A dependent uses another service's volumes or network, and so inherits that
-/// service's privileges: its host access and its service account.</remarks>
+/// <remarks>The caller needs the permissions that the service uses. The spec also gets restrictions, such as "no host
+/// volumes", for the permissions that the caller lacks. The scheduler and the agents enforce those later.</remarks>
 internal sealed class ServiceWriteAdmission(ManagerContext manager, StateSnapshot state, Service next)
 {
     private readonly Service? _old = state.Service(next.Id); // null for a creation
+    private readonly bool _isCallerExempt = ServicePrivileges.IsExempt(manager.Caller);
 
+    /// <returns>the changes, with the spec's restrictions set and with preconditions against races</returns>
     public ImmutableArray<Change> Admit(ImmutableArray<Change> changes)
     {
         changes = WithPrecondition(changes, AccountPrecondition());
-        var isExempt = ServicePrivileges.IsExempt(manager.Caller);
-        var callerRestrictions =
-            isExempt ? 0 : AuthorRestrictions.Of(manager.Caller, Namespaces.FromStored(next.Namespace));
+        var callerRestrictions = _isCallerExempt
+            ? HostRestrictions.None
+            : AuthorRestrictions.Of(manager.Caller, Namespaces.FromStored(next.Namespace));
         // The spec keeps its earlier restrictions, except the one on volumes if the mounts are replaced. It also gets
         // the caller's, unless the write only scales the service.
         var specRestrictions = AuthorRestrictions.After(callerRestrictions, _old?.Spec, next.Spec);
-        var skipsAllChecks = isExempt && state.Access is null; // with access control, dependents are still checked
-        if (!skipsAllChecks && !CreatesUnprivilegedService())
+        // Once access control is set up, even an exempt caller must not pass privileges on to other users' services.
+        var skipsChecks = _isCallerExempt && state.Access is null;
+        if (!skipsChecks && !CreatesUnprivilegedService())
         {
             RequireCallerPermissions(imposedByCaller: specRestrictions & callerRestrictions);
-            changes = AdmitForDependents(changes, isCallerRestricted: callerRestrictions != HostRestrictions.None);
+            var dependents = new DependentAdmission(manager, state, _old, next);
+            changes = WithPrecondition(changes, dependents.Admit(callerRestrictions));
         }
         return specRestrictions == next.Spec.Restrictions
             ? changes
@@ -39,6 +42,8 @@ internal sealed class ServiceWriteAdmission(ManagerContext manager, StateSnapsho
         && !state.IndexEntries.StartingWith(IndexKey.OnSharedService(next.Namespace, next.Spec.Name)).Any()
         && !HostPermissions.Of(next.Spec, state, manager.TlsPort).Any();
 
+    /// <summary>The caller must hold the host and service account permissions of the old and the new spec.</summary>
+    /// <param name="imposedByCaller">the new spec's restrictions for permissions that the caller lacks</param>
     private void RequireCallerPermissions(HostRestrictions imposedByCaller)
     {
         if (_old is not null)
@@ -47,48 +52,6 @@ internal sealed class ServiceWriteAdmission(ManagerContext manager, StateSnapsho
         // A new restriction could block a job's next run. Between runs a job has no live tasks, so check finished ones.
         if (_old is not null && !_old.Spec.Restrictions.HasFlag(imposedByCaller))
             ServicePrivileges.RequireControl(manager, state, _old, withFinishedTasks: true);
-    }
-
-    /// <summary>Keeps new privileges from untrusted dependents. This applies even to the administrator.</summary>
-    private ImmutableArray<Change> AdmitForDependents(ImmutableArray<Change> changes, bool isCallerRestricted)
-    {
-        if (state.Access is not { } accessSettings) // access control is not set up
-            return changes;
-        var gainsPrivileges =
-            PrivilegesOf(next).Except(_old is null ? [] : PrivilegesOf(_old), StringComparer.Ordinal).Any();
-        if (gainsPrivileges)
-            RequireTrustedDependents();
-        // Two writes can race: one adds privileges to a service, and the other adds a restricted dependent to it.
-        // Neither sees the other. So both include a no-op update of the access settings, and one must retry.
-        var canRace = gainsPrivileges || (isCallerRestricted && BecomesRestrictedDependent());
-        return canRace ? WithPrecondition(changes, Change.Update(accessSettings)) : changes;
-    }
-
-    /// <summary>The host access and service account IDs of the service and all of its dependencies.</summary>
-    private IEnumerable<string> PrivilegesOf(Service service) =>
-        from linked in TransitiveAccess.TransitiveClosure(
-            service, dependent => TransitiveAccess.SharedServicesOf(state, dependent))
-        from privilege in HostPermissions.Of(linked.Spec, state, manager.TlsPort).Select(need => need.Kind)
-            .Append(state.AccountOf(linked.Spec)?.Id ?? "")
-        where privilege.Length > 0
-        select privilege;
-
-    /// <summary>Whether a dependency is new, or the service has one and was unrestricted until now.</summary>
-    private bool BecomesRestrictedDependent() => Dependencies.Of(next.Spec).Any(link =>
-        _old is null || _old.Spec.Restrictions == HostRestrictions.None || !Dependencies.Of(_old.Spec).Contains(link));
-
-    /// <summary>A dependent is untrusted if it has restrictions, unless the caller wrote all its revisions.</summary>
-    private void RequireTrustedDependents()
-    {
-        var dependents = TransitiveAccess.TransitiveClosure(
-            next, linked => TransitiveAccess.DependentServicesOf(state, linked)).Skip(1); // skips the service itself
-        foreach (var dependent in dependents)
-            if (TransitiveAccess.SpecsInUse(state, dependent).Any(spec => spec.Restrictions != HostRestrictions.None)
-                && (ulong)state.RevisionsOf(dependent.Id).Count(stored => stored.Author == manager.Caller.Name)
-                    != dependent.Revision)
-                throw ApiException.Conflict($"service {dependent.Spec.Name} shares the network or volumes of "
-                    + $"{next.Spec.Name} and would gain its host access or service account, but a user without host "
-                    + $"permissions wrote it: remove {dependent.Spec.Name} first");
     }
 
     /// <returns>a precondition that the service account stays unchanged; null without an account</returns>
@@ -109,6 +72,7 @@ internal sealed class ServiceWriteAdmission(ManagerContext manager, StateSnapsho
             ? changes.Add(added)
             : changes;
 
+    /// <summary>Sets the spec in the service and in its new revision. A creation has the base version 0.</summary>
     private static ImmutableArray<Change> WithSpec(ImmutableArray<Change> changes, ServiceId id, ServiceSpec spec) =>
         ImmutableArray.CreateRange(changes, change => change.Value switch
         {

@@ -1,9 +1,6 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Images;
 using Orchestrator.Control.Jobs;
-using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
@@ -12,7 +9,6 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
@@ -23,8 +19,9 @@ using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>Creates, changes and removes services. A returned list holds warnings. A format is a version of the
-/// cluster's state, and acts as a feature gate: a feature is rejected until all managers support its format.</summary>
+/// <summary>Creates, changes and removes services. A returned list holds warnings.</summary>
+/// <remarks>An update comes from a client that names the version it has read (<see cref="UpdateAsync"/>), from
+/// automation (<see cref="ChangeAsync"/>), or from a stack rollback (<see cref="RestoreAsync"/>).</remarks>
 internal static class ServiceWrites
 {
     public static async Task<(ServiceId Id, IReadOnlyList<string> Warnings)> CreateAsync(
@@ -59,7 +56,7 @@ internal static class ServiceWrites
         SpecValidator.Check(spec);
         spec = JobSchedule.WithCronSemantics(spec, stored: null); // a schedule matches day of month OR weekday
         spec = GeneratedTags.Pin(manager.State, spec, stored: null); // resolves pushed images' tags to digests
-        CheckFeatureGates(manager, spec);
+        OptionSupport.Require(manager, spec);
         var meta = ObjectMeta.New(manager.Time.GetUtcNow());
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
     }
@@ -69,68 +66,10 @@ internal static class ServiceWrites
         if (state.ServiceNamed(given.Spec.Name) is not null)
             throw ApiException.Conflict(
                 $"name conflicts with an existing object: service {given.Spec.Name} already exists");
-        DependencyValidator.CheckCycles(given, state);
-        var changes = Revisions.First(state, Allocate(state, given, given.Meta.CreatedAt, out var extraChanges));
+        var allocated = ServiceAllocation.Allocate(state, given, given.Meta.CreatedAt, out var extraChanges);
+        var changes = Revisions.First(state, allocated);
         var nodeAffinityForHostPaths = HostPathPinner.Inherit(state, given.Spec, given.Meta.CreatedAt);
         return changes.AddRange(nodeAffinityForHostPaths).AddRange(extraChanges);
-    }
-
-    private static void CheckFeatureGates(ManagerContext manager, ServiceSpec spec)
-    {
-        if (PodFeatures.FirstUsedBy(spec.Template) is { } feature)
-            ClusterFormat.Require(manager, Formats.Pods, feature);
-        if (spec.Mode.Kind != ModeKind.Replicated)
-            ClusterFormat.Require(manager, Formats.Lifecycle, "global services and jobs");
-        OptionSupport.Require(manager, spec);
-        if (WorkloadUpdates.IsOnDelete(spec))
-            ClusterFormat.Require(manager, Formats.DataSafety, "workloads with the update strategy OnDelete");
-        if (spec.MatchesEitherDay)
-            ClusterFormat.Require(manager, Formats.Volumes, "new schedules with both a day of month and a weekday");
-        if (spec.Template.Container.NoNewPrivileges)
-            ClusterFormat.Require(manager, Formats.Volumes, "services with NoNewPrivileges");
-        if (!spec.Template.Networks.IsEmpty)
-            ClusterFormat.Require(manager, Formats.Networks, "service networks");
-        if (spec.Endpoint is { } endpoint && endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress))
-            ClusterFormat.Require(manager, Formats.Networks, "ports published through the routing mesh (mode=ingress)",
-                ErrorCodes.IngressUnavailable);
-        if (spec.Template.Container.UsesFiles)
-            ClusterFormat.Require(manager, Formats.Secrets, "services with secrets or configs");
-    }
-
-    /// <summary>Resolves the service's networks, and allocates its addresses and published ports.</summary>
-    /// <param name="extraChanges">preconditions on the domains' secrets, and new subnets for full networks</param>
-    private static Service Allocate(
-        StateSnapshot state, Service service, DateTimeOffset now, out ImmutableArray<Change> extraChanges)
-    {
-        CheckVolumeNames(service);
-        service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
-        service = PullCredentials.WithLegacyAuthCopy(state, service); // version 0.3 cannot read pull secrets
-        if (!ServiceAllocator.TryAllocateGrowing(state, service, out var allocated, out var subnets, out var problem))
-            throw AllocationError(state, service, problem);
-        if (UserCertificates.Problem(state, service.Spec, now) is { } certificate)
-            throw ApiException.Bad(certificate);
-        extraChanges = [.. DomainSecrets.Of(state, service.Spec).Select(Change.Precondition), .. subnets];
-        return allocated;
-    }
-
-    /// <summary>The agent checks the names again after it has expanded their templates.</summary>
-    private static void CheckVolumeNames(Service service)
-    {
-        foreach (var mount in service.Spec.Template.AllMounts().Where(mount => mount.Type == MountType.Volume))
-            if (!ContainerValidator.HasTemplate(mount.Source)
-                && EngineNames.ProblemOf(service.Namespace, mount.Source) is { } problem)
-                throw ApiException.Bad($"ContainerSpec.Mounts: mount {mount.Target}: {problem}");
-    }
-
-    /// <summary>A conflict names the owner of the route (409) or port (400). Every other failure is a 400.</summary>
-    private static ApiException AllocationError(StateSnapshot state, Service service, string problem)
-    {
-        if (RouteAdmission.Check(state, service) is { IsConflict: true } route && route.Message == problem)
-            return new(409, problem, ErrorCodes.InUse) { ConflictsWith = route.Owner is { } name ? [name] : null };
-        // A clash with the overlay's UDP port is no conflict: released clients exit with 1 for it.
-        if (PublishedPorts.FindConflict(state, service) is { IsDataPort: false } port && port.Message == problem)
-            return new(400, problem, ErrorCodes.InUse) { ConflictsWith = port.Owner is { } owner ? [owner] : null };
-        return ApiException.Bad(problem);
     }
 
     public static Task<IReadOnlyList<string>> UpdateAsync(
@@ -148,7 +87,7 @@ internal static class ServiceWrites
     {
         // An empty name keeps the stored one, so a placeholder is validated instead.
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
-        CheckFeatureGates(manager, JobSchedule.WithCronSemantics(spec, stored));
+        OptionSupport.Require(manager, JobSchedule.WithCronSemantics(spec, stored));
     }
 
     /// <summary>An automated update, such as from a deploy webhook. Returns null if it is skipped.</summary>
@@ -183,7 +122,8 @@ internal static class ServiceWrites
         CheckUpdate(manager, spec, old.Spec);
         spec = new StackReferences(manager, old.Spec).Resolve(spec);
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
-        var allocated = AllocateUpdate(state, old, WithNewSpec(state, old, spec, isDeployment), now, out var extra);
+        var allocated = ServiceAllocation.ForUpdate(
+            state, old, WithNewSpec(state, old, spec, isDeployment), now, out var extra);
         // A deployment does not write an unchanged service, and most services of a large one are unchanged.
         if (isDeployment && !old.Spec.Mode.IsJob && Canonical.Same(old.Spec, allocated.Spec))
             return (state, old);
@@ -222,13 +162,16 @@ internal static class ServiceWrites
         return [.. settingWarnings, .. warnings];
     }
 
-    /// <summary>The user may have meant to undo the last change, which replaced no task.</summary>
+    /// <summary>A rollback returns to an earlier task template, but keeps the options (labels) that changed later.
+    /// If the last update changed labels and replaced no task, the user may have meant to undo that one.</summary>
     private static IEnumerable<string> KeptOptionWarnings(StateSnapshot state, Service old, ServiceSpec next)
     {
-        var previous = state.Revision(old.Id, old.Revision - 1);
-        if (previous is not null && old.PreviousRevision < previous.Number
-            && TemplateIdentity.AreSameVersion(previous.Spec, old.Spec)
-            && !previous.Spec.Labels.SequenceEqual(old.Spec.Labels))
+        if (state.Revision(old.Id, old.Revision - 1) is not { } previous)
+            yield break;
+        var goesFurtherBack = old.PreviousRevision < previous.Number;
+        var changedLabelsNotTasks = TemplateIdentity.AreSameVersion(previous.Spec, old.Spec)
+            && !previous.Spec.Labels.SequenceEqual(old.Spec.Labels);
+        if (goesFurtherBack && changedLabelsNotTasks)
             yield return $"{next.Name} returns to the tasks of revision {old.PreviousRevision}, and keeps the options "
                 + "that changed later. To undo only the last change: swarmnet service rollback --to "
                 + $"{previous.Number} {next.Name}{Namespaces.Flag(next.Namespace)}";
@@ -250,7 +193,7 @@ internal static class ServiceWrites
         var warnings = await manager.CommitAsync(state =>
         {
             var (spec, now) = (specOf(state), manager.Time.GetUtcNow());
-            CheckFeatureGates(manager, spec);
+            OptionSupport.Require(manager, spec);
             settingWarnings = [.. ExposureWarnings.OfRollback(spec, state), .. MultiWriterWarnings.Of(spec)];
             if (state.ServiceNamed(spec.Name) is not { } old)
                 return CreateChanges(
@@ -283,9 +226,7 @@ internal static class ServiceWrites
         Func<StateSnapshot, Service, DateTimeOffset, ImmutableArray<Change>> decide, CancellationToken ct) =>
         manager.CommitAsync(state =>
         {
-            var service = Lookups.Service(state, target.Name);
-            if (service.Meta.Version != target.Version)
-                throw ApiException.OutOfSequence();
+            var service = target.RequireCurrent(state);
             return service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: not null }
                 ? decide(state, service, manager.Time.GetUtcNow())
                 : throw ApiException.Conflict($"no update of service {service.Spec.Name} is in progress or paused");
@@ -316,18 +257,8 @@ internal static class ServiceWrites
         StateSnapshot state, Service old, Service next, UpdateState phase, string message, DateTimeOffset now,
         bool isDeployment = false)
     {
-        var allocated = AllocateUpdate(state, old, next, now, out var extraChanges);
+        var allocated = ServiceAllocation.ForUpdate(state, old, next, now, out var extraChanges);
         return [.. Revisions.AddNext(state, old, allocated, phase, message, now, isDeployment), .. extraChanges];
-    }
-
-    private static Service AllocateUpdate(
-        StateSnapshot state, Service old, Service next, DateTimeOffset now, out ImmutableArray<Change> extraChanges)
-    {
-        if (JobRuns.BlockingRun(old, next.Spec) is { } run)
-            throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} is still in progress, and the label "
-                + $"{ServiceOptions.ScheduleOverlap.Label} forbids overlapping runs: wait for the run to finish");
-        DependencyValidator.CheckCycles(next, state);
-        return Allocate(state, next, now, out extraChanges);
     }
 
     private static ServiceRevision StoredRevision(StateSnapshot state, Service service, ulong number) =>
@@ -342,9 +273,7 @@ internal static class ServiceWrites
         UpdateState phase, string message, bool isDeployment, CancellationToken ct) =>
         manager.CommitAsync(state =>
         {
-            var old = Lookups.Service(state, target.Name);
-            if (old.Meta.Version != target.Version)
-                throw ApiException.OutOfSequence();
+            var old = target.RequireCurrent(state);
             var next = change(state, old);
             var changes = UpdateChanges(state, old, next, phase, message, manager.Time.GetUtcNow(), isDeployment);
             // Unless forced, the update waits until a running migration ends. A stack deployment adds its own wait.
@@ -356,4 +285,11 @@ internal static class ServiceWrites
 
 /// <summary>The service to change, as the caller last saw it.</summary>
 /// <param name="Name">an id, name or id prefix</param>
-internal readonly record struct ServiceVersion(string Name, ulong Version);
+internal readonly record struct ServiceVersion(string Name, ulong Version)
+{
+    public Service RequireCurrent(StateSnapshot state)
+    {
+        var service = Lookups.Service(state, Name);
+        return service.Meta.Version == Version ? service : throw ApiException.OutOfSequence();
+    }
+}

@@ -14,6 +14,7 @@ namespace Orchestrator.Manager.Api.Stacks;
 
 /// <summary>Restores one object in a stack rollback, with the permission and validation of an ordinary write. The
 /// manager does this, since secrets and registry credentials must not reach the client.</summary>
+/// <remarks>A service name is the counterpart of a Kubernetes Service. A file is a secret or a config.</remarks>
 internal sealed class RestoreWrites(ManagerContext manager, StackRevision revision)
 {
     /// <returns>warnings</returns>
@@ -28,9 +29,10 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
                 {
                     RequireToWrite(kind, name, state.ServiceNamed(name));
                     var target = new RollbackTarget(state, revision);
-                    return target.WithoutRetries(service.Spec) ?? target.Resolve(service.Spec);
+                    // A migration that must not run again keeps its present spec, and only loses its retries.
+                    return target.Jobs.WithoutRetries(service.Spec) ?? target.Resolve(service.Spec);
                 }, service.RegistryAuth, ct);
-            case StackChangeDto.ServiceName: // a Kubernetes Service
+            case StackChangeDto.ServiceName:
                 var kubeService = Find(revision.ServiceNames, item => item.Name == name);
                 return await manager.CommitAsync(state => RestoreKubeService(state, kubeService), ct);
             case StackChangeDto.Secret or StackChangeDto.Config:
@@ -46,7 +48,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
                 manager.Require(new(Verb.Update, BackupEndpoints.Kind), $"it is needed to restore {kind} {name}");
                 var recorded = Find(revision.BackupPolicies, item => item.Volume == name);
                 var dto = BackupMapper.ToDto(
-                    new RollbackTarget(manager.State, revision).Resolve(recorded), revision.Stack);
+                    RollbackBackupPolicies.Resolve(manager.State, revision, recorded), revision.Stack);
                 return await manager.CommitAsync(state => new BackupWrites(manager, state, name).SetPolicy(dto), ct);
             default:
                 throw ApiException.Bad(
@@ -89,12 +91,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
         var spec = new RollbackTarget(state, revision).Resolve(recorded);
         spec = ServiceNameMapper.FromDto(state, ServiceNameMapper.ToDto(spec, spec.Network.Value)); // validates it
         if (current is not null)
-        {
-            var portMoves = PortHandover.Of(state, current, spec, now); // if it now selects another workload
-            if (!portMoves.IsEmpty)
-                manager.Require(new Permission(Verb.Update, "service"), "it is needed to move published ports");
-            return ServiceNameWrites.Update(state, current, spec, now).Concat(portMoves);
-        }
+            return ServiceNameWrites.Update(manager, state, current, spec);
         return ServiceNameWrites.Create(state, new ServiceNameRecord
         {
             Id = manager.Ids.Next(), Meta = ObjectMeta.New(now), Namespace = manager.Namespace, Spec = spec,
@@ -114,7 +111,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             // Defers updating the stack's services, because their newer specs would get the older content. The rollback
             // restores or removes each of them later. Helm hooks are not deferred, since a rollback does not run them.
             var deferred = new StackObjects(manager.State, revision.Stack).Services
-                .Where(service => !RollbackTarget.IsHook(service.Spec)).Select(service => service.Spec.Name);
+                .Where(service => !RollbackJobs.IsHook(service.Spec)).Select(service => service.Spec.Name);
             return FileVersionWrites.AddAsync(manager, kind, current.Key, Restored, [.. deferred], ct);
         }
         var created = kind.New(FileId.From(manager.Ids.Next()), file.Name);

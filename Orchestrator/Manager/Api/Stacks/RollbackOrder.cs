@@ -19,7 +19,7 @@ internal static class RollbackOrder
     /// <exception cref="ApiException">lists all rejected changes</exception>
     public static async Task<StackRollbackDto> PlanAsync(
         ManagerContext manager, StackRevision revision, CancellationToken ct) =>
-        (await OrderAsync(manager, new DryRunCluster(manager), revision, [], ct)).Plan;
+        (await OrderAsync(manager, new DryRunCluster(manager), revision, ct)).Plan;
 
     /// <summary>Stores the rollback as a deployment.</summary>
     /// <param name="find">finds the revision to roll back to, in the state of the stack's namespace</param>
@@ -30,9 +30,9 @@ internal static class RollbackOrder
         for (var attempt = 0; attempt < Proposals.DefaultAttempts; attempt++)
         {
             var commit = new DeploymentCommit(manager, stack, [manager.Namespace]);
+            // The writes run on a private copy of the state. TryStoreAsync then commits them as one transaction.
             var target = find(commit.DryRun.Manager.State);
-            var warnings = new Dictionary<int, IReadOnlyList<string>>();
-            var (plan, changes, writes, orderSearch) = await OrderAsync(manager, commit.DryRun, target, warnings, ct);
+            var (plan, changes, writes, warnings, orderSearch) = await OrderAsync(manager, commit.DryRun, target, ct);
             var revision = new StackRevision { Stack = stack, RollbackTo = target.Number };
             var servicesByNamespace = plan.Services.ToLookup(_ => manager.Namespace); // a rollback has one namespace
             if (!await commit.TryStoreAsync(orderSearch, writes, servicesByNamespace, revision, ct))
@@ -58,10 +58,8 @@ internal static class RollbackOrder
                 $"{change.Name} ({change.Kind} of stack {stack})", request);
     }
 
-    /// <param name="warnings">receives each change's warnings, by its index</param>
     private static async Task<OrderedPlan> OrderAsync(
-        ManagerContext manager, DryRunCluster cluster, StackRevision revision,
-        Dictionary<int, IReadOnlyList<string>> warnings, CancellationToken ct)
+        ManagerContext manager, DryRunCluster cluster, StackRevision revision, CancellationToken ct)
     {
         var state = cluster.Manager.State;
         var plan = new RollbackPlan(state, revision).Build();
@@ -69,14 +67,14 @@ internal static class RollbackOrder
         var early = EarlyRemovals(state, plan, specs);
         var changes = plan.Changes.OrderByDescending(early.Contains).ToList();
         var indexes = changes.Index().ToLookup(item => (item.Item.Kind, item.Item.Name), item => item.Index);
-        // writes[i] performs changes[i]. Both lists keep their order: the search returns a permutation of the indexes.
+        var warnings = new Dictionary<int, IReadOnlyList<string>>();
         var writes = changes.Select(WriteOf).Select(write => write with { Namespace = manager.Namespace }).ToList();
         // A service may take over the HTTP routes of a pruned service, except in a mere preview of the rollback.
         var orderSearch = new WriteOrder(cluster, writes) { MayTakeOverRoutes = cluster.Manager.IsSubmission };
         if (await orderSearch.FindAsync(ct) is not { } order)
             throw Reject(manager, revision, changes, orderSearch);
         var planInExecutionOrder = plan with { Changes = [.. order.Select(index => changes[index])] };
-        return new(planInExecutionOrder, changes, writes, orderSearch);
+        return new(planInExecutionOrder, changes, writes, warnings, orderSearch);
 
         DeploymentWrite WriteOf(StackChangeDto change, int index)
         {
@@ -108,6 +106,7 @@ internal static class RollbackOrder
 
     /// <summary>The indexes of the changes that must precede this service's. Otherwise it would get a newer secret or
     /// config than the revision has, or a job's previous run would satisfy its dependency on that job.</summary>
+    /// <remarks>Only earlier changes count, because <see cref="WriteOrder"/> tries the writes in index order.</remarks>
     private static int[] Prerequisites(ServiceSpec spec, int index, ILookup<(string Kind, string Name), int> indexes) =>
     [
         .. ServiceOptions.DependsOn.Of(spec).Where(after => after.Condition == StartCondition.Completed)
@@ -148,7 +147,10 @@ internal static class RollbackOrder
                 state => [Change.Delete(Lookups.Find(state, StoredKinds.ServiceNames, change.Name))], ct);
     }
 
-    /// <param name="Changes">indexed like the writes, whereas the plan lists them in execution order</param>
+    /// <param name="Plan">lists the changes in execution order</param>
+    /// <param name="Writes"><c>Writes[i]</c> performs <c>Changes[i]</c>, and stores its warnings under the key i. The
+    /// search may run a write several times, and leaves these lists in their order.</param>
     private sealed record OrderedPlan(
-        StackRollbackDto Plan, List<StackChangeDto> Changes, List<DeploymentWrite> Writes, WriteOrder OrderSearch);
+        StackRollbackDto Plan, List<StackChangeDto> Changes, List<DeploymentWrite> Writes,
+        Dictionary<int, IReadOnlyList<string>> Warnings, WriteOrder OrderSearch);
 }

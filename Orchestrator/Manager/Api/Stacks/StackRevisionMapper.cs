@@ -19,22 +19,25 @@ internal static class StackRevisionMapper
             Number = revision.Number,
             CreatedAt = revision.Meta.CreatedAt,
             Current = index == history.All.Count - 1,
-            Status = revision switch
-            {
-                { IsUnfinished: true } => "unfinished",
-                _ when history.HasFailed(revision) => "failed",
-                { HasSucceeded: false, Deployment.State: DeploymentState.Superseded } => "superseded",
-                { IsExternal: true } => "external",
-                { HasSucceeded: false } => "unfinished",
-                _ => "deployed",
-            },
+            Status = StatusOf(history, revision),
             MadeBy = Wire.OrNull(revision.Author),
             RollbackTo = revision.RollbackTo,
+            // An unfinished revision has recorded no objects yet, so the stack's current objects stand in for them.
             Changes = Between(
                 state, index == 0 ? new() { Stack = revision.Stack } : history.All[index - 1],
                 revision.IsUnfinished ? new StackObjects(state, revision.Stack).RecordIn(revision) : revision),
         }),
     ];
+
+    private static string StatusOf(StackRevisions history, StackRevision revision) => revision switch
+    {
+        { IsUnfinished: true } => "unfinished", // a client is still sending its changes
+        _ when history.HasFailed(revision) => "failed",
+        { HasSucceeded: false, Deployment.State: DeploymentState.Superseded } => "superseded",
+        { IsExternal: true } => "external", // another command, such as service update, has made the change
+        { HasSucceeded: false } => "unfinished", // the services are not ready yet
+        _ => "deployed",
+    };
 
     private static IReadOnlyList<StackChangeDto> Between(StateSnapshot state, StackRevision before, StackRevision after)
     {
@@ -42,18 +45,16 @@ internal static class StackRevisionMapper
         [
             .. Compare(StackChangeDto.Service, item => item.Services.Select(service => service.Spec), spec => spec.Name,
                 (old, next) => OfService(state, old, next)),
-            .. Compare(StackChangeDto.ServiceName, item => item.ServiceNames, name => name.Name,
-                (old, next) => old is not null && Canonical.Same(old, next) ? null : []),
+            .. Compare(StackChangeDto.ServiceName, item => item.ServiceNames, name => name.Name, WithoutDetails),
             .. Compare(StackChangeDto.Secret, item => Files(item, isSecret: true), file => file.Name, OfFile),
             .. Compare(StackChangeDto.Config, item => Files(item, isSecret: false), file => file.Name, OfFile),
-            .. Compare(StackChangeDto.BackupPolicy, item => item.BackupPolicies, policy => policy.Volume,
-                (old, next) => old is not null && Canonical.Same(old, next) ? null : []),
+            .. Compare(StackChangeDto.BackupPolicy, item => item.BackupPolicies, item => item.Volume, WithoutDetails),
         ];
 
         IEnumerable<RecordedFile> Files(StackRevision revision, bool isSecret) =>
             StackRetention.FilesOf(state, revision).Where(file => file.IsSecret == isSecret);
 
-        // fieldsOf returns null for an unchanged object.
+        // fieldsOf returns null for an unchanged object, and an empty list for a change without details.
         IEnumerable<StackChangeDto> Compare<T>(
             string kind, Func<StackRevision, IEnumerable<T>> objects, Func<T, string> nameOf,
             Func<T?, T, IReadOnlyList<SpecChangeDto>?> fieldsOf) where T : class
@@ -79,12 +80,10 @@ internal static class StackRevisionMapper
             : [.. SpecDifferences.Between(state, old, next).Where(item => item.Field != $"Labels.{StackLabels.Image}")];
     }
 
-    private static IReadOnlyList<SpecChangeDto>? OfFile(RecordedFile? old, RecordedFile next)
-    {
-        if (old is null)
-            return [];
-        if (old.Id != next.Id)
-            return [new() { Field = "Version", Before = $"{old.Number}", After = $"{next.Number}" }];
-        return Canonical.Same(old, next) ? null : [];
-    }
+    private static SpecChangeDto[]? OfFile(RecordedFile? old, RecordedFile next) => old is not null && old.Id != next.Id
+        ? [new() { Field = "Version", Before = $"{old.Number}", After = $"{next.Number}" }]
+        : WithoutDetails(old, next);
+
+    private static SpecChangeDto[]? WithoutDetails<T>(T? old, T next) where T : class =>
+        old is not null && Canonical.Same(old, next) ? null : [];
 }

@@ -11,7 +11,8 @@ namespace Orchestrator.Manager.Api.TaskAccess;
 /// <summary>The temporary job of one <c>exec --new</c> (like <c>docker compose run</c>). Disposal removes it.</summary>
 internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPlan plan) : IAsyncDisposable
 {
-    /// <summary>How long to wait for placement, and for the last task of a crashing service to end.</summary>
+    /// <summary>Limits the wait for placement. It also limits the wait for another writer of the job's data to end,
+    /// such as the last task of a crashing service.</summary>
     private static readonly TimeSpan PlacementTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Includes the pull of the image.</summary>
@@ -47,9 +48,7 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
         manager.OneOffs.Open(plan.Spec.Name);
         var (id, _) = await ServiceWrites.CreateAsync(manager, plan.Spec, source.RegistryAuth, ct);
         if (await manager.WaitUntilAsync(state => TaskOf(state)?.NodeId is not null, PlacementTimeout, ct))
-            await manager.WaitUntilAsync(
-                state => TaskOf(state) is not { Status.State: < TaskState.Running, Desired: <= TaskState.Complete },
-                StartTimeout, ct);
+            await manager.WaitUntilAsync(state => !IsStarting(TaskOf(state)), StartTimeout, ct);
         var task = TaskOf(manager.State);
         if (task is not { Status.State: TaskState.Running })
         {
@@ -65,6 +64,9 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
     }
 
     public async ValueTask DisposeAsync() => await manager.OneOffs.CloseAsync(manager, plan.Spec.Name);
+
+    private static bool IsStarting(ServiceTask? task) =>
+        task is { Status.State: < TaskState.Running, Desired: <= TaskState.Complete };
 
     private bool IsOnlyWriter(StateSnapshot state) => !plan.OtherWriters(state).Any();
 }

@@ -44,8 +44,7 @@ public sealed class OneOffSessions
 
     private static async Task TryRemoveAsync(IProposer proposer, Service job, TimeProvider time, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(Interval, time);
-        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var lifetime = new Deadline(Interval, time, ct);
         try
         {
             var removal = Transaction.Of([Change.Delete(job)]) with { At = time.GetUtcNow() };

@@ -14,24 +14,25 @@ internal static class TaskTargets
     /// a task's name, id or prefix</param>
     /// <param name="container">empty for the main container</param>
     /// <exception cref="ApiException">nothing has that name, or no such task is running</exception>
-    public static ServiceTask Find(StateSnapshot state, string text, string container = "") =>
-        WithContainer(state, [.. Candidates(state, text)], container)
-            // A task stays in Starting until it is healthy, which is when users most want to look inside.
-            .Where(task => task is { NodeId: not null, Status.State: TaskState.Starting or TaskState.Running }
-                || (!task.Status.State.IsTerminal() && IsContainerRunning(task, container)))
-            // False sorts first: prefer a node that is up, a task that is not stopping, and a running container.
-            .OrderBy(task => NodeOf(state, task)?.IsDown != false)
-            .ThenBy(task => task.Desired > TaskState.Complete)
-            .ThenBy(task => !IsContainerRunning(task, container))
-            .ThenBy(task => task.Status.CurrentState != TaskState.Running)
+    public static ServiceTask Find(StateSnapshot state, string text, string container = "")
+    {
+        var tasks = Candidates(state, text).ToList();
+        if (tasks.Count > 0)
+            ContainerChoice.Require(state, tasks, [], container);
+        var accessible = tasks.Where(task => ContainerChoice.Has(state, task, container) && CanEnter(task, container));
+        // Each of the first four keys is a preference: true sorts first.
+        return accessible.OrderByDescending(task => NodeOf(state, task) is { IsDown: false })
+            .ThenByDescending(task => task.Desired <= TaskState.Complete)
+            .ThenByDescending(task => IsContainerRunning(task, container))
+            .ThenByDescending(task => task.Status.CurrentState == TaskState.Running)
             .ThenBy(task => task.Slot)
             .ThenBy(task => task.Key, StringComparer.Ordinal)
-            .FirstOrDefault()
-        ?? throw NotRunning(state, text);
+            .FirstOrDefault() ?? throw NotRunning(state, text, tasks);
+    }
 
     /// <summary>For <c>exec --new</c>, which needs no running task.</summary>
-    /// <returns>the service, and the newest placed task of the lowest selected slot, if there is one</returns>
-    public static (Service Service, ServiceTask? Model) FindService(StateSnapshot state, string text)
+    /// <returns>the service, and any task to imitate: the newest placed one of the lowest selected slot</returns>
+    public static (Service Service, ServiceTask? Source) FindService(StateSnapshot state, string text)
     {
         var tasks = Candidates(state, text).ToList();
         var source = tasks.Where(task => task.NodeId is not null).OrderBy(task => task.Desired > TaskState.Complete)
@@ -41,25 +42,20 @@ internal static class TaskTargets
     }
 
     public static string NameOf(StateSnapshot state, ServiceTask task) =>
-        state.Services.GetValueOrDefault(task.ServiceId.Value) is { } service
-            ? TaskMapper.NameOf(service.Spec, task)
-            : task.Key;
+        state.Service(task.ServiceId) is { } service ? TaskMapper.NameOf(service.Spec, task) : task.Key;
 
-    private static ApiException NotRunning(StateSnapshot state, string text)
+    private static ApiException NotRunning(StateSnapshot state, string text, List<ServiceTask> tasks)
     {
-        var service = Candidates(state, text).Select(task => state.Service(task.ServiceId)).FirstOrDefault()
-            ?? state.ServiceNamed(text);
+        var service = tasks.Select(task => state.Service(task.ServiceId)).FirstOrDefault() ?? state.ServiceNamed(text);
         var command = service is null ? "swarmnet service ls" : $"swarmnet service ps {service.Spec.Name}";
         var alternative = service is null ? "" : "use exec --new, or ";
         return ApiException.Conflict($"{text} has no running task: {alternative}check its state with \"{command}\"");
     }
 
-    private static IEnumerable<ServiceTask> WithContainer(StateSnapshot state, List<ServiceTask> tasks, string name)
-    {
-        if (tasks.Count > 0)
-            ContainerChoice.Require(state, tasks, [], name);
-        return tasks.Where(task => ContainerChoice.Has(state, task, name));
-    }
+    /// <summary>A task stays in Starting until it is healthy, which is when users most want to look inside.</summary>
+    private static bool CanEnter(ServiceTask task, string container) =>
+        task is { NodeId: not null, Status.State: TaskState.Starting or TaskState.Running }
+        || (!task.Status.State.IsTerminal() && IsContainerRunning(task, container));
 
     private static bool IsContainerRunning(ServiceTask task, string container) =>
         task.Status.Containers.Any(one => one.Name == container && one.State == PodContainerState.Running);
@@ -70,7 +66,7 @@ internal static class TaskTargets
         if (state.Tasks.GetValueOrDefault(text[(text.LastIndexOf('.') + 1)..]) is { } exact
             && (text == exact.Key || text == NameOf(state, exact)))
             return [exact];
-        if ((state.ServiceNamed(text) ?? state.Services.GetValueOrDefault(text)) is { } named)
+        if (state.ResolveService(text) is { } named)
             return state.TasksOf(named.Id).Values;
         // Service names and host names may contain dots, so each dot may be the separator.
         for (var dot = text.LastIndexOf('.'); dot > 0; dot = text.LastIndexOf('.', dot - 1))
@@ -117,5 +113,5 @@ internal static class TaskTargets
             && (node.Key == suffix || suffix.Equals(node.Description.Hostname, StringComparison.OrdinalIgnoreCase)));
 
     private static Node? NodeOf(StateSnapshot state, ServiceTask task) =>
-        task.NodeId is { } node ? state.Nodes.GetValueOrDefault(node.Value) : null;
+        task.NodeId is { } node ? state.Node(node) : null;
 }

@@ -19,8 +19,7 @@ internal static class TaskList
         var (upToDate, awaitsDeletion) = (ParseFlag(filters, "_up-to-date"), ParseFlag(filters, "_awaits-deletion"));
         var checkerByService = new Dictionary<ServiceId, UpToDate>();
         return Candidates(state, services, nodes).Where(task =>
-            (services.Count == 0 || services.Contains(task.ServiceId))
-            && (nodes.Count == 0 || (task.NodeId is { } node && nodes.Contains(node)))
+            (nodes.Count == 0 || (task.NodeId is { } node && nodes.Contains(node)))
             && (states.Count == 0 || states.Contains(Restarts.DesiredOf(state, task)))
             && (upToDate is null || IsKeptByUpdate(state, task, checkerByService) == upToDate)
             && (awaitsDeletion is null || AwaitsDeletion(task) == awaitsDeletion)

@@ -1,7 +1,5 @@
 using System.Threading.Channels;
 using Orchestrator.Contracts;
-using Orchestrator.Core.Serialization;
-using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Leader.Traffic;
 
 namespace Orchestrator.Manager.Api.Traffic;
@@ -10,14 +8,10 @@ namespace Orchestrator.Manager.Api.Traffic;
 /// All buffers are bounded, so a slow client slows only the reading.</summary>
 internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequest request)
 {
-    private const int LinesPerNode = 16;
     private const int LinesPerWrite = 2048;
 
     /// <summary>How long an unresponsive node may delay the past entries of the others.</summary>
     private static readonly TimeSpan MergeTimeout = TimeSpan.FromSeconds(5);
-
-    /// <summary>The timeout per frame of past entries. A node may have to search all its files for one.</summary>
-    private static readonly TimeSpan FrameTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>New entries that arrive within this time are sorted.</summary>
     private static readonly TimeSpan SortDelay = TimeSpan.FromMilliseconds(300);
@@ -30,8 +24,8 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
     public async Task RunAsync(Func<IReadOnlyList<AccessLogLineDto>, Task> write, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var nodes = TrafficPoll.NodesOf(manager.State).ToDictionary(node => node.Id, node => new NodeFeed(node));
-        ChannelReader<AccessLogLineDto>[] past = [.. nodes.Values.Select(feed => feed.Past.Reader)];
+        var nodes = TrafficPoll.NodesOf(manager.State).ToDictionary(node => node.Id, NewFeed);
+        ChannelReader<AccessLogLineDto>[] past = [.. nodes.Values.Select(feed => feed.Past)];
         var reading = _live.Writer.CompleteAfterAsync(ReadNodesAsync(nodes, lifetime.Token));
         try
         {
@@ -77,7 +71,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         try
         {
             foreach (var feed in feeds.Values)
-                feed.ReadLoop = ReadNodeAsync(feed, request, feed.Past.Writer, ct);
+                feed.Start(request, ct);
             while (request.Follow)
             {
                 await Task.Delay(RetryInterval, manager.Time, ct);
@@ -98,114 +92,14 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         foreach (var node in TrafficPoll.NodesOf(manager.State).Where(node => !node.IsDown))
         {
             if (!feeds.TryGetValue(node.Id, out var feed))
-                feeds[node.Id] = feed = new NodeFeed(node);
+                feeds[node.Id] = feed = NewFeed(node);
             if (!feed.ReadLoop.IsCompleted)
                 continue;
             await feed.ReadLoop; // rethrows an unexpected error
             var since = feed.Newest?.AddTicks(1) ?? (request.Since > _startedAt ? request.Since : _startedAt);
-            feed.ReadLoop = ReadNodeAsync(feed, request with { Since = since, Tail = null }, null, ct);
+            feed.Resume(request with { Since = since, Tail = null }, ct);
         }
     }
 
-    /// <param name="past">null when reconnecting: all entries then count as new</param>
-    private async Task ReadNodeAsync(
-        NodeFeed feed, AccessLogStreamRequest query, ChannelWriter<AccessLogLineDto>? past, CancellationToken ct)
-    {
-        string? problem;
-        try
-        {
-            problem = await ReceiveAsync(feed, query, past, ct);
-        }
-        catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException)
-        {
-            problem = e.Message;
-        }
-        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
-        {
-            problem = $"it did not respond within {FrameTimeout.TotalSeconds:0} s";
-        }
-        finally
-        {
-            past?.TryComplete();
-        }
-        if (problem is not null && !feed.HasWarned)
-            await WarnAsync(feed, problem, ct);
-        feed.HasWarned = true;
-    }
-
-    /// <returns>why the log is incomplete, or null</returns>
-    private async Task<string?> ReceiveAsync(
-        NodeFeed feed, AccessLogStreamRequest query, ChannelWriter<AccessLogLineDto>? past, CancellationToken ct)
-    {
-        await using var stream = await manager.Streams.OpenAsync(feed.Node.Id, query, ct);
-        await stream.CompleteWritesAsync(ct);
-        var isCaughtUp = false;
-        while (await ReadFrameAsync() is { } batch)
-        {
-            feed.HasWarned = false;
-            foreach (var entry in batch.Entries.Where(query.Matches))
-            {
-                feed.Newest = feed.Newest > entry.Time ? feed.Newest : entry.Time;
-                var target = isCaughtUp || past is null ? _live.Writer : past;
-                await target.WriteAsync(LineOf(feed.Node, entry), ct);
-            }
-            isCaughtUp |= batch.IsCaughtUp; // the node has sent all its past entries
-            if (isCaughtUp)
-                past?.TryComplete();
-            if (batch.Gap.Length > 0)
-                await WarnAsync(feed, batch.Gap, ct);
-        }
-        return isCaughtUp && !query.Follow ? null : "the stream from it was interrupted";
-
-        async Task<AccessLogBatch?> ReadFrameAsync()
-        {
-            using var timeout = new CancellationTokenSource(
-                isCaughtUp && query.Follow ? Timeout.InfiniteTimeSpan : FrameTimeout, manager.Time);
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-            return await FrameStream.ReadFrameAsync<AccessLogBatch>(stream, FrameLimits.FromAgent, limit.Token);
-        }
-    }
-
-    private ValueTask WarnAsync(NodeFeed feed, string problem, CancellationToken ct) => _live.Writer.WriteAsync(
-        new AccessLogLineDto
-        {
-            Time = manager.Time.GetUtcNow(),
-            Node = feed.Node.Description.Hostname,
-            Warning = $"requests of node {feed.Node.Description.Hostname} may be missing: {problem}",
-        }, ct);
-
-    private static AccessLogLineDto LineOf(Node node, AccessLogEntry entry) => new()
-    {
-        Time = entry.Time, Node = node.Description.Hostname, Service = Wire.OrNull(entry.Service),
-        Caller = CallerOf(entry), Client = entry.Client, Method = entry.Method, Scheme = entry.Scheme,
-        Host = entry.Host, Path = entry.Path, Protocol = entry.Protocol, Status = entry.Status,
-        DurationMs = double.IsFinite(entry.DurationMs) ? entry.DurationMs : 0, Task = Wire.OrNull(entry.Task),
-        Attempts = entry.Attempts > 0 ? entry.Attempts : null, Error = Wire.OrNull(entry.Error),
-    };
-
-    /// <summary>The calling service's name without its namespace. A caller in another namespace is hidden.</summary>
-    private static string CallerOf(AccessLogEntry entry)
-    {
-        var name = entry.Caller[(entry.Caller.IndexOf('/', StringComparison.Ordinal) + 1)..];
-        return entry.Caller == RequestCounters.GatewayCaller
-            || (entry.Caller != RequestCounters.UnknownCaller
-                && entry.Caller == Namespaces.Qualify(entry.Namespace, name))
-            ? name
-            : ClusterTraffic.OtherCaller;
-    }
-
-    private sealed class NodeFeed(Node node)
-    {
-        public Node Node => node;
-
-        public Channel<AccessLogLineDto> Past { get; } = Channel.CreateBounded<AccessLogLineDto>(LinesPerNode);
-
-        public Task ReadLoop { get; set; } = Task.CompletedTask;
-
-        /// <summary>The time of the newest entry received, after which a new stream continues.</summary>
-        public DateTimeOffset? Newest { get; set; }
-
-        /// <summary>The client has been warned, and nothing has arrived since.</summary>
-        public bool HasWarned { get; set; }
-    }
+    private NodeFeed NewFeed(Node node) => new(manager, node, _live.Writer);
 }

@@ -4,7 +4,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Traffic;
 
-/// <summary>The sum of the nodes' request rates, for all namespaces. Its size is independent of the nodes.</summary>
+/// <summary>The sum of the nodes' request rates, for all namespaces. Its size does not grow with the number of nodes.
+/// A caller is the service or gateway that has sent the requests.</summary>
 internal sealed class ClusterTraffic
 {
     public const string OtherCaller = "other";
@@ -14,9 +15,6 @@ internal sealed class ClusterTraffic
     private readonly Dictionary<(ServiceId Service, string Caller), RateSum> _edges = [];
     private readonly HashSet<TaskId> _ejected = [];
     private readonly SortedSet<string> _missing = new(StringComparer.Ordinal);
-
-    public static bool UsesProxy(Service service) =>
-        GatewayOptions.Domains.IsSet(service.Spec) || HttpOptions.Ports.IsSet(service.Spec);
 
     public void Add(Node node, NodeTraffic traffic)
     {
@@ -32,39 +30,35 @@ internal sealed class ClusterTraffic
         }
     }
 
-    /// <param name="state">the caller's view: other services are omitted, or appear as anonymous callers</param>
+    /// <param name="state">the API client's view: other services are omitted, or appear as anonymous callers</param>
     public TrafficDto ToDto(StateSnapshot state)
     {
-        var edges = _edges.ToLookup(edge => edge.Key.Service);
+        var edges = _edges.ToLookup(edge => edge.Key.Service, edge => (edge.Key.Caller, Rates: edge.Value));
         var ejected = _ejected.Select(state.Task).OfType<ServiceTask>().ToLookup(task => task.ServiceId, state.NameOf);
-        var more = _missing.Count - MaxListedNodes;
-        return new TrafficDto
-        {
-            Services =
-            [
-                .. state.Services.Values.Where(UsesProxy).OrderBy(service => service.Spec.Name, StringComparer.Ordinal)
-                    .Select(service => new ServiceTrafficDto
-                    {
-                        Id = service.Id.Value,
-                        Name = service.Spec.Name,
-                        Rates = RateSum.ToDto([.. edges[service.Id].Select(edge => edge.Value)]),
-                        Callers =
-                        [
-                            .. edges[service.Id].GroupBy(edge => CallerOf(state, edge.Key.Caller), edge => edge.Value)
-                                .Select(caller => new CallerTrafficDto
-                                {
-                                    Kind = caller.Key.Kind, Name = caller.Key.Name, Rates = RateSum.ToDto([.. caller]),
-                                })
-                                .OrderBy(caller => $"{caller.Kind} {caller.Name}", StringComparer.Ordinal),
-                        ],
-                        EjectedTasks = [.. ejected[service.Id].Order(StringComparer.Ordinal)],
-                    }),
-            ],
-            Warnings = more > 0
-                ? [.. _missing.Take(MaxListedNodes), $"the traffic of {more} more nodes is missing"]
-                : [.. _missing],
-        };
+        var services = state.Services.Values.Where(service => GatewayRules.UsesProxy(service.Spec))
+            .OrderBy(service => service.Spec.Name, StringComparer.Ordinal)
+            .Select(service => new ServiceTrafficDto
+            {
+                Id = service.Id.Value,
+                Name = service.Spec.Name,
+                Rates = RateSum.ToDto([.. edges[service.Id].Select(edge => edge.Rates)]),
+                Callers = [.. ByCaller(state, edges[service.Id])],
+                EjectedTasks = [.. ejected[service.Id].Order(StringComparer.Ordinal)],
+            });
+        var warnings = _missing.Take(MaxListedNodes).ToList();
+        if (_missing.Count > MaxListedNodes)
+            warnings.Add($"the traffic of {_missing.Count - MaxListedNodes} more nodes is missing");
+        return new TrafficDto { Services = [.. services], Warnings = warnings };
     }
+
+    private static IEnumerable<CallerTrafficDto> ByCaller(
+        StateSnapshot state, IEnumerable<(string Caller, RateSum Rates)> edges) => edges
+        .GroupBy(edge => CallerOf(state, edge.Caller), edge => edge.Rates)
+        .Select(caller => new CallerTrafficDto
+        {
+            Kind = caller.Key.Kind, Name = caller.Key.Name, Rates = RateSum.ToDto([.. caller]),
+        })
+        .OrderBy(caller => $"{caller.Kind} {caller.Name}", StringComparer.Ordinal);
 
     private static (string Kind, string Name) CallerOf(StateSnapshot state, string caller) =>
         caller == RequestCounters.GatewayCaller ? (caller, caller)

@@ -11,23 +11,16 @@ internal sealed class TrafficCache : IDisposable
 
     public async Task<ClusterTraffic> ReadAsync(ManagerContext manager, CancellationToken ct)
     {
-        await _pollLock.WaitAsync(ct);
-        try
-        {
-            var state = manager.State;
-            if (_last is not null && manager.Time.GetElapsedTime(_polledAt) < TrafficPoll.Interval(state))
-                return _last;
-            var traffic = new ClusterTraffic();
-            // Not cancelled with the client, so early disconnects cause no extra polls. Each node has a timeout.
-            await TrafficPoll.RunAsync(
-                state, manager.Streams, new TrafficStreamRequest(), traffic.Add, manager.Time, CancellationToken.None);
-            _polledAt = manager.Time.GetTimestamp();
-            return _last = traffic;
-        }
-        finally
-        {
-            _pollLock.Release();
-        }
+        using var permit = await _pollLock.AcquireAsync(ct);
+        var state = manager.State;
+        if (_last is not null && manager.Time.GetElapsedTime(_polledAt) < TrafficPoll.Interval(state))
+            return _last;
+        var traffic = new ClusterTraffic();
+        // Not cancelled with the client, so early disconnects cause no extra polls. Each node has a timeout.
+        await TrafficPoll.RunAsync(
+            state, manager.Streams, new TrafficStreamRequest(), traffic.Add, manager.Time, CancellationToken.None);
+        _polledAt = manager.Time.GetTimestamp();
+        return _last = traffic;
     }
 
     public void Dispose() => _pollLock.Dispose();

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 
@@ -25,7 +26,7 @@ internal sealed class TrafficEndpoints(ApiContext context)
     private async Task RatesAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var traffic = manager.State.Services.Values.Any(ClusterTraffic.UsesProxy)
+        var traffic = manager.State.Services.Values.Any(service => GatewayRules.UsesProxy(service.Spec))
             ? await context.Traffic.ReadAsync(manager, http.RequestAborted)
             : new ClusterTraffic();
         await Respond.JsonAsync(http, traffic.ToDto(manager.State), TrafficJson.Wire.TrafficDto);
@@ -73,7 +74,7 @@ internal sealed class TrafficEndpoints(ApiContext context)
     private static Service ProxiedService(StateSnapshot state, string name)
     {
         var service = Lookups.Service(state, name);
-        if (!ClusterTraffic.UsesProxy(service))
+        if (!GatewayRules.UsesProxy(service.Spec))
             throw ApiException.Bad(
                 $"service {service.Spec.Name} has no access log: it has neither a --domain nor an --http-port");
         return service;

@@ -23,8 +23,7 @@ internal static class ImageVolumeWarnings
         if (!spec.Template.AnyContainer(
             container => ImageName.IsImmutable(container.Image) || EnginesFor(context, manager, container.Image).Any()))
             return [];
-        using var timeout = new CancellationTokenSource(LookupTimeout, context.Time);
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
+        using var cancellation = new Deadline(LookupTimeout, context.Time, http.RequestAborted);
         var changed = ContainersOf(spec).Where(container => previous is null || IsChanged(container, previous));
         var paths = await Task.WhenAll(changed.Select(async container =>
         {

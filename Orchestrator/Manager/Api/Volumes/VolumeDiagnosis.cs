@@ -31,21 +31,21 @@ internal static class VolumeDiagnosis
 
     private static Finding? ProblemOf(StateSnapshot state, VolumeView view, Volume volume)
     {
-        var (node, copy, name) = (state.Node(volume.NodeId), view.Describe(volume), NameOf(volume));
+        var (node, dto, name) = (state.Node(volume.NodeId), view.Describe(volume), NameOf(volume));
         if (view.IsSuperseded(volume))
-            return new(Severity.Error, Check, $"volume {name} has a newer copy than the one on node {copy.Node}",
-                $"it was replaced after the cluster backup was taken, so task {copy.UsedBy[0]} waits", copy.Advice!);
+            return new(Severity.Error, Check, $"volume {name} has a newer copy than the one on node {dto.Node}",
+                $"it was replaced after the cluster backup was taken, so task {dto.UsedBy[0]} waits", dto.Advice!);
         if (view.IsMissing(volume))
-            return new(Severity.Error, Check, $"volume {name} is missing on node {copy.Node}",
-                $"task {copy.UsedBy[0]} does not start without it", copy.Advice!);
+            return new(Severity.Error, Check, $"volume {name} is missing on node {dto.Node}",
+                $"task {dto.UsedBy[0]} does not start without it", dto.Advice!);
         var isBeingMovedOff = node is { IsDown: false } && Draining.MoveRequestOf(node) is not null;
         if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty && !isBeingMovedOff) // it has a replica's data
-            return new(Severity.Warn, Check, $"volume {name} is on node {copy.Node}, which is {copy.NodeState}",
-                $"task {copy.UsedBy[0]} is waiting for that node", copy.Advice
+            return new(Severity.Warn, Check, $"volume {name} is on node {dto.Node}, which is {dto.NodeState}",
+                $"task {dto.UsedBy[0]} is waiting for that node", dto.Advice
                 ?? $"make the node active again; or {VolumeAdvice.Movable(EngineNames.Arguments(volume.Name))}");
         // A Docker node with swarmnet 0.2 or earlier cannot check that a volume still exists.
         if (node?.Description is { RunsContainers: true } host && !host.Capabilities.HasFlag(AgentCapabilities.Volumes))
-            return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {name}",
+            return new(Severity.Warn, Check, $"node {dto.Node} cannot verify volume {name}",
                 "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");
         return null;
     }
@@ -55,16 +55,19 @@ internal static class VolumeDiagnosis
     private static IEnumerable<Finding> UnknownCopies(StateSnapshot state, Node node)
     {
         var host = node.Description.Hostname;
-        foreach (var found in node.Description.Volumes?.Volumes ?? [])
-            if (found.IsLocal // CopyOf is the name under which services mount the volume
-                && !state.Volumes.ContainsKey($"{found.CopyOf}/{node.Key}/{found.Name}") // unknown by name
-                && CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } current] // all tasks use this one copy
-                && !state.Volumes.StartingWith($"{current.Name}/").Any(copy => copy.Value.Id == found.Id)) // and by ID
+        foreach (var found in (node.Description.Volumes?.Volumes ?? []).Where(found => found.IsLocal))
+            // CopyOf is the name under which services mount the volume. A bound copy is the one that all tasks use.
+            if (CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } current] && !HasRecord(found, current))
                 yield return new(Severity.Warn, Check, $"node {host} has an unused volume named {NameOf(current)}",
                     $"tasks use Docker volume {current.EngineName} on node {current.Hostname}, which may be older "
                     + "after a restore or an upgrade",
                     "compare their data; to switch, scale the service to 0 and run swarmnet volume reset "
                     + $"--node {host} --copy {found.Name} {EngineNames.Arguments(current.Name)}");
+
+        // A record matches by its key, which is NAME/NODE/ENGINE-NAME, or by its ID.
+        bool HasRecord(EngineVolume found, Volume current) =>
+            state.Volumes.ContainsKey($"{found.CopyOf}/{node.Key}/{found.Name}")
+            || state.Volumes.StartingWith($"{current.Name}/").Any(record => record.Value.Id == found.Id);
     }
 
     private static string NameOf(Volume volume) => Namespaces.Qualify(volume.Namespace, volume.DisplayName);

@@ -21,8 +21,8 @@ internal static class VolumeWarnings
         var old = state.ServiceNamed(spec.Name);
         foreach (var warning in MultiWriterWarnings.Of(spec))
             yield return warning;
-        if (SecondServers.Warning(state, spec, old) is { } sharedData)
-            yield return sharedData;
+        if (SecondServers.Warning(state, spec, old) is { } secondDatabaseServer)
+            yield return secondDatabaseServer;
         if (old is not null && spec.Mode.Replicas < old.Spec.Mode.Replicas)
             foreach (var warning in OfRestoresInProgress(state, old))
                 yield return warning;
@@ -56,24 +56,29 @@ internal static class VolumeWarnings
                 other => other.Type == MountType.Volume && other.Source == mount.Source && !other.IsScratch());
             if (WhereOptionsDiffer(state, name, mount, oldMount) is { } where)
                 yield return VolumeDrivers.OptionsIgnored(EngineNames.DisplayName(name), where);
-            if (oldMount is null && ExcludedHost(state, spec, name) is { } host)
-                yield return
-                    $"volume {EngineNames.DisplayName(name)} is on node {host}, which the service's constraints "
-                    + "exclude: its tasks cannot use that data";
-            if (oldMount is null && OtherStackWriting(state, spec, name, mount) is { } stack)
-                yield return $"stack {stack} also writes to volume {EngineNames.DisplayName(name)}: give each stack "
-                    + "its own volume name, or declare the volume external if they are meant to share it";
-            if (oldMount is null && MissingVolumeWarning(state, spec, name, mount) is { } missing)
-                yield return missing;
-            if (oldMount is null && VolumeInventory.IsAnonymous(name))
-                yield return $"volume {name} is named like an anonymous one, so it is not bound to its node, and "
-                    + "docker volume prune may delete it: copy its data to a volume with another name";
+            foreach (var warning in oldMount is null ? OfNewMount(state, spec, name, mount) : [])
+                yield return warning;
             var isShared = VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsGlobal
                 && VolumeMounts.IsSharedByReplicas(spec, mount);
             var wasShared = oldMount is not null && VolumeMounts.IsSharedByReplicas(old!.Spec, oldMount);
             if (isShared && !wasShared && !ServiceOptions.VolumeFailover.Of(spec))
-                yield return SharingWarning(state, name, EngineNames.DisplayName(name));
+                yield return SharingWarning(state, name);
         }
+    }
+
+    private static IEnumerable<string> OfNewMount(StateSnapshot state, ServiceSpec spec, string name, Mount mount)
+    {
+        if (ExcludedHost(state, spec, name) is { } host)
+            yield return $"volume {EngineNames.DisplayName(name)} is on node {host}, which the service's constraints "
+                + "exclude: its tasks cannot use that data";
+        if (OtherStackWriting(state, spec, name, mount) is { } stack)
+            yield return $"stack {stack} also writes to volume {EngineNames.DisplayName(name)}: give each stack "
+                + "its own volume name, or declare the volume external if they are meant to share it";
+        if (MissingVolumeWarning(state, spec, name, mount) is { } missing)
+            yield return missing;
+        if (VolumeInventory.IsAnonymous(name))
+            yield return $"volume {name} is named like an anonymous one, so it is not bound to its node, and "
+                + "docker volume prune may delete it: copy its data to a volume with another name";
     }
 
     /// <summary>Docker creates a missing volume, even if the user has expected an existing one.</summary>
@@ -87,8 +92,9 @@ internal static class VolumeWarnings
             return defined.Options.IsEmpty && VolumeDrivers.IsLocal(new() { Name = defined.Driver }) ? null
                 : $"tasks get an empty local volume {volume}, without the driver and options of docker volume create: "
                     + "state those in the mount";
-        var isExternal = spec.Labels.ContainsKey(StackLabels.Namespace) && mount.Volume is { Labels.IsEmpty: true }
-            && !spec.Labels.ContainsKey(WorkloadLabels.Origin);
+        var isFromCompose =
+            spec.Labels.ContainsKey(StackLabels.Namespace) && !spec.Labels.ContainsKey(WorkloadLabels.Origin);
+        var isExternal = isFromCompose && mount.Volume is { Labels.IsEmpty: true }; // a stack labels its own volumes
         return isExternal ? $"no node has the external volume {volume}, so it is created empty" : null;
     }
 
@@ -138,8 +144,9 @@ internal static class VolumeWarnings
             : nodes.FirstOrDefault()?.Description.Hostname;
     }
 
-    private static string SharingWarning(StateSnapshot state, string qualifiedName, string name)
+    private static string SharingWarning(StateSnapshot state, string qualifiedName)
     {
+        var name = EngineNames.DisplayName(qualifiedName);
         // Volume records are keyed by NAME/NODE/...; a bound one pins its tasks, like a local PersistentVolume.
         var pinned = state.Volumes.StartingWith($"{qualifiedName}/").FirstOrDefault(pair => pair.Value.IsBound).Value;
         var problem = pinned is not null && !VolumeFailover.IsClusterDefault(state)

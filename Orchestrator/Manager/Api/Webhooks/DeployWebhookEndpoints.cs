@@ -21,12 +21,9 @@ internal sealed class DeployWebhookEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         var service = http.Argument("service") is { Length: > 0 } name ? Lookups.Service(state, name) : null;
-        IReadOnlyList<ServiceHookDto> list =
-        [
-            .. state.DeployWebhooks.Values.Where(webhook => service is null || webhook.ServiceId == service.Id)
-                .Select(webhook => WebhookMapper.ToDto(webhook, state)),
-        ];
-        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListServiceHookDto);
+        var webhooks = state.DeployWebhooks.Values.Where(webhook => service is null || webhook.ServiceId == service.Id)
+            .Select(webhook => WebhookMapper.ToDto(webhook, state));
+        return Respond.JsonAsync(http, [.. webhooks], WireJson.Default.IReadOnlyListServiceHookDto);
     }
 
     private async Task CreateAsync(HttpContext http)

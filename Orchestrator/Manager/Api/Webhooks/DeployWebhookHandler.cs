@@ -57,20 +57,15 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
         var manager = context.RequireManager(http);
         var webhook = http.Features.GetRequiredFeature<DeployWebhook>();
         manager.Audit?.Name = manager.State.Service(webhook.ServiceId)?.Spec.Name;
-        // Resolving a tag is a pull, which the registry reports in turn. Such calls must not use up the rate limit.
         var body = await ReadBodyAsync(http);
         var spec = (manager.State.Service(webhook.ServiceId) ?? throw NotFound()).Spec;
-        var isNoPush = RegistryNotification.ChangesNoTag(body);
-        // Resolving the service's tag for the push of another image would undo a rollback.
-        if (isNoPush || (!http.Request.QueryString.HasValue
-            && ImageName.TryParse(spec.Template.Container.Image, out var image)
-            && RegistryNotification.IsAboutOtherImages(body, image)))
+        if (WarningIfIgnored(http, body, spec) is { } warning) // ignored calls do not use up the rate limit
         {
-            await Respond.JsonAsync(http, new ServiceHookAnswerDto
+            var ignored = new ServiceHookAnswerDto
             {
-                Service = spec.Name, Image = spec.Template.Container.Image,
-                Warning = $"ignored: the notification is not about {(isNoPush ? "an image push" : "this image")}",
-            }, WireJson.Default.ServiceHookAnswerDto);
+                Service = spec.Name, Image = spec.Template.Container.Image, Warning = warning,
+            };
+            await Respond.JsonAsync(http, ignored, WireJson.Default.ServiceHookAnswerDto);
             return;
         }
         if (!_rates.GetOrAdd(webhook.Id, _ => new TokenBucket(Burst, 1.0 / IntervalSeconds, manager.Time)).TryTake())
@@ -83,6 +78,20 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
             webhook, Argument(http, "tag"), Argument(http, "image"), http.RequestAborted);
         LogUpdated(webhook.Id, result.Service, result.Image, result.Changed);
         await Respond.JsonAsync(http, result, WireJson.Default.ServiceHookAnswerDto);
+    }
+
+    /// <summary>A registry may call the webhook for all its events, and describes each in the body.</summary>
+    private static string? WarningIfIgnored(HttpContext http, ReadOnlyMemory<byte> body, ServiceSpec spec)
+    {
+        // The webhook itself resolves a tag, which the registry reports as a pull in another call.
+        if (RegistryNotification.ChangesNoTag(body))
+            return "ignored: the notification is not about an image push";
+        if (http.Request.QueryString.HasValue || !ImageName.TryParse(spec.Template.Container.Image, out var image))
+            return null;
+        // After a rollback, the tag points to a newer digest. The push of another image must not deploy it again.
+        return RegistryNotification.IsAboutOtherImages(body, image)
+            ? "ignored: the notification is not about this image"
+            : null;
     }
 
     private static async Task<ReadOnlyMemory<byte>> ReadBodyAsync(HttpContext http)

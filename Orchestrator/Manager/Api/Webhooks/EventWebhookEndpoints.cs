@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Common;
@@ -65,7 +66,8 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        await EventWebhookWrites.RemoveAsync(context.RequireManager(http), http.RouteText("id"), http.RequestAborted);
+        await context.RequireManager(http).CommitAsync(
+            state => [Change.Delete(Lookups.EventWebhook(state, http.RouteText("id")))], http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 

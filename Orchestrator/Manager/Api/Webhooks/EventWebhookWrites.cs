@@ -32,9 +32,6 @@ internal static class EventWebhookWrites
         }, ct);
     }
 
-    public static Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct) =>
-        manager.CommitAsync(state => [Change.Delete(Lookups.EventWebhook(state, name))], ct);
-
     public static Task RedeliverOneAsync(
         ManagerContext manager, string name, EventCursor cursor, CancellationToken ct) =>
         ChangeAsync(manager, name, cursor, progress => progress.Redeliveries.Contains(cursor)

@@ -1,7 +1,6 @@
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
 using NATS.NKeys;
+using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
@@ -52,7 +51,7 @@ internal static partial class NatsValidator
         // The CA file is shown to every reader of the webhook.
         if (nats.CaCertificate.Contains("PRIVATE KEY", StringComparison.Ordinal))
             throw ApiException.Bad("Nats.CaCertificate: the file contains a private key: pass only the certificates");
-        if (nats.CaCertificate.Length > 0 && !HasCertificates(nats.CaCertificate))
+        if (nats.CaCertificate.Length > 0 && PemCertificates.Extract(nats.CaCertificate) is null)
             throw ApiException.Bad("Nats.CaCertificate: expected one or more certificates in PEM format");
     }
 
@@ -89,25 +88,6 @@ internal static partial class NatsValidator
 
         string? After(string heading) => lines
             .SkipWhile(line => !line.TrimStart().StartsWith(heading, StringComparison.Ordinal)).ElementAtOrDefault(1);
-    }
-
-    private static bool HasCertificates(string pem)
-    {
-        var certificates = new X509Certificate2Collection();
-        try
-        {
-            certificates.ImportFromPem(pem);
-            return certificates.Count > 0;
-        }
-        catch (CryptographicException)
-        {
-            return false;
-        }
-        finally
-        {
-            foreach (var certificate in certificates)
-                certificate.Dispose();
-        }
     }
 
     [GeneratedRegex(@"\A[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*\z")]

@@ -23,9 +23,13 @@ internal static class AdmissionEndpoint
     /// <summary>Runs the admission plugins for other dry-run endpoints, and returns the warnings. A client that has
     /// called <c>admission/review</c> sets <c>skipAdmission</c>, as its other dry runs have incomplete specs.</summary>
     public static async Task<IReadOnlyList<string>> UnlessSkippedAsync(
-        HttpContext http, ManagerContext manager, IEnumerable<Change> changes) => http.Flag("skipAdmission")
-        ? []
-        : await PluginAdmission.PreviewAsync(manager, changes, http.RequestAborted);
+        HttpContext http, ManagerContext manager, IEnumerable<Change> changes)
+    {
+        var admission = new PluginAdmission(manager, isDryRun: true);
+        if (!http.Flag("skipAdmission"))
+            await admission.RunAsync(admission.Pending(manager.State, changes), http.RequestAborted);
+        return admission.Warnings;
+    }
 
     private static async Task ReviewAsync(HttpContext http, ManagerContext manager)
     {

@@ -18,20 +18,6 @@ internal sealed class PluginAdmission(ManagerContext manager, bool isDryRun = fa
 
     public static bool AreEnabled(StateSnapshot state) => !state.PluginsFor(ExtensionPoints.Admission).IsEmpty;
 
-    /// <returns>both lists as the warnings of a response; null if there are none</returns>
-    public static IReadOnlyList<string>? Join(IEnumerable<string>? others, IEnumerable<string> warnings) =>
-        (others ?? []).Concat(warnings).ToArray() is [_, ..] all ? all : null;
-
-    /// <summary>Reviews the changes of a dry run, and returns the warnings.</summary>
-    /// <inheritdoc cref="RunAsync"/>
-    public static async Task<IReadOnlyList<string>> PreviewAsync(
-        ManagerContext manager, IEnumerable<Change> changes, CancellationToken ct)
-    {
-        var reviews = new PluginAdmission(manager, isDryRun: true);
-        await reviews.RunAsync(reviews.Pending(manager.State, changes), ct);
-        return reviews.Warnings;
-    }
-
     public ImmutableArray<AdmissionReview> Pending(StateSnapshot state, IEnumerable<Change> changes) =>
         AreEnabled(state)
             ? [.. AdmissionReview.Of(state, changes).Where(review => !_accepted.Contains(JsonOf(review)))]

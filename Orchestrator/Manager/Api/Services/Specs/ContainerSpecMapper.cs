@@ -75,8 +75,8 @@ internal static class ContainerSpecMapper
             new UlimitDto { Name = ulimit.Name, Soft = ulimit.Soft, Hard = ulimit.Hard }),
         OomScoreAdj = spec.OomScoreAdj,
         Privileges = PrivilegesMapper.ToDto(spec),
-        Secrets = Wire.ListOrNull(spec.Secrets, SecretOrConfigMapper.Reference<SecretReferenceDto>),
-        Configs = Wire.ListOrNull(spec.Configs, SecretOrConfigMapper.Reference<ConfigReferenceDto>),
+        Secrets = Wire.ListOrNull(spec.Secrets, SecretOrConfigMapper.ToDto<SecretReferenceDto>),
+        Configs = Wire.ListOrNull(spec.Configs, SecretOrConfigMapper.ToDto<ConfigReferenceDto>),
     };
 
     private static HealthCheck Health(HealthcheckDto dto) => new()

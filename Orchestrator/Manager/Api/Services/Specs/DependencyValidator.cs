@@ -40,13 +40,9 @@ internal static class DependencyValidator
                         ErrorCodes.DependencyCycle) { ConflictsWith = path };
     }
 
-    private static IEnumerable<(string Service, string Verb)> DependenciesOf(ServiceSpec spec)
-    {
-        foreach (var name in SpecReferences.Of(spec, ReferenceKind.SharedService))
-            yield return (name, "share resources with");
-        foreach (var name in SpecReferences.Of(spec, ReferenceKind.Dependency))
-            yield return (name, "wait for");
-    }
+    private static IEnumerable<(string Service, string Verb)> DependenciesOf(ServiceSpec spec) =>
+        SpecReferences.Of(spec, ReferenceKind.SharedService).Select(name => (name, "share resources with"))
+            .Concat(SpecReferences.Of(spec, ReferenceKind.Dependency).Select(name => (name, "wait for")));
 
     /// <returns>the dependency path from the named service to this one; null if there is none</returns>
     private static ImmutableArray<string>? PathTo(

@@ -8,11 +8,33 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>Rejects service options (labels) that an older manager or node would ignore during version skew. The
-/// cluster format is a version number that acts as a feature gate. Each is named after one feature it added.</summary>
+/// <summary>Rejects service settings and options (labels) that an older manager or node would ignore during version
+/// skew. The cluster format is a version number that acts as a feature gate for the features of that version.</summary>
 internal static class OptionSupport
 {
     public static void Require(ManagerContext manager, ServiceSpec spec)
+    {
+        if (PodFeatures.FirstUsedBy(spec.Template) is { } feature)
+            ClusterFormat.Require(manager, Formats.Pods, feature);
+        if (spec.Mode.Kind != ModeKind.Replicated)
+            ClusterFormat.Require(manager, Formats.Lifecycle, "global services and jobs");
+        RequireOptions(manager, spec);
+        if (WorkloadUpdates.IsOnDelete(spec))
+            ClusterFormat.Require(manager, Formats.DataSafety, "workloads with the update strategy OnDelete");
+        if (spec.MatchesEitherDay)
+            ClusterFormat.Require(manager, Formats.Volumes, "new schedules with both a day of month and a weekday");
+        if (spec.Template.Container.NoNewPrivileges)
+            ClusterFormat.Require(manager, Formats.Volumes, "services with NoNewPrivileges");
+        if (!spec.Template.Networks.IsEmpty)
+            ClusterFormat.Require(manager, Formats.Networks, "service networks");
+        if (spec.Endpoint is { } endpoint && endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress))
+            ClusterFormat.Require(manager, Formats.Networks, "ports published through the routing mesh (mode=ingress)",
+                ErrorCodes.IngressUnavailable);
+        if (spec.Template.Container.UsesFiles)
+            ClusterFormat.Require(manager, Formats.Secrets, "services with secrets or configs");
+    }
+
+    private static void RequireOptions(ManagerContext manager, ServiceSpec spec)
     {
         var state = manager.State;
         if (spec.Template.Container.Profiles is not null)
@@ -34,19 +56,33 @@ internal static class OptionSupport
         var (needsAgents, isHttp) = (capability != AgentCapabilities.None, GatewayRules.IsProxyOption(option.Label));
         var wasEnabled = stored is not null && OptionRules.Active(stored).Contains(option);
         // Version 0.4 and earlier stored unknown labels. Such a label, if unchanged, must not block other changes.
-        if ((needsAgents || isHttp) && wasEnabled && option.TextIn(stored!) == option.TextIn(spec))
+        var isUnchanged = wasEnabled && option.TextIn(stored!) == option.TextIn(spec);
+        if (isUnchanged && (needsAgents || isHttp))
             return;
         var subject = $"services with label {option.Label}";
         ClusterFormat.Require(manager, Math.Max(isHttp ? Formats.Gateway : 0, option.RequiredFormat), subject);
+        // Nodes are checked only for a new option, so that an older node that joined later blocks no update.
+        if (!needsAgents || wasEnabled)
+            return;
         var nodes = RouteOptions.All.Contains(option) // only the gateway's nodes apply route options
             ? state.Nodes.Values.Where(node => GatewayPorts.PlacementOf(state).Includes(node))
             : state.Nodes.Values;
-        // Only a new option is checked, so that an older node that joined later blocks no update.
-        if (needsAgents && !wasEnabled && nodes.FirstOrDefault(node => Lacks(node, capability)) is { } older)
-            throw ApiException.Unavailable($"{subject} are not available yet: node {older.Description.Hostname} "
-                + "runs an older version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
+        RequireNodes(nodes, capability, subject);
     }
 
-    private static bool Lacks(Node node, AgentCapabilities needed) =>
-        node is { IsDown: false, Description.Networking: not null } && !node.Description.Capabilities.HasFlag(needed);
+    /// <param name="feature">the feature's name in the plural, such as <c>shared networks</c></param>
+    public static void RequireNodes(IEnumerable<Node> nodes, AgentCapabilities capability, string feature)
+    {
+        if (FindOlderNode(nodes, capability) is { } older)
+            throw UpgradeRequired(feature, $"node {older.Description.Hostname}");
+    }
+
+    /// <summary>Finds a node that is up and has overlay networking, but lacks the capability.</summary>
+    public static Node? FindOlderNode(IEnumerable<Node> nodes, AgentCapabilities capability) => nodes.FirstOrDefault(
+        node => node is { IsDown: false, Description.Networking: not null }
+            && !node.Description.Capabilities.HasFlag(capability));
+
+    public static ApiException UpgradeRequired(string feature, string host) => ApiException.Unavailable(
+        $"{feature} are not available yet: {host} runs an older version of swarmnet; upgrade it",
+        ErrorCodes.UpgradeRequired);
 }

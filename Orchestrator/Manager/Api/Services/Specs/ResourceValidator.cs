@@ -13,15 +13,13 @@ internal static class ResourceValidator
     {
         if (resources?.Limits is { } limits)
         {
-            Cpu(limits.NanoCpus);
-            Memory(limits.MemoryBytes);
+            Amounts(limits.NanoCpus, limits.MemoryBytes);
             if (limits.Pids < 0)
                 throw ApiException.Bad($"invalid pids value {limits.Pids}: must be 0 (no limit) or more");
         }
         if (resources?.Reservations is { } reservations)
         {
-            Cpu(reservations.NanoCpus);
-            Memory(reservations.MemoryBytes);
+            Amounts(reservations.NanoCpus, reservations.MemoryBytes);
             foreach (var generic in reservations.Generic)
                 Generic(generic);
             var kinds = reservations.Generic.CountBy(generic => generic.Kind);
@@ -30,15 +28,11 @@ internal static class ResourceValidator
         }
     }
 
-    private static void Cpu(long nano)
+    private static void Amounts(long nano, long bytes)
     {
         if (nano is < 0 or > 0 and < MinNanoCpus)
             throw ApiException.Bad(
                 $"invalid cpu value {(nano / 1e9).ToString(CultureInfo.InvariantCulture)}: Must be at least 0.001");
-    }
-
-    private static void Memory(long bytes)
-    {
         if (bytes is < 0 or > 0 and < MinMemory)
             throw ApiException.Bad($"invalid memory value {bytes}: Must be at least 4MiB");
     }

@@ -80,10 +80,11 @@ internal sealed class PathEndpoints(ApiContext context)
         HostPathPinner pinner = null!;
         await manager.CommitAsync(state =>
         {
-            // The project folder is on this manager if the client is local, or else probably on the client's host.
-            var projectNode = state.Nodes.Values.FirstOrDefault(
-                    node => !request.Local && node.IsReady && node.Description.Hostname == request.Hostname)
-                ?? Lookups.Node(state, $"{context.Node.Status.NodeId}");
+            // The project folder holds the Compose file and its relative paths. It is on this manager if the client is
+            // local. Otherwise it is probably on the node that has the client's host name.
+            var clientNode = request.Local ? null : state.Nodes.Values
+                .FirstOrDefault(node => node.IsReady && node.Description.Hostname == request.Hostname);
+            var projectNode = clientNode ?? Lookups.Node(state, $"{context.Node.Status.NodeId}");
             pinner = new HostPathPinner(state, projectNode, request.Local, manager.Time.GetUtcNow());
             return pinner.PinPaths(services);
         }, http.RequestAborted);
@@ -109,7 +110,8 @@ internal sealed class PathEndpoints(ApiContext context)
         await RespondAsync(http, records, []);
     }
 
-    /// <summary>The request's services, each with the listed paths that it mounts.</summary>
+    /// <summary>The request's services, each with the listed paths that it mounts. A path's name is its relative
+    /// form in the Compose file, such as <c>./data</c>.</summary>
     private static List<ServicePaths> ServicesOf(PathBindRequestDto request, StateSnapshot state, string ns)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -126,6 +128,7 @@ internal sealed class PathEndpoints(ApiContext context)
             var spec = ServiceSpecMapper.FromDto(dto) with { Namespace = ns };
             var paths = new ServicePaths(spec, HostPathPins.HostPathsOf(spec)
                 .Where(path => names.ContainsKey(path.Source)).Select(path => path with { Name = names[path.Source] }));
+            // Paths that the file gives as absolute pin only new services: others may have data on several nodes.
             var isNew = state.ServiceNamed(spec.Name) is null;
             services.Add(isNew && request.AbsolutePaths is { } absolute ? paths.WithAbsolutePaths(absolute) : paths);
         }

@@ -15,8 +15,7 @@ internal static class PathSearch
     public static async Task<PathNodesDto> RunAsync(
         ManagerContext manager, ImmutableArray<string> paths, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(TotalTimeout, manager.Time);
-        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var lifetime = new Deadline(TotalTimeout, manager.Time, ct);
         var request = new PathStreamRequest { Paths = paths };
         var reports = new ConcurrentQueue<(string Node, PathReport Report)>();
         await Parallel.ForEachAsync(
