@@ -142,7 +142,7 @@ public static class ApiApplication
     public static void MapWebhooks(WebApplication app, ApiContext context, ILogger logger)
     {
         var handler = new DeployWebhookHandler(context, logger);
-        app.Use(next => new AuditRecorder(next, context, hasSecretPaths: true).InvokeAsync);
+        app.Use(next => new AuditRecorder(next, context, servesWebhooks: true).InvokeAsync);
         app.Use(next => http => handler.HandleErrorsAsync(http, next));
         app.UseAccessControl();
         handler.Map(app);

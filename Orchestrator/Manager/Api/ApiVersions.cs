@@ -13,25 +13,22 @@ internal static class ApiVersions
 
     public static string Text(int minor) => "1." + minor.ToString(CultureInfo.InvariantCulture);
 
-    /// <param name="minor">the requested version; the newest if there is no prefix</param>
+    /// <returns>the path without its prefix, and the requested version: the newest if there is no prefix</returns>
     /// <exception cref="ApiException">the version is not supported</exception>
-    public static void StripPrefix(string path, out string rest, out int minor)
+    public static (string Path, int Minor) StripPrefix(string path)
     {
-        rest = path;
-        minor = Newest;
         if (!path.StartsWith("/v", StringComparison.Ordinal) || path.Length < 3 || !char.IsAsciiDigit(path[2]))
-            return;
+            return (path, Newest);
         var end = path.IndexOf('/', 1);
         var version = end < 0 ? path.AsSpan(2) : path.AsSpan(2, end - 2);
         if (!Version.TryParse(version, out var parsed))
-            return;
+            return (path, Newest);
         if (parsed > new Version(1, Newest))
             throw ApiException.Bad(
                 $"client version {parsed} is too new. Maximum supported API version is {Text(Newest)}");
         if (parsed < new Version(1, Oldest))
             throw ApiException.Bad($"client version {parsed} is too old. Minimum supported API version is "
                 + $"{Text(Oldest)}, please upgrade your client to a newer version");
-        rest = end < 0 ? "/" : path[end..];
-        minor = parsed.Minor;
+        return (end < 0 ? "/" : path[end..], parsed.Minor);
     }
 }

@@ -39,20 +39,24 @@ public sealed record ManagerContext(
     public Func<ImmutableArray<int>, CancellationToken, Task<IReadOnlySet<int>?>> ProbeDataPaths { get; init; } =
         static (_, _) => Task.FromResult<IReadOnlySet<int>?>(null);
 
+    /// <summary>A lock per namespace with a quota. Without it, concurrent writes would conflict.</summary>
+    internal ConcurrentDictionary<string, SemaphoreSlim> QuotaWrites { get; init; } = new(StringComparer.Ordinal);
+
+    // The members above are shared by all requests. Those below depend on the request.
+
     /// <summary>The state as the caller's namespace sees it; the whole state for cluster-level work.</summary>
     public StateSnapshot State => IsScoped ? Store.Current.In(Namespace) : Store.Current;
 
     /// <summary>The stored name of the request's namespace.</summary>
     internal string Namespace => Namespaces.ToStored(Caller.Namespace);
 
-    /// <summary>Limits the state to one namespace. False for the daemon's loops, and for routes that need a permission
-    /// that only a cluster-wide role binding can grant.</summary>
+    /// <summary>Limits the state to one namespace. False for the daemon's loops and cluster-wide routes.</summary>
     internal bool IsScoped { get; private init; }
 
     /// <summary>The store is a private copy, and nothing outside of it may change.</summary>
     internal bool IsDryRun { get; init; }
 
-    /// <summary>The copy stages a real deployment. All its writes are later committed as one transaction.</summary>
+    /// <summary>The dry run stages a real deployment. Its writes are later committed as one transaction.</summary>
     internal bool IsSubmission { get; init; }
 
     internal Caller Caller { get; init; } = Caller.Local;
@@ -64,15 +68,11 @@ public sealed record ManagerContext(
 
     internal int? TlsPort { get; init; }
 
-    /// <summary>A lock per namespace with a quota. Without it, concurrent writes would conflict.</summary>
-    internal ConcurrentDictionary<string, SemaphoreSlim> QuotaWrites { get; init; } = new(StringComparer.Ordinal);
-
     internal ManagerContext For(HttpContext http) => this with
     {
         Caller = Caller.Of(http),
         UserAgent = IsDryRun ? UserAgent : http.Request.Headers.UserAgent.ToString(),
-        IsScoped = http.RequiredPermission() is not { } permission || PermissionCatalog.IsNamespaced(permission)
-            || PermissionCatalog.Find(permission.ToString()) is null, // no role can grant this permission
+        IsScoped = !IsClusterWide(http.RequiredPermission()),
     };
 
     /// <param name="condition">receives the state of all namespaces</param>
@@ -81,11 +81,10 @@ public sealed record ManagerContext(
     {
         if (condition(Store.Current))
             return true;
-        using var timeout = new CancellationTokenSource(limit, Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, ct);
+        using var deadline = new Deadline(limit, Time, ct);
         try
         {
-            await foreach (var change in Store.WatchAsync(0, either.Token))
+            await foreach (var change in Store.WatchAsync(0, deadline.Token))
                 if (condition(change.Snapshot))
                     return true;
         }
@@ -95,6 +94,11 @@ public sealed record ManagerContext(
         }
         return false;
     }
+
+    /// <summary>True if only a cluster-wide role binding can grant the permission. One that no role can grant, such as
+    /// that of a deploy webhook, does not count: the webhook must see only the namespace of its service.</summary>
+    private static bool IsClusterWide(Permission? permission) => permission is not null
+        && !PermissionCatalog.IsNamespaced(permission) && PermissionCatalog.Find(permission.ToString()) is not null;
 
     internal void Require(Permission permission, string reason)
     {

@@ -41,40 +41,28 @@ internal sealed class AccessSettingsEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, AccessJson.Wire.AccessSettingsDto);
-        var addresses = Read("Addresses", request.Addresses, Address);
-        var registries = Read("AllowedRegistries", request.AllowedRegistries, ImagePolicy.Normalize);
+        var addresses = Wire.OptionalSet("Addresses", request.Addresses, MaxEntries, Address);
+        var registries =
+            Wire.OptionalSet("AllowedRegistries", request.AllowedRegistries, MaxEntries, ImagePolicy.Normalize);
         await AccessSetup.EnsureAsync(manager, "access settings", http.RequestAborted);
-        await manager.CommitAsync(state => [Change.Update(state.Access! with
+        await manager.CommitAndRespondAsync(http, state => [Change.Update(state.Access! with
         {
             Addresses = addresses ?? state.Access.Addresses,
             AllowedRegistries = registries ?? state.Access.AllowedRegistries,
-        })], http.RequestAborted);
-        await Respond.EmptyAsync(http);
+        })]);
     }
 
     /// <summary>Client certificates stay valid, because they are recognized by digest, not by issuer.</summary>
-    private async Task RotateAsync(HttpContext http)
+    private Task RotateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
         var fresh = ApiAuthority.Create(manager.Time.GetUtcNow());
-        await manager.CommitAsync(state => state.Access is { } old
+        return manager.CommitAndRespondAsync(http, state => state.Access is { } old
             ? [Change.Update(old with
             {
                 CaCertificate = fresh.CaCertificate, CaKey = fresh.CaKey, SigningKey = fresh.SigningKey,
             })]
-            : throw ApiException.Conflict("the API has no CA yet: it is created with the first user"),
-            http.RequestAborted);
-        await Respond.EmptyAsync(http);
-    }
-
-    private static ImmutableArray<string>? Read(
-        string field, IReadOnlyList<string>? entries, Func<string, string> read)
-    {
-        if (entries is null)
-            return null;
-        if (entries.Count > MaxEntries)
-            throw ApiException.Bad($"{field}: at most {MaxEntries} entries are allowed");
-        return entries.Select(entry => read(entry ?? "")).Distinct().ToImmutableArray();
+            : throw ApiException.Conflict("the API has no CA yet: it is created with the first user"));
     }
 
     private static string Address(string text)

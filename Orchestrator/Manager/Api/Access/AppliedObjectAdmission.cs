@@ -15,16 +15,13 @@ internal static class AppliedObjectAdmission
         foreach (var config in changes.Select(change => change.Value).OfType<Config>())
         {
             var kind = config.Labels.GetValueOrDefault(AppliedLabels.Origin)?.Split('/')[0]; // the label is Kind/name
-            if (kind == "PersistentVolume")
-                Require(new Permission(Verb.Use, HostPermissions.Mount), Namespaces.FromStored(config.Namespace));
-            else if (kind == "ResourceQuota")
-                Require(new Permission(Verb.Update, "namespace"), Namespaces.All);
-
-            void Require(Permission permission, string ns)
-            {
-                if (!caller.Has(permission, ns))
-                    throw ApiException.Forbidden($"{caller.DenialMessage(permission, ns)}: needed to apply a {kind}");
-            }
+            if (kind is not ("PersistentVolume" or "ResourceQuota"))
+                continue;
+            var (permission, ns) = kind == "PersistentVolume"
+                ? (new Permission(Verb.Use, HostPermissions.Mount), Namespaces.FromStored(config.Namespace))
+                : (new Permission(Verb.Update, "namespace"), Namespaces.All);
+            if (!caller.Has(permission, ns))
+                throw ApiException.Forbidden($"{caller.DenialMessage(permission, ns)}: needed to apply a {kind}");
         }
     }
 }

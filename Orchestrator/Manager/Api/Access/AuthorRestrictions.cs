@@ -14,8 +14,9 @@ internal static class AuthorRestrictions
         (caller.Has(Mounts, ns) ? 0 : HostRestrictions.NoHostVolumes)
         | (caller.Has(Processes, ns) ? 0 : HostRestrictions.NoProcessRuntime);
 
-    /// <summary>The restrictions after an update. They survive an administrator's change, as the tasks still run the
-    /// restricted author's code. Only replacing the mounts lifts the volume restriction. Scaling adds none.</summary>
+    /// <summary>The restrictions after an update. They survive an administrator's change, because the tasks still run
+    /// the restricted author's code. Scaling adds none. Replacing the mounts lifts the volume restriction, because the
+    /// volumes are then the caller's choice. A restricted caller adds that restriction again.</summary>
     /// <param name="lacked">the restrictions for the permissions that the caller lacks</param>
     /// <param name="next">the new spec; it has restrictions only if it comes from a stored revision</param>
     public static HostRestrictions After(HostRestrictions lacked, ServiceSpec? old, ServiceSpec next)
@@ -23,7 +24,7 @@ internal static class AuthorRestrictions
         if (old is null)
             return lacked | next.Restrictions;
         var kept = old.Restrictions;
-        if (kept.HasFlag(HostRestrictions.NoHostVolumes) && ReplacesMounts(old.Template, next.Template))
+        if (kept.HasFlag(HostRestrictions.NoHostVolumes) && !KeepsMounts(old.Template, next.Template))
             kept &= ~HostRestrictions.NoHostVolumes;
         if (lacked == HostRestrictions.None)
             return kept | next.Restrictions;
@@ -31,10 +32,10 @@ internal static class AuthorRestrictions
         return kept | next.Restrictions | (onlyScales ? 0 : lacked);
     }
 
-    /// <summary>Every container with a named volume must get new mounts. Docker clients show only a pod's main
+    /// <summary>Also true if one container with a named volume keeps its mounts. Docker clients show only a pod's main
     /// container, so changing its mounts must not lift the restriction for the volumes of a sidecar.</summary>
-    private static bool ReplacesMounts(TaskTemplate old, TaskTemplate next) =>
-        !Same(old.AllMounts(), next.AllMounts()) && !next.AnyContainer(container => KeepsNamedVolume(container, old));
+    private static bool KeepsMounts(TaskTemplate old, TaskTemplate next) =>
+        Same(old.AllMounts(), next.AllMounts()) || next.AnyContainer(container => KeepsNamedVolume(container, old));
 
     private static bool KeepsNamedVolume(ContainerSpec container, TaskTemplate old) =>
         container.Mounts.Any(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch())

@@ -26,9 +26,8 @@ internal sealed class RoleEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;
-        IReadOnlyList<RoleDto> list =
-            [.. BuiltInRoles.Names.Concat(state.All(StoredKinds.Roles).Keys).Select(name => ToDto(state, name))];
-        return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListRoleDto);
+        var roles = BuiltInRoles.Names.Concat(state.All(StoredKinds.Roles).Keys).Select(name => ToDto(state, name));
+        return Respond.JsonAsync(http, [.. roles], AccessJson.Wire.IReadOnlyListRoleDto);
     }
 
     private Task InspectAsync(HttpContext http) => Respond.JsonAsync(
@@ -50,15 +49,14 @@ internal sealed class RoleEndpoints(ApiContext context)
         if (!Namespaces.IsValid(request.Name))
             throw ApiException.Bad($"Name: a role's name has {Namespaces.Rule}");
         var role = new CustomRole { Name = request.Name, Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
-        await manager.CommitAsync(state =>
+        await manager.CommitAndRespondAsync(http, state =>
         {
             if (RoleBindings.FindRole(state, role.Name) is not null)
                 throw ApiException.Conflict($"role {role.Name} already exists");
             if (state.All(StoredKinds.Roles).Count >= MaxRoles)
                 throw ApiException.Conflict($"the limit of {MaxRoles} roles is reached");
             return [Change.Create(WithChanges(manager.Caller, state, role, request))];
-        }, http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status201Created);
+        }, StatusCodes.Status201Created);
     }
 
     private async Task UpdateAsync(HttpContext http)
@@ -67,22 +65,16 @@ internal sealed class RoleEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, AccessJson.Wire.RoleRequestDto);
         if (request.Name.Length > 0 && request.Name != http.RouteText("name"))
             throw ApiException.Bad("Name: a role cannot be renamed");
-        await manager.CommitAsync(
-            state => [Change.Update(WithChanges(manager.Caller, state, FindEditable(http, state), request))],
-            http.RequestAborted);
-        await Respond.EmptyAsync(http);
+        await manager.CommitAndRespondAsync(
+            http, state => [Change.Update(WithChanges(manager.Caller, state, FindEditable(http, state), request))]);
     }
 
-    private async Task RemoveAsync(HttpContext http)
+    private Task RemoveAsync(HttpContext http) => context.RequireManager(http).CommitAndRespondAsync(http, state =>
     {
-        await context.RequireManager(http).CommitAsync(state =>
-        {
-            var role = FindEditable(http, state);
-            RemovalBlockers.RequireNone(state, IndexKey.OnRole(role.Name), $"role {role.Name}");
-            return [Change.Delete(role)];
-        }, http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
-    }
+        var role = FindEditable(http, state);
+        RemovalBlockers.RequireNone(state, IndexKey.OnRole(role.Name), $"role {role.Name}");
+        return [Change.Delete(role)];
+    }, StatusCodes.Status204NoContent);
 
     private static CustomRole FindEditable(HttpContext http, StateSnapshot state)
     {

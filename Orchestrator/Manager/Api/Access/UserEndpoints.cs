@@ -115,7 +115,7 @@ internal sealed class UserEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, AccessJson.Wire.UserUpdateDto);
         var added = RoleBindings.Parse(request.AddRoles, manager.Caller.Namespace);
         var removed = RoleBindings.Parse(request.RemoveRoles, manager.Caller.Namespace);
-        await manager.CommitAsync(state =>
+        await manager.CommitAndRespondAsync(http, state =>
         {
             var user = FindEditable(http, state);
             if (removed.Except(user.Bindings).FirstOrDefault() is { } unknown)
@@ -129,32 +129,23 @@ internal sealed class UserEndpoints(ApiContext context)
             return user.Bindings.Length <= RoleBindings.MaxCount
                 ? [.. RoleBindings.RequireGrantable(manager.Caller, state, added), Change.Update(user)]
                 : throw RoleBindings.TooMany();
-        }, http.RequestAborted);
-        await Respond.EmptyAsync(http);
+        });
     }
 
     /// <summary>The id <c>all</c> revokes every credential of the user.</summary>
-    private async Task RevokeAsync(HttpContext http)
+    private Task RevokeAsync(HttpContext http) => context.RequireManager(http).CommitAndRespondAsync(http, state =>
     {
         var id = http.RouteText("id");
-        await context.RequireManager(http).CommitAsync(state =>
-        {
-            var user = FindEditable(http, state);
-            var kept = user.Credentials.RemoveAll(item => id == "all" || item.Id == id);
-            return id == "all" || kept.Length < user.Credentials.Length
-                ? [Change.Update(user with { Credentials = kept })]
-                : throw ApiException.Missing(
-                    $"user {user.Name} has no credential {id}: see swarmnet user inspect {user.Name}");
-        }, http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
-    }
+        var user = FindEditable(http, state);
+        var kept = user.Credentials.RemoveAll(item => id == "all" || item.Id == id);
+        return id == "all" || kept.Length < user.Credentials.Length
+            ? [Change.Update(user with { Credentials = kept })]
+            : throw ApiException.Missing(
+                $"user {user.Name} has no credential {id}: see swarmnet user inspect {user.Name}");
+    }, StatusCodes.Status204NoContent);
 
-    private async Task RemoveAsync(HttpContext http)
-    {
-        await context.RequireManager(http).CommitAsync(
-            state => [Change.Delete(FindEditable(http, state))], http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
-    }
+    private Task RemoveAsync(HttpContext http) => context.RequireManager(http).CommitAndRespondAsync(
+        http, state => [Change.Delete(FindEditable(http, state))], StatusCodes.Status204NoContent);
 
     /// <summary>Finds the route's user, who must not have more permissions than the caller.</summary>
     private static User FindEditable(HttpContext http, StateSnapshot state)

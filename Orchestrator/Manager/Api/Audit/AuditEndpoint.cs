@@ -83,19 +83,18 @@ internal sealed class AuditEndpoint(ApiContext context)
     private static async Task<AuditResultDto> SearchNodeAsync(
         ManagerContext manager, Node node, AuditStreamRequest query, HttpContext http)
     {
-        using var timeout = new CancellationTokenSource(Timeout, manager.Time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
+        using var deadline = new Deadline(Timeout, manager.Time, http.RequestAborted);
         try
         {
-            await using var stream = await manager.Streams.OpenAsync(node.Id, query, linked.Token);
+            await using var stream = await manager.Streams.OpenAsync(node.Id, query, deadline.Token);
             List<AuditEntry> entries = [];
             while (entries.Count < query.Limit
-                && await FrameStream.ReadFrameAsync<AuditEntry>(stream, FrameLimits.Stats, linked.Token) is { } entry)
+                && await FrameStream.ReadFrameAsync<AuditEntry>(stream, FrameLimits.Stats, deadline.Token) is { } entry)
                 entries.Add(entry);
             return ToDto(node.Description.Hostname, entries);
         }
         catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
-            || (e is OperationCanceledException && timeout.IsCancellationRequested))
+            || (e is OperationCanceledException && deadline.HasExpired))
         {
             var reason = e is OperationCanceledException ? $"no response within {Timeout.TotalSeconds:0} s" : e.Message;
             return new() { Warnings = [$"the entries of node {node.Description.Hostname} are missing: {reason}"] };

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Audit;
 
@@ -18,17 +19,9 @@ internal static class AuditNames
     public static string? OfChanges(Permission permission, StateSnapshot state, ImmutableArray<Change> changes)
     {
         var tables = TablesOf(permission);
-        List<string> names = [];
-        foreach (var change in changes)
-        {
-            if (change.Kind == ChangeKind.Precondition || !tables.Contains(change.Table) || names.Count == MaxObjects)
-                continue;
-            var text = Describe(state, change);
-            if (text.Length > 0 && !names.Contains(text))
-                names.Add(text);
-        }
-        names.Sort(StringComparer.Ordinal);
-        return names.Count > 0 ? string.Join(", ", names) : null;
+        var names = changes.Where(change => change.Kind != ChangeKind.Precondition && tables.Contains(change.Table))
+            .Select(change => Describe(state, change)).Where(text => text.Length > 0).Distinct().Take(MaxObjects);
+        return Wire.OrNull(string.Join(", ", names.Order(StringComparer.Ordinal)));
     }
 
     /// <returns>null unless the text is the full ID of an object of the permission's kind</returns>

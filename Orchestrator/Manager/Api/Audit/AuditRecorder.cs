@@ -14,8 +14,8 @@ namespace Orchestrator.Manager.Api.Audit;
 /// <summary>Middleware that writes the audit log; it runs first. It records changes, upgraded connections (exec), reads
 /// of keys and files, and denials, just before the response starts. A stream can still fail after that, so it is
 /// recorded when it ends.</summary>
-/// <param name="hasSecretPaths">URLs contain the credential, as for deploy webhooks; a wrong one gets a 404</param>
-internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool hasSecretPaths = false)
+/// <param name="servesWebhooks">true on the listener for deploy webhooks, whose URLs contain the credential</param>
+internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool servesWebhooks = false)
 {
     /// <summary>Carries the browser's address in the API requests that the web UI sends for a command.</summary>
     public const string FromHeader = "X-Swarmnet-From";
@@ -47,7 +47,8 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         http.Response.OnStarting(static state =>
         {
             var started = (HttpContext)state;
-            if (started.Response.ContentLength is not null || IsUpgrade(started, started.Response.StatusCode))
+            var isBuffered = started.Response.ContentLength is not null; // a stream has no length
+            if (isBuffered || IsUpgrade(started, started.Response.StatusCode))
                 started.Features.Get<AuditTarget>()?.Complete();
             return Task.CompletedTask;
         }, http);
@@ -68,7 +69,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         var caller = Caller.Of(http);
         var status = target.IsHijacked ? StatusCodes.Status101SwitchingProtocols : http.Response.StatusCode;
         var result = ResultOf(http, target, status, isAnonymous: caller == Caller.Anonymous);
-        if (target.IsDryRun || !IsRecorded(http.RequiredPermission(), http, result))
+        if (target.IsDryRun || !IsRecorded(http, result))
             return;
         var wasAbortedBeforeWrite = result == AuditEntry.Aborted && target is { Name: null, HasProposed: false };
         var isFailure = result is AuditEntry.Denied or AuditEntry.Failed || wasAbortedBeforeWrite;
@@ -93,7 +94,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         var (caller, permission) = (Caller.Of(http), http.RequiredPermission());
         var isAnonymous = caller == Caller.Anonymous;
         // An anonymous request's path may be a secret URL that was sent to the wrong port, so it is redacted.
-        var redactsPath = isAnonymous || hasSecretPaths;
+        var redactsPath = isAnonymous || servesWebhooks;
         var path = redactsPath ? (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText : http.Request.Path.Value;
         return new AuditEntry
         {
@@ -111,16 +112,18 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         caller.Name.GetHashCode(StringComparison.Ordinal) & (Buckets - 1),
         _ => new TokenBucket(burst: 500, perSecond: 1, api.Time));
 
+    /// <summary>A webhook belongs to its service's namespace, although its permission is not namespaced.</summary>
     private bool IsInCallersNamespace(Caller caller, Permission? permission) =>
         permission is not null && caller.HasRoleIn(caller.Namespace)
-        && (hasSecretPaths || PermissionCatalog.IsNamespaced(permission));
+        && (servesWebhooks || PermissionCatalog.IsNamespaced(permission));
 
     private static bool IsUpgrade(HttpContext http, int status) =>
         status == 101 || (status == 200 && HttpMethods.IsConnect(http.Request.Method));
 
     private string ResultOf(HttpContext http, AuditTarget target, int status, bool isAnonymous)
     {
-        var isFailedLogin = isAnonymous && status >= 400 && (status == 429 || hasSecretPaths);
+        // A wrong webhook URL gets a 404, and too many failed logins get a 429. Both are denials.
+        var isFailedLogin = isAnonymous && status >= 400 && (status == 429 || servesWebhooks);
         if (status is 401 or 403 || target.IsDenied || isFailedLogin)
             return AuditEntry.Denied;
         if (IsUpgrade(http, status))
@@ -143,20 +146,25 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         return AuditNames.OfId(permission, manager.For(http).State, text) ?? text;
     }
 
-    private static bool IsRecorded(Permission? permission, HttpContext http, string result) => permission switch
+    private static bool IsRecorded(HttpContext http, string result)
     {
-        { Kind: "web-ui-file" } => false, // the sign-in form is the response to a 401
-        _ when result == AuditEntry.Denied => true,
+        var permission = http.RequiredPermission();
+        if (result == AuditEntry.Denied)
+            return permission?.Kind != "web-ui-file"; // the sign-in form is the response to a 401
         // Previews change nothing. A web UI command sends API requests of its own, which are recorded.
-        null or { Kind: "command" } or { Verb: Verb.Plan } => false,
-        { Kind: "exec" or "port-forward" or "task-archive" } when HttpMethods.IsGet(http.Request.Method) =>
-            result != AuditEntry.Ok, // Ok means no upgrade, so the request only looked up the task
-        { Verb: Verb.Read, Kind: var kind } => kind is "join-token" or "encryption-key" or "container-file",
-        // Polling a drain or the cluster's backups requires a write permission, but changes nothing.
-        { Kind: "node" or "backup" } when HttpMethods.IsGet(http.Request.Method) => false,
-        { Kind: "backup" } => !http.Request.Path.StartsWithSegments("/swarmnet/v1/cluster-backup/snapshots"),
-        _ => true,
-    };
+        if (permission is null or { Kind: "web-ui-file" or "command" } or { Verb: Verb.Plan })
+            return false;
+        var isGet = HttpMethods.IsGet(http.Request.Method);
+        if (isGet && permission.Kind is "exec" or "port-forward" or "task-archive")
+            return result != AuditEntry.Ok; // Ok means no upgrade, so the request only looked up the task
+        if (permission.Verb == Verb.Read)
+            return permission.Kind is "join-token" or "encryption-key" or "container-file";
+        // These requests need a write permission, but change nothing.
+        var pollsDrainOrBackup = isGet && permission.Kind is "node" or "backup";
+        var listsSnapshots = permission.Kind == "backup"
+            && http.Request.Path.StartsWithSegments("/swarmnet/v1/cluster-backup/snapshots");
+        return !pollsDrainOrBackup && !listsSnapshots;
+    }
 
     /// <summary>Limits client-supplied text to printable ASCII, because it is shown in terminals.</summary>
     private static string Sanitize(string text) =>

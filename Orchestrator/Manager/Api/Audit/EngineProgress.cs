@@ -10,11 +10,10 @@ internal sealed class EngineProgress(HttpContext http)
 
     /// <summary>The start of the current line, which is long enough to contain an error's field names.</summary>
     private readonly byte[] _line = new byte[512];
-    private readonly List<string> _loaded = [];
     private int _length;
 
     /// <summary>The tags of the loaded images. The first tag adds this object to the HTTP features.</summary>
-    public IReadOnlyList<string> Loaded => _loaded;
+    public List<string> Loaded { get; } = [];
 
     public void Observe(ReadOnlySpan<byte> data)
     {
@@ -36,10 +35,10 @@ internal sealed class EngineProgress(HttpContext http)
         var prefix = "{\"stream\":\"Loaded image: "u8;
         var end = line.IndexOf("\\n"u8);
         if (!line.StartsWith(prefix) || end < 0 || http.Request.Path != "/images/load"
-            || _loaded.Count == MaxLoadedImages)
+            || Loaded.Count == MaxLoadedImages)
             return;
-        _loaded.Add(Encoding.UTF8.GetString(line[prefix.Length..end]));
+        Loaded.Add(Encoding.UTF8.GetString(line[prefix.Length..end]));
         http.Features.Set(this);
-        http.Features.Get<AuditTarget>()?.Name = string.Join(", ", _loaded);
+        http.Features.Get<AuditTarget>()?.Name = string.Join(", ", Loaded);
     }
 }

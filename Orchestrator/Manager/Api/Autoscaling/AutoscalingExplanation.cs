@@ -99,12 +99,12 @@ internal static class AutoscalingExplanation
         From = decision.From,
         To = decision.To,
         Desired = decision.Desired,
-        Cause = decision.Cause.ToString().ToLowerInvariant(),
+        Cause = Wire.Name(decision.Cause),
         LimitedBy = decision.Limit switch
         {
             ScalingLimit.None => null,
             ScalingLimit.MissingData => "missing-data",
-            var limit => limit.ToString().ToLowerInvariant(),
+            var limit => Wire.Name(limit),
         },
         Metrics = [.. decision.Metrics.Select(ToDto)],
         Message = decision.Message,

@@ -3,6 +3,7 @@ using Orchestrator.Control.Autoscaling.Forecasting;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Autoscaling;
 
@@ -31,7 +32,7 @@ internal static class ForecastExplanation
         {
             Name = AutoscaleSyntax.KeyOf(metric.Metric),
             InUse = forecast.BeatsNaive && peak is not null,
-            Model = forecast.Model.ToString().ToLowerInvariant(),
+            Model = Wire.Name(forecast.Model),
             Value = peak,
             Error = isTested ? forecast.Error : null,
             NaiveError = isTested ? forecast.NaiveError : null,

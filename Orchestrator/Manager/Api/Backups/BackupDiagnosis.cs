@@ -84,12 +84,11 @@ internal static class BackupDiagnosis
         {
             if (RunTransitions.NodeProblemOf(node, node.Description.Hostname) is { } problem)
                 return problem;
-            using var timeout = new CancellationTokenSource(CheckTimeout, manager.Time);
-            using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+            using var deadline = new Deadline(CheckTimeout, manager.Time, ct);
             try
             {
                 var result = await new ResticExchange(manager.Streams, manager.Time)
-                    .RunAsync(node.Id, new ResticStreamRequest { Operation = ResticOperation.Check }, linked.Token);
+                    .RunAsync(node.Id, new ResticStreamRequest { Operation = ResticOperation.Check }, deadline.Token);
                 return result.Error.Length > 0
                     ? $"node {node.Description.Hostname}: {BackupWorker.Sanitize(result.Error)}"
                     : null;

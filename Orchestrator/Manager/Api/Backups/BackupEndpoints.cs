@@ -25,38 +25,39 @@ internal sealed class BackupEndpoints(ApiContext context)
 
     private int _listings;
 
+    /// <param name="name">the name of a <see cref="BackupSubject"/></param>
+    private delegate Task Handler(HttpContext http, ManagerContext manager, string name);
+
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet(Volumes, ListAsync).Requires(Verb.Read, Kind);
-        routes.MapPost($"{Volumes}/{{name}}/restore", RestoreAsync).Requires(Verb.Update, Kind);
-        // A separate route, because version 0.3 would ignore a parameter of the runs route.
-        routes.MapPost($"{Volumes}/{{name}}/accept", http => StartAsync(http, acceptsData: true))
-            .Requires(Verb.Create, Kind);
+        routes.MapPost($"{Volumes}/{{name}}/restore", Named(RestoreAsync)).Requires(Verb.Update, Kind);
+        // Backs up a volume that was emptied or replaced, and confirms that its data supersedes the older snapshots.
+        // It is a separate route, because version 0.3 would ignore a parameter of the runs route.
+        routes.MapPost($"{Volumes}/{{name}}/accept", Named(Start(acceptsData: true))).Requires(Verb.Create, Kind);
         Map(routes, $"{Volumes}/{{name}}", verb => new(verb, Kind));
         Map(routes, "/swarmnet/v1/cluster-backup", _ => new(Verb.Create, "backup"));
     }
 
     private void Map(IEndpointRouteBuilder routes, string path, Func<Verb, Permission> permission)
     {
-        Require(routes.MapGet(path, InspectAsync), Verb.Read);
-        Require(routes.MapPost(path, SetPolicyAsync), Verb.Update);
-        Require(routes.MapDelete(path, http => WriteAsync(http, writes => writes.RemovePolicy())), Verb.Delete);
-        Require(routes.MapGet($"{path}/runs", ListRunsAsync), Verb.Read);
-        Require(routes.MapPost($"{path}/runs", http => StartAsync(http, acceptsData: false)), Verb.Create);
-        Require(routes.MapPost($"{path}/cancel", http => WriteAsync(http, writes => writes.Cancel())), Verb.Update);
-        Require(routes.MapPost($"{path}/snapshots", ListSnapshotsAsync).OnlyReads(), Verb.Read);
-
-        void Require(IEndpointConventionBuilder route, Verb verb) =>
-            route.Requires(permission(verb).Verb, permission(verb).Kind);
+        routes.MapGet(path, Named(InspectAsync)).WithMetadata(permission(Verb.Read));
+        routes.MapPost(path, Named(SetPolicyAsync)).WithMetadata(permission(Verb.Update));
+        routes.MapDelete(path, Named(Write(writes => writes.RemovePolicy()))).WithMetadata(permission(Verb.Delete));
+        routes.MapGet($"{path}/runs", Named(ListRunsAsync)).WithMetadata(permission(Verb.Read));
+        routes.MapPost($"{path}/runs", Named(Start(acceptsData: false))).WithMetadata(permission(Verb.Create));
+        routes.MapPost($"{path}/cancel", Named(Write(writes => writes.Cancel()))).WithMetadata(permission(Verb.Update));
+        routes.MapPost($"{path}/snapshots", Named(ListSnapshotsAsync)).OnlyReads().WithMetadata(permission(Verb.Read));
     }
 
-    /// <summary>Reads the route's volume name, and records it for the audit log. Empty for the cluster state.</summary>
-    private static string NameOf(HttpContext http, ManagerContext manager)
+    /// <summary>Passes the route's volume name to the handler, and records it for the audit log.</summary>
+    private RequestDelegate Named(Handler handler) => http =>
     {
+        var manager = context.RequireManager(http);
         var name = SlotTemplates.Normalize(http.RouteText("name"));
-        manager.Audit?.Name = name.Length > 0 ? name : null;
-        return name;
-    }
+        manager.Audit?.Name = Wire.OrNull(name);
+        return handler(http, manager, name);
+    };
 
     private static Task RespondAsync(
         HttpContext http, StateSnapshot state, IEnumerable<BackupRun> runs, IEnumerable<string> warnings) =>
@@ -69,34 +70,26 @@ internal sealed class BackupEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var catalog = new BackupCatalog(manager.State);
-        IReadOnlyList<BackupPolicyDto> list =
-        [
-            .. catalog.Policies.Where(policy => !policy.IsCluster)
-                .Select(policy => BackupMapper.ToDto(policy, catalog, manager.Time.GetUtcNow())),
-        ];
-        return Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListBackupPolicyDto);
+        var policies = catalog.Policies.Where(policy => !policy.IsCluster)
+            .Select(policy => BackupMapper.ToDto(policy, catalog, manager.Time.GetUtcNow()));
+        return Respond.JsonAsync(http, [.. policies], VolumeBackupJson.Wire.IReadOnlyListBackupPolicyDto);
     }
 
-    private Task InspectAsync(HttpContext http)
+    private static Task InspectAsync(HttpContext http, ManagerContext manager, string name)
     {
-        var manager = context.RequireManager(http);
-        var state = manager.State;
-        var policy = new BackupWrites(manager, state, NameOf(http, manager)).Policy;
-        return Respond.JsonAsync(
-            http, BackupMapper.ToDto(policy, new BackupCatalog(state), manager.Time.GetUtcNow()),
-            VolumeBackupJson.Wire.BackupPolicyDto);
+        var subject = new BackupSubject(manager.State, manager.Namespace, name);
+        var policy = BackupMapper.ToDto(subject.Policy, subject.Catalog, manager.Time.GetUtcNow());
+        return Respond.JsonAsync(http, policy, VolumeBackupJson.Wire.BackupPolicyDto);
     }
 
-    private async Task SetPolicyAsync(HttpContext http)
+    private static async Task SetPolicyAsync(HttpContext http, ManagerContext manager, string name)
     {
-        var manager = context.RequireManager(http);
-        var name = NameOf(http, manager);
         var dto = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.BackupPolicyDto);
         var earlier = new BackupCatalog(manager.State).PolicyOf(manager.Namespace, name)?.Settings;
         await manager.CommitAsync(
             state => new BackupWrites(manager, state, name).SetPolicy(dto), http.RequestAborted);
         var latest = manager.State;
-        var policy = new BackupWrites(manager, latest, name).Policy;
+        var policy = new BackupSubject(latest, manager.Namespace, name).Policy;
         var warnings = manager.IsDryRun ? []
             : await BackupDiagnosis.WarningsAsync(manager, latest, policy, http.RequestAborted);
         if (policy.Stack.Length > 0 && dto.Stack != policy.Stack)
@@ -118,28 +111,19 @@ internal sealed class BackupEndpoints(ApiContext context)
             yield return "the restore command is unchanged: check that it loads the new dump into the right database";
     }
 
-    private async Task WriteAsync(HttpContext http, Func<BackupWrites, IEnumerable<Change>> decide)
-    {
-        var manager = context.RequireManager(http);
-        var name = NameOf(http, manager);
-        await manager.CommitAsync(state => decide(new BackupWrites(manager, state, name)), http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
-    }
+    private static Handler Write(Func<BackupWrites, IEnumerable<Change>> decide) => (http, manager, name) =>
+        manager.CommitAndRespondAsync(
+            http, state => decide(new BackupWrites(manager, state, name)), StatusCodes.Status204NoContent);
 
-    private Task ListRunsAsync(HttpContext http)
+    private static Task ListRunsAsync(HttpContext http, ManagerContext manager, string name)
     {
-        var manager = context.RequireManager(http);
         var state = manager.State;
-        var runs = new BackupWrites(manager, state, NameOf(http, manager)).Runs;
-        IReadOnlyList<BackupRunDto> list = [.. runs.Select(run => BackupMapper.ToDto(run, state))];
-        return Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListBackupRunDto);
+        var runs = new BackupSubject(state, manager.Namespace, name).Runs.Select(run => BackupMapper.ToDto(run, state));
+        return Respond.JsonAsync(http, [.. runs], VolumeBackupJson.Wire.IReadOnlyListBackupRunDto);
     }
 
-    /// <param name="acceptsData">the user confirms that a replaced or emptied volume supersedes its snapshots</param>
-    private async Task StartAsync(HttpContext http, bool acceptsData)
+    private static Handler Start(bool acceptsData) => async (http, manager, name) =>
     {
-        var manager = context.RequireManager(http);
-        var name = NameOf(http, manager);
         BackupRun[] runs = [];
         await manager.CommitAsync(state =>
         {
@@ -151,12 +135,10 @@ internal sealed class BackupEndpoints(ApiContext context)
         var latest = manager.State;
         await RespondAsync(http, latest, runs, BackupCoverage.WarningsOf(
             latest, manager.Namespace, runs.Where(run => !run.IsCluster).Select(run => run.Volume)));
-    }
+    };
 
-    private async Task RestoreAsync(HttpContext http)
+    private static async Task RestoreAsync(HttpContext http, ManagerContext manager, string name)
     {
-        var manager = context.RequireManager(http);
-        var name = NameOf(http, manager);
         var dto = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.VolumeRestoreDto);
         BackupRun run = null!;
         await manager.CommitAsync(
@@ -166,20 +148,12 @@ internal sealed class BackupEndpoints(ApiContext context)
         await RespondAsync(http, latest, [run], RestoreEffects.WarningsOf(latest, run));
     }
 
-    /// <summary>Runs restic on a node, with the policy's repository or with the one in the request.</summary>
-    private async Task ListSnapshotsAsync(HttpContext http)
+    /// <summary>Runs restic on a node.</summary>
+    private async Task ListSnapshotsAsync(HttpContext http, ManagerContext manager, string name)
     {
-        var manager = context.RequireManager(http);
-        var (state, name) = (manager.State, NameOf(http, manager));
+        var state = manager.State;
         var query = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.SnapshotQueryDto);
-        if (name.Length > 0 && (query.Repository is not null || query.Node is not null))
-            manager.Require(new(Verb.Create, Kind), "the request decides where the repository's secrets are sent");
-        var writes = new BackupWrites(manager, state, name);
-        var (ns, repository) = query.Repository is null
-            ? (writes.Policy.Namespace, writes.Policy.Settings.Repository)
-            : (manager.Namespace, writes.Authorize(BackupRequests.Repository(query.Repository)));
-        if (name.Length > 0)
-            BackupRequests.VolumeName(ns, name);
+        var (ns, repository) = AuthorizeListing(manager, state, name, query);
         var node = query.Node is { Length: > 0 } given
             ? Lookups.Node(state, given)
             : DefaultNode(state, ns, name, repository);
@@ -196,16 +170,28 @@ internal sealed class BackupEndpoints(ApiContext context)
                 .TryAsync(node.Id, request, http.RequestAborted);
             if (result.Error.Length > 0)
                 throw ApiException.Conflict($"node {node.Description.Hostname}: {BackupWorker.Sanitize(result.Error)}");
-            var acceptance = new SnapshotAcceptance(state, new BackupCatalog(state), ns, name, result.Snapshots);
-            var owners = new BackupOwners(state.Cluster!);
-            IReadOnlyList<VolumeSnapshotDto> list =
-                [.. result.Snapshots.Select(snapshot => BackupMapper.ToDto(snapshot, owners, acceptance))];
-            await Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);
+            var snapshots = BackupMapper.ToDto(state, ns, name, result.Snapshots);
+            await Respond.JsonAsync(http, snapshots, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);
         }
         finally
         {
             Interlocked.Decrement(ref _listings);
         }
+    }
+
+    /// <returns>the request's repository, or else the policy's, and the namespace that has its secrets</returns>
+    private static (string Namespace, BackupRepository Repository) AuthorizeListing(
+        ManagerContext manager, StateSnapshot state, string name, SnapshotQueryDto query)
+    {
+        var subject = new BackupSubject(state, manager.Namespace, name);
+        if (!subject.IsCluster && (query.Repository is not null || query.Node is not null))
+            manager.Require(new(Verb.Create, Kind), "the request decides where the repository's secrets are sent");
+        var (ns, repository) = query.Repository is { } given
+            ? (manager.Namespace, BackupAuthorization.Repository(manager, state, BackupRequests.Repository(given)))
+            : (subject.Policy.Namespace, subject.Policy.Settings.Repository);
+        if (!subject.IsCluster)
+            BackupRequests.VolumeName(ns, name);
+        return (ns, repository);
     }
 
     /// <summary>Picks a node with a copy of the volume, or else this manager, which already has the secrets.</summary>

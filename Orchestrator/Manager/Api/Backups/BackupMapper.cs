@@ -42,12 +42,7 @@ internal static class BackupMapper
                 Region = Wire.OrNull(repository.Region),
                 CaCertificates = Wire.OrNull(repository.CaCertificates),
             },
-            Consistency = isCluster ? null : settings.Consistency switch
-            {
-                BackupConsistency.Stop => "stop",
-                BackupConsistency.Command => "command",
-                BackupConsistency.Live => "live",
-            },
+            Consistency = isCluster ? null : Wire.Name(settings.Consistency),
             Command = settings.Command.IsEmpty ? null : settings.Command,
             RestoreCommand = settings.Command.IsEmpty ? null : settings.RestoreCommand,
             Schedule = Wire.OrNull(policy.Schedule),
@@ -71,7 +66,7 @@ internal static class BackupMapper
         Volume = run.Volume,
         Member = Wire.OrNull(run.Replica?.Volume ?? ""),
         Operation = run.IsRestore ? "restore" : "backup",
-        Phase = run.Phase.ToString().ToLowerInvariant(),
+        Phase = Wire.Name(run.Phase),
         Node = run.NodeId is { } node ? state.Node(node)?.Description.Hostname : null,
         Snapshot = Wire.OrNull(run.Snapshot),
         Together = run.Group.Length == 0 ? null
@@ -88,14 +83,19 @@ internal static class BackupMapper
         UpdatedAt = run.Meta.UpdatedAt,
     };
 
-    /// <param name="acceptance">tracks data loss that no user has accepted: a replaced or emptied volume</param>
-    public static VolumeSnapshotDto ToDto(
-        ResticSnapshot snapshot, BackupOwners owners, SnapshotAcceptance acceptance) => new()
+    public static IReadOnlyList<VolumeSnapshotDto> ToDto(
+        StateSnapshot state, string ns, string volume, ImmutableArray<ResticSnapshot> snapshots)
     {
-        Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,
-        OtherCluster = owners.IsOwn(snapshot) ? null : SnapshotNames.OwnerOf(snapshot),
-        BeforeRestore = SnapshotNames.IsSafetySnapshot(snapshot) ? true : null,
-        Replaced = acceptance.IsReplaced(snapshot) || acceptance.IsEmptied(snapshot),
-        Together = SnapshotNames.GroupOf(snapshot) is null ? null : [.. SnapshotNames.SiblingsOf(snapshot)],
-    };
+        // Finds the snapshots of a volume that was replaced or emptied, until a user accepts that data with --accept.
+        var acceptance = new SnapshotAcceptance(state, new BackupCatalog(state), ns, volume, snapshots);
+        var owners = new BackupOwners(state.Cluster!);
+        return snapshots.Select(snapshot => new VolumeSnapshotDto
+        {
+            Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,
+            OtherCluster = owners.IsOwn(snapshot) ? null : SnapshotNames.OwnerOf(snapshot),
+            BeforeRestore = SnapshotNames.IsSafetySnapshot(snapshot) ? true : null,
+            Replaced = acceptance.IsReplaced(snapshot) || acceptance.IsEmptied(snapshot),
+            Together = SnapshotNames.GroupOf(snapshot) is null ? null : [.. SnapshotNames.SiblingsOf(snapshot)],
+        }).ToList();
+    }
 }

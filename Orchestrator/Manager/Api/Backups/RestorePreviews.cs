@@ -22,10 +22,21 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
             ?? new RestoreRequest(manager, state, volume, new() { Node = target?.Key }).ToRun();
         if (run.NodeId is not { } id || state.Node(id) is not { } node)
             throw StorageException.Conflict("an earlier restore has lost its node: try again when it has ended");
-        // Simulate the phase Preparing, which only lists snapshots. The run leaves its consistency group for that.
+        // An unfinished restore is reset to its first phase, in which it has no consistency group yet. That phase only
+        // lists snapshots, and then selects the volumes that are restored together.
         run = run with { Phase = BackupPhase.Preparing, Group = "", Warning = "" };
+        var history = await ListSnapshotsAsync(run, node, ct);
+        // The caller also restores the tasks' other volumes, so omit warnings about them.
+        var restores = new RestoreChoice(state, run, history) { WarnsAboutSiblings = false }.Decide();
+        return Array.ConvertAll(restores, restore => new RestorePreview(
+            restore, history.SnapshotsOf(restore.Source).First(snapshot => snapshot.Id == restore.Snapshot).Time));
+    }
+
+    private async Task<SnapshotHistory> ListSnapshotsAsync(BackupRun run, Node node, CancellationToken ct)
+    {
+        // The plan yields restic calls, and collects their results. Its first listing is that of the run's source.
         var plan = new StepPlan(state, run);
-        foreach (var resticCall in plan.Calls()) // the plan collects the results in its Listings and Result
+        foreach (var resticCall in plan.Calls())
             resticCall.Result = await RunOnAgentAsync(node.Id, resticCall, ct);
         if (run.Settings.Repository is { IsFolder: true } folder && plan.Listings[0].Result.Snapshots.IsEmpty)
             throw StorageException.Conflict($"node {node.Description.Hostname} finds no backup in {folder.Location}"
@@ -34,11 +45,7 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
         if (plan.Result.Error is { Length: > 0 } error)
             throw StorageException.Conflict(
                 $"node {node.Description.Hostname} cannot read its repository: {BackupWorker.Sanitize(error)}");
-        var history = new SnapshotHistory(state, run.Namespace, plan.Listings);
-        // Choose the snapshots. The caller also restores the tasks' other volumes, so omit warnings about them.
-        var restores = new RestoreChoice(state, run, history) { WarnsAboutSiblings = false }.Decide();
-        return Array.ConvertAll(restores, restore => new RestorePreview(
-            restore, history.SnapshotsOf(restore.Source).First(snapshot => snapshot.Id == restore.Snapshot).Time));
+        return new SnapshotHistory(state, run.Namespace, plan.Listings);
     }
 
     private async Task<ResticResult> RunOnAgentAsync(NodeId node, StepCall call, CancellationToken ct)

@@ -30,12 +30,9 @@ internal sealed class CertificateEndpoints(ApiContext context)
     {
         var (state, now) = (context.RequireManager(http).State, context.Time.GetUtcNow());
         var services = ServicesByHost(state);
-        IReadOnlyList<CertificateDto> list =
-        [
-            .. state.All(StoredKinds.Certificates).Values.Where(row => CertificateStatuses.IsVisible(state, row))
-                .Select(row => ToDto(row, services, now)),
-        ];
-        return Respond.JsonAsync(http, list, CertificateJson.Wire.IReadOnlyListCertificateDto);
+        var certificates = state.All(StoredKinds.Certificates).Values
+            .Where(row => CertificateStatuses.IsVisible(state, row)).Select(row => ToDto(row, services, now));
+        return Respond.JsonAsync(http, [.. certificates], CertificateJson.Wire.IReadOnlyListCertificateDto);
     }
 
     private Task InspectAsync(HttpContext http)
@@ -47,13 +44,9 @@ internal sealed class CertificateEndpoints(ApiContext context)
             http, certificate with { Chain = row.Current?.Chain }, CertificateJson.Wire.CertificateDto);
     }
 
-    private async Task RenewAsync(HttpContext http)
-    {
-        await context.RequireManager(http).CommitAsync(
-            state => [Change.Update(WithRenewalRequest(state, Find(state, http), context.Time.GetUtcNow()))],
-            http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
-    }
+    private Task RenewAsync(HttpContext http) => context.RequireManager(http).CommitAndRespondAsync(
+        http, state => [Change.Update(WithRenewalRequest(state, Find(state, http), context.Time.GetUtcNow()))],
+        StatusCodes.Status204NoContent);
 
     private Task ReadCaAsync(HttpContext http)
     {
@@ -73,10 +66,9 @@ internal sealed class CertificateEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, CertificateJson.Wire.AcmeSettingsDto);
         if (DnsDomainWrites.IsRequested(request))
             ClusterFormat.Require(manager, Formats.DataSafety, "DNS-01 challenges");
-        await manager.CommitAsync(
-            state => AcmeSettingsWrites.Update(state, request, manager.Caller, manager.Time.GetUtcNow()),
-            http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+        await manager.CommitAndRespondAsync(
+            http, state => AcmeSettingsWrites.Update(state, request, manager.Caller, manager.Time.GetUtcNow()),
+            StatusCodes.Status204NoContent);
     }
 
     private static DomainCertificate WithRenewalRequest(StateSnapshot state, DomainCertificate row, DateTimeOffset now)
@@ -122,8 +114,8 @@ internal sealed class CertificateEndpoints(ApiContext context)
         return new CertificateDto
         {
             Host = row.Host,
-            Source = CertificateEnums.Of(status.Source),
-            State = CertificateEnums.Of(status.State),
+            Source = Wire.Name(status.Source),
+            State = Wire.Name(status.State),
             Services = [.. services[row.Host].Order(StringComparer.Ordinal)],
             Origin = row.Current is { Origin.Length: > 0 } current ? current.Origin : null,
             Issuer = row.Current?.Issuer,

@@ -1,29 +1,15 @@
 namespace Orchestrator.Manager.Api.Common;
 
+/// <summary>The names of enum values in the API. An omitted value parses as null or as the default.</summary>
 internal static class ApiEnums
 {
-    public static NodeRole Role(string? value) => value switch
-    {
-        "worker" => NodeRole.Worker,
-        "manager" => NodeRole.Manager,
-        _ => throw ApiException.Bad($"invalid Role: \"{value}\""),
-    };
+    public static NodeRole Role(string? value) =>
+        Find<NodeRole>(value, StateNames.Name) ?? throw ApiException.Bad($"invalid Role: \"{value}\"");
 
-    public static Availability AvailabilityOf(string? value) => value switch
-    {
-        "active" => Availability.Active,
-        "pause" => Availability.Pause,
-        "drain" => Availability.Drain,
-        _ => throw ApiException.Bad($"invalid Availability: \"{value}\""),
-    };
+    public static Availability AvailabilityOf(string? value) =>
+        Find<Availability>(value, StateNames.Name) ?? throw ApiException.Bad($"invalid Availability: \"{value}\"");
 
-    public static string Of(SchedulingStrategy strategy) => strategy switch
-    {
-        SchedulingStrategy.Spread => "spread",
-        SchedulingStrategy.Binpack => "binpack",
-        SchedulingStrategy.Random => "random",
-        SchedulingStrategy.Usage => "usage",
-    };
+    public static string Of(SchedulingStrategy strategy) => Wire.Name(strategy);
 
     public static string Of(JobOutcome outcome) => outcome switch
     {
@@ -33,21 +19,9 @@ internal static class ApiEnums
         JobOutcome.Stopped => "stopped",
     };
 
-    public static string Of(FailureAction action) => action switch
-    {
-        FailureAction.Pause => "pause",
-        FailureAction.Continue => "continue",
-        FailureAction.Rollback => "rollback",
-    };
+    public static string Of(FailureAction action) => Wire.Name(action);
 
-    public static FailureAction? FailureActionOf(string? value, string field) => value switch
-    {
-        null or "" => null,
-        "pause" => FailureAction.Pause,
-        "continue" => FailureAction.Continue,
-        "rollback" => FailureAction.Rollback,
-        _ => throw Unknown(field, value, "pause, continue, rollback"),
-    };
+    public static FailureAction? FailureActionOf(string? value, string field) => Parse<FailureAction>(value, field, Of);
 
     public static string Of(UpdateOrder order) => order switch
     {
@@ -55,13 +29,7 @@ internal static class ApiEnums
         UpdateOrder.StartFirst => "start-first",
     };
 
-    public static UpdateOrder? OrderOf(string? value, string field) => value switch
-    {
-        null or "" => null,
-        "stop-first" => UpdateOrder.StopFirst,
-        "start-first" => UpdateOrder.StartFirst,
-        _ => throw Unknown(field, value, "stop-first, start-first"),
-    };
+    public static UpdateOrder? OrderOf(string? value, string field) => Parse<UpdateOrder>(value, field, Of);
 
     public static string Of(RestartCondition condition) => condition switch
     {
@@ -70,14 +38,8 @@ internal static class ApiEnums
         RestartCondition.None => "none",
     };
 
-    public static RestartCondition? ConditionOf(string? value, string field) => value switch
-    {
-        null or "" => null,
-        "any" => RestartCondition.Any,
-        "on-failure" => RestartCondition.OnFailure,
-        "none" => RestartCondition.None,
-        _ => throw Unknown(field, value, "any, on-failure, none"),
-    };
+    public static RestartCondition? ConditionOf(string? value, string field) =>
+        Parse<RestartCondition>(value, field, Of);
 
     public static string Of(EndpointMode mode) => mode switch
     {
@@ -85,60 +47,33 @@ internal static class ApiEnums
         EndpointMode.DnsRoundRobin => "dnsrr",
     };
 
-    public static EndpointMode? EndpointModeOf(string? value, string field) => value switch
-    {
-        null or "" => null,
-        "vip" => EndpointMode.VirtualIp,
-        "dnsrr" => EndpointMode.DnsRoundRobin,
-        _ => throw Unknown(field, value, "vip, dnsrr"),
-    };
+    public static EndpointMode? EndpointModeOf(string? value, string field) => Parse<EndpointMode>(value, field, Of);
 
-    public static string Of(PortProtocol protocol) => protocol switch
-    {
-        PortProtocol.Tcp => "tcp",
-        PortProtocol.Udp => "udp",
-        PortProtocol.Sctp => "sctp",
-    };
+    public static string Of(PortProtocol protocol) => Wire.Name(protocol);
 
-    public static PortProtocol ProtocolOf(string? value, string field) => value switch
-    {
-        null or "" or "tcp" => PortProtocol.Tcp,
-        "udp" => PortProtocol.Udp,
-        "sctp" => PortProtocol.Sctp,
-        _ => throw Unknown(field, value, "tcp, udp, sctp"),
-    };
+    public static PortProtocol ProtocolOf(string? value, string field) =>
+        Parse<PortProtocol>(value, field, Of) ?? PortProtocol.Tcp;
 
-    public static string Of(PublishMode mode) => mode switch
-    {
-        PublishMode.Ingress => "ingress",
-        PublishMode.Host => "host",
-    };
+    public static string Of(PublishMode mode) => Wire.Name(mode);
 
-    public static PublishMode PublishModeOf(string? value, string field) => value switch
-    {
-        // Many stack files use "overlay", which Docker treats as the default mode.
-        null or "" or "ingress" or "overlay" => PublishMode.Ingress,
-        "host" => PublishMode.Host,
-        _ => throw Unknown(field, value, "ingress, host"),
-    };
+    /// <summary>Many stack files use "overlay", which Docker treats as the default mode.</summary>
+    public static PublishMode PublishModeOf(string? value, string field) =>
+        value == "overlay" ? PublishMode.Ingress : Parse<PublishMode>(value, field, Of) ?? PublishMode.Ingress;
 
-    public static string Of(MountType type) => type switch
-    {
-        MountType.Bind => "bind",
-        MountType.Volume => "volume",
-        MountType.Tmpfs => "tmpfs",
-    };
+    public static string Of(MountType type) => Wire.Name(type);
 
-    public static MountType MountTypeOf(string? value, string field) => value switch
-    {
-        "bind" => MountType.Bind,
-        "volume" => MountType.Volume,
-        "tmpfs" => MountType.Tmpfs,
-        "npipe" or "cluster" or "image" => throw ApiException.NotImplemented(
-            $"{field}: mounts of type {value} are not available: use bind, volume or tmpfs"),
-        _ => throw Unknown(field, value, "bind, volume, tmpfs"),
-    };
+    public static MountType MountTypeOf(string? value, string field) => value is "npipe" or "cluster" or "image"
+        ? throw ApiException.NotImplemented(
+            $"{field}: mounts of type {value} are not available: use bind, volume or tmpfs")
+        : Require<MountType>(value, field, Of);
 
-    private static ApiException Unknown(string field, string? value, string known) =>
-        ApiException.Bad($"{field}: unknown value '{value}', expected one of {known}");
+    private static T? Parse<T>(string? value, string field, Func<T, string> nameOf) where T : struct, Enum =>
+        string.IsNullOrEmpty(value) ? null : Require(value, field, nameOf);
+
+    private static T Require<T>(string? value, string field, Func<T, string> nameOf) where T : struct, Enum =>
+        Find(value, nameOf) ?? throw ApiException.Bad($"{field}: unknown value '{value}', expected one of "
+            + string.Join(", ", Enum.GetValues<T>().Select(nameOf)));
+
+    private static T? Find<T>(string? value, Func<T, string> nameOf) where T : struct, Enum =>
+        Enum.GetValues<T>().Where(member => nameOf(member) == value).Cast<T?>().FirstOrDefault();
 }

@@ -1,6 +1,8 @@
+using Microsoft.AspNetCore.Http;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Quotas;
 using Orchestrator.Manager.Api.Services;
@@ -8,6 +10,8 @@ using Orchestrator.Raft;
 
 namespace Orchestrator.Manager.Api.Common;
 
+/// <summary>Writes the changes of API requests to the Raft log, with optimistic concurrency: a transaction is rejected
+/// if an object that it has read was changed meanwhile.</summary>
 internal static class Proposals
 {
     /// <summary>The retry limit for conflicts with concurrent writers.</summary>
@@ -39,16 +43,16 @@ internal static class Proposals
         this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
         int attempts = DefaultAttempts)
     {
-        var admission = new PluginAdmission(manager, manager is { IsDryRun: true, IsSubmission: false });
+        var isPreview = manager is { IsDryRun: true, IsSubmission: false };
+        var admission = new PluginAdmission(manager, isDryRun: isPreview);
         IReadOnlyList<BrokenReference> brokenReferences = [];
-        // Each round either commits, or returns the specs that admission plugins must review before the next round.
         for (var round = 0; round < DefaultAttempts; round++)
         {
-            var pending = await RetryUnderLockAsync(manager, DecideAndCheckReferences, admission, attempts, ct);
-            if (pending.IsEmpty)
+            var unreviewed = await CommitIfReviewedAsync(manager, DecideAndCheckReferences, admission, attempts, ct);
+            if (unreviewed.IsEmpty)
                 return [.. admission.Warnings, .. BrokenReferenceWarnings.Of(manager.Caller, brokenReferences)];
             // Outside the namespace's lock, so that a slow plugin delays no other write.
-            await admission.RunAsync(pending, ct);
+            await admission.RunAsync(unreviewed, ct);
         }
         throw ApiException.Unavailable("the service keeps being modified during its review: try again");
 
@@ -60,31 +64,28 @@ internal static class Proposals
         }
     }
 
-    /// <summary>Serializes the writes under one namespace's quota, which would otherwise conflict.</summary>
-    /// <inheritdoc cref="RetryAsync"/>
-    private static async Task<ImmutableArray<AdmissionReview>> RetryUnderLockAsync(
-        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginAdmission admission,
-        int attempts, CancellationToken ct)
+    /// <summary>Commits a request's changes, and then responds without a body.</summary>
+    public static async Task CommitAndRespondAsync(
+        this ManagerContext manager, HttpContext http, Func<StateSnapshot, IEnumerable<Change>> decide,
+        int status = StatusCodes.Status200OK)
     {
-        if (!manager.IsScoped || !QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace))
-            return await RetryAsync(manager, decide, admission, attempts, ct);
-        var quotaLock = manager.QuotaWrites.GetOrAdd(manager.Caller.Namespace, static _ => new(1));
-        await quotaLock.WaitAsync(ct);
-        try
-        {
-            return await RetryAsync(manager, decide, admission, Math.Max(attempts, ContendedAttempts), ct);
-        }
-        finally
-        {
-            quotaLock.Release();
-        }
+        await manager.CommitAsync(decide, http.RequestAborted);
+        await Respond.EmptyAsync(http, status);
     }
 
-    /// <returns>the specs that need a review before anything is proposed; empty when the write is done</returns>
-    private static async Task<ImmutableArray<AdmissionReview>> RetryAsync(
+    /// <summary>Retries on conflict. Stops early if admission plugins have yet to review a changed spec.</summary>
+    /// <returns>the specs that need a review; empty if the changes are committed, or if there are none</returns>
+    private static async Task<ImmutableArray<AdmissionReview>> CommitIfReviewedAsync(
         ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginAdmission admission,
         int attempts, CancellationToken ct)
     {
+        // The writes under one namespace's quota are serialized, because they would conflict with each other.
+        var hasQuota = manager.IsScoped && QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace);
+        using Semaphores.Permit? quotaLock = hasQuota
+            ? await manager.QuotaWrites.GetOrAdd(manager.Caller.Namespace, static _ => new(1)).AcquireAsync(ct)
+            : null;
+        if (hasQuota)
+            attempts = Math.Max(attempts, ContendedAttempts);
         var subject = "";
         for (var attempt = 0; attempt < attempts; attempt++)
         {
@@ -93,8 +94,8 @@ internal static class Proposals
             if (changes.IsEmpty)
                 return [];
             changes = WriteAdmission.Admit(manager, state, changes);
-            if (admission.Pending(state, changes) is { IsEmpty: false } pending)
-                return pending;
+            if (admission.Pending(state, changes) is { IsEmpty: false } unreviewed)
+                return unreviewed;
             var applied = await manager.ProposeAsync(changes.AsSpan(), ct);
             if (applied.Accepted)
                 return [];

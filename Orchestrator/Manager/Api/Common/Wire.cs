@@ -28,6 +28,18 @@ internal static class Wire
         where TFrom : class, new() =>
         list is null or [] ? [] : [.. list.Select(item => map(item ?? new TFrom()))];
 
+    /// <summary>Parses a list that a request may omit, and removes duplicates.</summary>
+    public static ImmutableArray<string>? OptionalSet(
+        string field, IReadOnlyList<string>? entries, int limit, Func<string, string> parse)
+    {
+        if (entries?.Count > limit)
+            throw ApiException.Bad($"{field}: at most {limit} entries are allowed");
+        return entries?.Select(entry => parse(entry ?? "")).Distinct().ToImmutableArray();
+    }
+
+    /// <summary>The member's name in lower case. Renaming a member of such an enum changes the API.</summary>
+    public static string Name<T>(T value) where T : struct, Enum => value.ToString().ToLowerInvariant();
+
     /// <summary>Rounds up to a whole tick, so that a tiny duration does not become zero.</summary>
     public static TimeSpan Time(long nanoseconds, string field)
     {

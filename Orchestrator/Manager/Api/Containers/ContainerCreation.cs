@@ -27,10 +27,10 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
     public static async Task RespondAsync(HttpContext http, ApiContext context)
     {
         var (view, body) = (context.Engines.For(http), await JsonTree.ReadAsync(http));
-        if (view.Manager is { } cluster)
-            await ReadBarrierMiddleware.RunBarrierAsync(cluster, http.RequestAborted);
+        if (view.IsCluster)
+            await ReadBarrierMiddleware.RunBarrierAsync(view.Manager, http.RequestAborted);
         IReadOnlyList<string> warnings = [];
-        // On the Docker socket that tasks mount, view.Manager is null, but admission plugins must still be asked.
+        // A manager also consults the admission plugins on the socket that tasks mount, whose view is not the cluster.
         if (context.ManagerFor(http) is { } manager && PluginAdmission.AreEnabled(manager.State))
             (body, warnings) = await ContainerAdmission.RunAsync(http, manager, http.Argument("name"), body);
         var created = view.IsCluster
@@ -62,7 +62,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
     private async Task<JsonNode> CreateOnAsync(
         NodeEngine engine, EngineImage source, EngineResults<NodeInventory> inventories, CancellationToken ct)
     {
-        var mayExist = false;
+        var isRequested = false;
         try
         {
             var present = inventories.Found.First(inventory => inventory.Engine == engine).Value.Image;
@@ -71,7 +71,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
             var body = request.ToEngine(_id, engine.Name);
             body.Set("Image", await imageCopy);
             await CreateVolumesAsync(engine, ct);
-            mayExist = true;
+            isRequested = true;
             var created = await EngineContainers.CreateAsync(http, context, engine, body, CancellationToken.None);
             view.Clients.CacheNode(created.Text("Id"), engine);
             await TryChangeReservationAsync(
@@ -80,8 +80,9 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         }
         catch (Exception e) when (e is ApiException or OperationCanceledException)
         {
-            // Without the engine's response, the next sync finds out whether it created the container.
-            if (!mayExist || e is not ApiException { Code: ErrorCodes.EngineUnreachable })
+            // Without the engine's response, the container may exist. The reservation then stays until the next sync.
+            var mayExist = isRequested && e is ApiException { Code: ErrorCodes.EngineUnreachable };
+            if (!mayExist)
                 await TryChangeReservationAsync(reserved => Change.Delete(reserved));
             throw;
         }
@@ -96,22 +97,15 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         var usage = await UsagePlacement.ReadAsync(_manager, [request.Spec], ct);
         NodeId node = default;
         // Placements are serialized, because the Raft log would accept only one of several concurrent ones.
-        await context.PlacementLock.WaitAsync(ct);
-        try
+        using var permit = await context.PlacementLock.AcquireAsync(ct);
+        await _manager.CommitAsync(state =>
         {
-            await _manager.CommitAsync(state =>
-            {
-                ct.ThrowIfCancellationRequested();
-                var reserved = planner.Plan(state, _id, _manager.Time.GetUtcNow(), usage);
-                node = reserved.NodeId;
-                return ContainerPlanner.Reserve(state, reserved);
-            }, CancellationToken.None, MaxAttempts);
-            return node;
-        }
-        finally
-        {
-            context.PlacementLock.Release();
-        }
+            ct.ThrowIfCancellationRequested();
+            var reserved = planner.Plan(state, _id, _manager.Time.GetUtcNow(), usage);
+            node = reserved.NodeId;
+            return ContainerPlanner.Reserve(state, reserved);
+        }, CancellationToken.None, MaxAttempts);
+        return node;
     }
 
     /// <summary>Renews the reservation until the image is copied, which can take longer than its lifetime.</summary>

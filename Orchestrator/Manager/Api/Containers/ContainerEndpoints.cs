@@ -40,8 +40,8 @@ internal sealed class ContainerEndpoints(ApiContext context)
         Map(Post, "/attach", Verb.Update, "container-process", HijackAsync);
         Map(Get, "/attach/ws", Verb.Update, "container-process", HijackAsync);
         Map(Post, "/resize", Verb.Update, "container-process", ForwardAsync);
-        Map(Post, "/start", Verb.Update, "container", StartAsync);
-        Map(Post, "/restart", Verb.Update, "container", RestartAsync);
+        Map(Post, "/start", Verb.Update, "container", Start(isRestart: false));
+        Map(Post, "/restart", Verb.Update, "container", Start(isRestart: true));
         foreach (var action in new[] { "/stop", "/kill", "/pause", "/unpause" })
             Map(Post, action, Verb.Update, "container", ForwardAsync);
         Map(Post, "/update", Verb.Update, "container", UpdateAsync);
@@ -93,13 +93,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
         await JsonTree.RespondAsync(http, created ?? new JsonObject(), StatusCodes.Status201Created);
     }
 
-    private Task StartAsync(HttpContext http, LocatedContainer container, string target) =>
-        StartAsync(http, container, target, isRestart: false);
-
-    private Task RestartAsync(HttpContext http, LocatedContainer container, string target) =>
-        StartAsync(http, container, target, isRestart: true);
-
-    private async Task StartAsync(HttpContext http, LocatedContainer container, string target, bool isRestart)
+    private Handler Start(bool isRestart) => async (http, container, target) =>
     {
         var guard = new EngineGuard(context, container.Engine);
         var found = guard.IsInCluster ? await FindInspectedAsync(http, container.Engine, container.Id) : null;
@@ -107,7 +101,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
         if (found is not null && (isRestart || !found.Field("State").IsTrue("Running")))
             await ContainerStarts.RequireSafeAsync(guard, container.Engine, found, http.RequestAborted);
         await ForwardAsync(http, container, target);
-    }
+    };
 
     private async Task UpdateAsync(HttpContext http, LocatedContainer container, string target)
     {

@@ -16,13 +16,24 @@ internal static class ContainerList
 
     public static async Task RespondAsync(HttpContext http, EngineView view)
     {
-        if (!view.IsCluster)
-        {
-            await JsonTree.RespondAsync(http,
-                view.Engines is [var local] ? (await ReadAsync(http, view, local, http.Target())).ToJson() : []);
-            return;
-        }
-        var (filters, state) = (ListFilters.Unchecked(http), view.Manager.Store.Current);
+        IEnumerable<JsonNode> containers = [];
+        if (view.IsCluster)
+            containers = NewestFirst(http, await ReadClusterAsync(http, view, view.Manager.Store.Current));
+        else if (view.Engines is [var local])
+            containers = await ReadAsync(http, view, local, http.Target());
+        await JsonTree.RespondAsync(http, containers.ToJson());
+    }
+
+    private static IEnumerable<JsonNode> NewestFirst(HttpContext http, List<JsonNode> containers)
+    {
+        var limit = int.TryParse(http.Argument("limit"), out var count) && count > 0 ? count : int.MaxValue;
+        return containers.OrderByDescending(container => container.Number("Created")).Take(limit);
+    }
+
+    /// <summary>The lists of the engines that respond, and the last known containers of the others.</summary>
+    private static async Task<List<JsonNode>> ReadClusterAsync(HttpContext http, EngineView view, StateSnapshot state)
+    {
+        var filters = ListFilters.Unchecked(http);
         view = view.FilterByNode(filters[EngineFilters.Node]);
         if (view.Engines.Length > 1 && filters["before"].Count + filters["since"].Count > 0)
             throw ApiException.Bad("the filters 'before' and 'since' apply to one node: add --filter node=NAME");
@@ -39,9 +50,7 @@ internal static class ContainerList
                 ContainerNodes.AddToListed(container, engine.Node!, withUnqualifiedNames);
                 containers.Add(container);
             }
-        var limit = int.TryParse(http.Argument("limit"), out var count) && count > 0 ? count : int.MaxValue;
-        await JsonTree.RespondAsync(
-            http, containers.OrderByDescending(container => container.Number("Created")).Take(limit).ToJson());
+        return containers;
     }
 
     /// <summary>Rejects Compose requests: the last known containers lack their mounts, so Compose would recreate them
@@ -80,14 +89,16 @@ internal static class ContainerList
                 && LabelOf(container, LabelNames.Placeholder).Length == 0),
         ];
         (list as JsonArray)?.Clear(); // a JSON node can have only one parent
+        // If this node becomes unreachable, a search by name needs to know which names it had.
         foreach (var container in containers.Where(item => LabelOf(item, LabelNames.TaskId).Length == 0))
             foreach (var name in container.Texts("Names"))
-                ContainerLocator.RecordName(view, engine, name.TrimStart('/'), exists: true);
+                ContainerSearch.RememberName(view, engine, name.TrimStart('/'), exists: true);
         Array.ForEach(containers, SecretRedaction.RedactListed);
         await NetworkIds.ToClientAsync(view, engine, containers, http.RequestAborted);
         return containers;
     }
 
+    /// <summary>A pod's sidecars and init containers have a label with the value <c>TASK_ID/NAME</c>.</summary>
     private static bool IsNonMainContainer(JsonNode container) => LabelOf(container, LabelNames.PodContainer)
         .StartsWith($"{LabelOf(container, LabelNames.TaskId)}/", StringComparison.Ordinal);
 
@@ -98,6 +109,7 @@ internal static class ContainerList
     {
         if (filters.Keys.Except([EngineFilters.Node, "label", "name", "id"]).Any())
             return []; // only these filters can be evaluated without the engine
+        // An agent from before task sockets is also too old to give the managers access to its engine.
         var runsOlderVersion = state.Node(node) is { IsReady: true } ready
             && !ready.Description.Capabilities.HasFlag(AgentCapabilities.TaskSockets);
         var tasks = state.TasksOn(node).Values

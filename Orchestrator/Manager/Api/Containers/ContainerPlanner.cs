@@ -75,6 +75,7 @@ internal sealed class ContainerPlanner(
             $"no suitable node ({string.Join("; ", rejections.Take(Shown))}{more})", ErrorCodes.NoSuitableNode);
     }
 
+    /// <summary>The order matters: a volume's copy is chosen among the nodes that meet the earlier ones.</summary>
     private List<Requirement> RequirementsOf(StateSnapshot state, StandaloneContainer? predecessor)
     {
         List<Requirement> requirements =
@@ -162,26 +163,22 @@ internal sealed class ContainerPlanner(
     private Requirement? WithVolume(
         StateSnapshot state, string name, StandaloneContainer? predecessor, List<Requirement> others)
     {
-        var nodes = NodesWithVolume(state, name);
-        // Ignore a node's copy of the volume if a restore, move or reset has replaced it.
         var current = CurrentCopies.Of(state, name);
-        if (current.Length > 0)
-        {
-            nodes.RemoveWhere(node => CurrentCopies.On(state, node, name).Rejection.Length > 0);
-            nodes.UnionWith(current.Select(copy => copy.NodeId));
-        }
+        var nodes = NodesWithVolume(state, name, current);
         // Prefer the data of the container being replaced.
         if (predecessor is not null && nodes.Contains(predecessor.NodeId)
             && predecessor.Volumes.Contains(CurrentCopies.On(state, predecessor.NodeId, name).EngineName))
             return OnVolumeNodes(state, name, [predecessor.NodeId], others);
         // Otherwise, if the volume is bound to one node like a local PersistentVolume, use that node.
-        if (current is [{ IsBound: true } bound] && MustUse(bound.NodeId))
+        if (current is [{ IsBound: true } bound] && MustUseBoundCopy(state.Node(bound.NodeId), nodes, others))
             return OnBoundCopy(state, name, bound);
         return OnVolumeNodes(state, name, nodes, others);
-
-        // An existing node is used unless the request excludes it. A removed node is used if no other has the volume.
-        bool MustUse(NodeId id) => state.Node(id) is { } owner ? IsEligible(owner, others) : nodes.Count == 1;
     }
+
+    /// <summary>It is used unless the request excludes its node. If that node was removed from the cluster (null), the
+    /// container still requires it, unless another node has the volume.</summary>
+    private bool MustUseBoundCopy(Node? owner, HashSet<NodeId> nodesWithVolume, List<Requirement> others) =>
+        owner is null ? nodesWithVolume.Count == 1 : IsEligible(owner, others);
 
     private static Requirement OnBoundCopy(StateSnapshot state, string name, Volume bound)
     {
@@ -201,7 +198,8 @@ internal sealed class ContainerPlanner(
             return null;
         }
         Node[] eligible = [.. nodesWithData.Where(node => IsEligible(node, others))];
-        if (eligible.Length > 1 && eligible.Any(node => node.Description.Volumes?.Find(name)?.IsLocal != false))
+        var isSharedStorage = eligible.All(node => node.Description.Volumes?.Find(name) is { IsLocal: false });
+        if (eligible.Length > 1 && !isSharedStorage)
             throw ApiException.Conflict(
                 $"volume {name} exists on {string.Join(" and ", eligible.Select(Hostname))}, with separate data: "
                 + $"choose one with -e constraint:node=={Hostname(eligible[0])}");
@@ -209,13 +207,18 @@ internal sealed class ContainerPlanner(
     }
 
     /// <summary>Combines the engines' responses, the stored containers, and the last reports of other nodes.</summary>
-    private HashSet<NodeId> NodesWithVolume(StateSnapshot state, string name)
+    /// <param name="current">the copies that hold the volume's current data, if the cluster state knows any</param>
+    private HashSet<NodeId> NodesWithVolume(StateSnapshot state, string name, Volume[] current)
     {
         var nodes = NodesWhere(inventory => inventory.Volumes.Contains(name));
         nodes.UnionWith(state.Standalones.Values.Where(other => other.Volumes.Contains(name)).Select(c => c.NodeId));
         nodes.UnionWith(state.Nodes.Values
             .Where(node => !inventories.ContainsKey(node.Id) && node.Description.Volumes?.Find(name) is not null)
             .Select(node => node.Id));
+        // Ignore a node's copy of the volume if a restore, move or reset has replaced it.
+        if (current.Length > 0)
+            nodes.RemoveWhere(node => CurrentCopies.On(state, node, name).Rejection.Length > 0);
+        nodes.UnionWith(current.Select(copy => copy.NodeId));
         return nodes;
     }
 

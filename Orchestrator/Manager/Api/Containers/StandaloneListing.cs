@@ -14,11 +14,14 @@ internal static class StandaloneListing
         "/containers/json?all=1&filters=" + Uri.EscapeDataString($"{{\"label\":[\"{LabelNames.StandaloneId}\"]}}");
 
     /// <returns>null unless this node is the leader and the cluster has such containers</returns>
-    public static StandaloneSync? SyncOfLeader(ApiContext context) =>
-        context.Manager is { Store.Current.Standalones.IsEmpty: false } manager
-        && manager.Group.Status.Leader == context.Node.Status.NodeId
-            ? SyncOf(manager, context.Engines.OfCluster(manager))
-            : null;
+    public static StandaloneSync? SyncOfLeader(ApiContext context)
+    {
+        if (context.Manager is not { Store.Current.Standalones.IsEmpty: false } manager
+            || manager.Group.Status.Leader != context.Node.Status.NodeId)
+            return null;
+        var engines = context.Engines.OfCluster(manager);
+        return new(manager.Store, manager.Proposer, manager.Time, (node, ct) => TryListAsync(engines.Of(node), ct));
+    }
 
     public static Task TrySyncAsync(ManagerContext manager, NodeEngine engine, CancellationToken ct) =>
         new StandaloneSync(manager.Store, manager.Proposer, manager.Time, (_, token) => TryListAsync(engine, token))
@@ -39,9 +42,6 @@ internal static class StandaloneListing
                     .Distinct().OrderBy(HostPort.Of),
             ])),
     ];
-
-    private static StandaloneSync SyncOf(ManagerContext manager, EngineView engines) =>
-        new(manager.Store, manager.Proposer, manager.Time, (node, ct) => TryListAsync(engines.Of(node), ct));
 
     /// <param name="engine">null if the node has left the cluster or no longer runs Docker</param>
     private static async Task<ObservedContainer[]?> TryListAsync(NodeEngine? engine, CancellationToken ct)

@@ -42,7 +42,7 @@ internal sealed class DeploymentCommit
     public static ApiException TooManyConflicts(string stack) =>
         ApiException.Unavailable($"stack {stack} keeps being modified concurrently: try again");
 
-    /// <param name="order">the planner that has staged the writes, in an order in which they succeed</param>
+    /// <param name="order">the search that has staged the writes, in an order in which they succeed</param>
     /// <param name="services">the names of the services that must become ready, by namespace</param>
     /// <param name="revision">the fields that the new revisions of all namespaces share</param>
     /// <returns>false after a conflict with a concurrent change</returns>
@@ -73,30 +73,36 @@ internal sealed class DeploymentCommit
         && _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
 
     /// <summary>Takes the prune writes out of the transaction, so that old objects stay until the rollout ends. An
-    /// object is still removed at once if its namespace has no rollout to wait for, or if it is a service whose data or
-    /// host port another service takes over.</summary>
+    /// object is still removed at once if its namespace has no rollout to wait for.</summary>
     private async Task<ILookup<string, PlannedRemoval>> DeferRemovalsAsync(
-        WriteOrder planner, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)
+        WriteOrder order, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)
     {
         var deferringNamespaces = _namespaces.Where(ns => RecordsRevisionIn(ns)
             && Pruning.MustWaitFor(DryRun.Start.In(ns), DryRun.State.In(ns), _stack, services[ns])).ToList();
         var removals = new List<(string Namespace, PlannedRemoval Removal)>();
-        var unstagedWrites = deferringNamespaces.Count == 0 ? [] : planner.UndoPruning();
-        foreach (var index in unstagedWrites)
+        List<int> undoneWrites = deferringNamespaces.Count == 0 ? [] : order.UndoPruning();
+        foreach (var index in undoneWrites)
         {
             var write = writes[index];
-            var removed = deferringNamespaces.Contains(write.Namespace) ? write.RemovedFrom(DryRun.State) : null;
-            var mustRemoveAtOnce = removed is Service service && Pruning.MustRemoveAtOnce(
-                DryRun.Start.In(write.Namespace), DryRun.State.In(write.Namespace), service);
-            if (removed is not null && !mustRemoveAtOnce)
+            if (deferringNamespaces.Contains(write.Namespace) && DeferrableRemovalOf(write) is { } removal)
             {
                 Deferred.Add(index);
-                removals.Add((write.Namespace, new() { Table = Change.TableOf(removed), Key = removed.Key }));
+                removals.Add((write.Namespace, removal));
             }
-            else if (!planner.Rejections.ContainsKey(index))
+            else if (!order.Rejections.ContainsKey(index))
                 await write.RunAsync(DryRun.Manager); // the write is not deferred, so stage it again
         }
         return removals.ToLookup(entry => entry.Namespace, entry => entry.Removal);
+    }
+
+    /// <returns>null if the write removes nothing, or a service whose data or host port is taken over</returns>
+    private PlannedRemoval? DeferrableRemovalOf(DeploymentWrite write)
+    {
+        var removed = write.RemovedFrom(DryRun.State);
+        if (removed is Service service
+            && Pruning.MustRemoveAtOnce(DryRun.Start.In(write.Namespace), DryRun.State.In(write.Namespace), service))
+            return null;
+        return removed is null ? null : new() { Table = Change.TableOf(removed), Key = removed.Key };
     }
 
     /// <summary>Rejects the immediate removal of a service while a one-shot job, such as a migration, runs.</summary>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
@@ -130,10 +131,5 @@ public static class Diagnosis
             "other nodes may not reach this node or its tasks",
             string.Join('\n', firewall.Commands.Prepend("run as root on this node:")));
 
-    private static string Noun(LocalNodeRole role) => role switch
-    {
-        LocalNodeRole.Manager => "manager",
-        LocalNodeRole.Worker => "worker",
-        LocalNodeRole.Inactive => "host",
-    };
+    private static string Noun(LocalNodeRole role) => role == LocalNodeRole.Inactive ? "host" : Wire.Name(role);
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Contracts;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
@@ -7,15 +8,10 @@ internal static class FindingMapper
 {
     public static FindingDto ToDto(Finding finding) => new()
     {
-        Severity = finding.Severity switch
-        {
-            Severity.Ok => "ok",
-            Severity.Warn => "warn",
-            Severity.Error => "error",
-        },
+        Severity = Wire.Name(finding.Severity),
         Check = finding.Check,
         What = finding.Summary,
-        Why = finding.Detail.Length > 0 ? finding.Detail : null,
-        Fix = finding.Fix.Length > 0 ? finding.Fix : null,
+        Why = Wire.OrNull(finding.Detail),
+        Fix = Wire.OrNull(finding.Fix),
     };
 }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Manager.Api.Common;
@@ -9,11 +8,9 @@ namespace Orchestrator.Manager.Api.Engines;
 /// <summary>Holds the clients of all Docker engines that this daemon can reach. They connect on first use.</summary>
 internal sealed class EngineDirectory(ApiContext context) : IDisposable
 {
-    private const int MaxCachedNodes = 10_000;
-
     private readonly Lock _lock = new();
     private readonly Dictionary<NodeId, NodeEngine> _remote = [];
-    private readonly ConcurrentDictionary<string, NodeId> _cachedNodes = new(StringComparer.Ordinal);
+    private readonly BoundedCache<NodeId> _cachedNodes = new(capacity: 10_000);
     private NodeEngine? _local;
 
     /// <summary>Null on a host without Docker.</summary>
@@ -63,13 +60,11 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
     /// <summary>Caches the node of a container or an exec. A full id never moves to another node.</summary>
     public void CacheNode(string id, NodeEngine engine)
     {
-        if (_cachedNodes.Count >= MaxCachedNodes)
-            _cachedNodes.Clear();
         if (engine.Node is { } node)
-            _cachedNodes[id] = node.Id;
+            _cachedNodes.Set(id, node.Id);
     }
 
-    public NodeId? CachedNode(string id) => _cachedNodes.TryGetValue(id, out var node) ? node : null;
+    public NodeId? CachedNode(string id) => _cachedNodes.Find(id);
 
     public void Dispose()
     {

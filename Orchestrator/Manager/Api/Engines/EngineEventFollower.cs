@@ -13,7 +13,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     /// <summary>How soon the events of a node that joins or returns are followed.</summary>
     private static readonly TimeSpan RescanInterval = TimeSpan.FromSeconds(2);
 
-    private readonly Dictionary<NodeEngine, (Task Reading, Cursor Cursor)> _followed = [];
+    private readonly Dictionary<NodeEngine, Subscription> _subscriptions = [];
 
     /// <summary>Whether to include engine events. The Docker socket that tasks mount always includes them. The daemon's
     /// API socket does so only on request, because released clients expect only cluster events there.</summary>
@@ -25,30 +25,36 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     public async Task StartAsync(CancellationToken ct)
     {
         var scope = context.Engines.For(http);
-        var started = Task.WhenAll(scope.Engines.Select(engine => Follow(scope, engine, ct).Started.Task));
-        await started.WaitAsync(scope.IsCluster ? EngineView.ListTimeout : NodeEngine.PingTimeout, context.Time, ct)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!scope.IsCluster && _followed[scope.Local].Cursor.Error is { } error)
+        var timeout = scope.IsCluster ? EngineView.ListTimeout : NodeEngine.PingTimeout;
+        await Task.WhenAll(scope.Engines.Select(engine => Subscribe(scope, engine, ct).Started.Task))
+            .WaitAsync(timeout, context.Time, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // In a cluster, a failed engine is retried later. A host's only engine fails the request.
+        if (!scope.IsCluster && _subscriptions[scope.Local].Error is { } error)
             throw error;
     }
 
     /// <summary>Outside a cluster, ends when the engine disconnects. In one, reconnects until <c>until</c>.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        var until = http.Timestamp("until") ?? DateTimeOffset.MaxValue;
+        await ResubscribeWhileInClusterAsync(http.Timestamp("until") ?? DateTimeOffset.MaxValue, ct);
+        await WaitForReadersAsync();
+        var hasFailed = _subscriptions.Values.Any(subscription => subscription.Error is not null);
+        if (hasFailed && !context.Engines.For(http).IsCluster)
+            http.Abort(); // a stream that was cut off must not look complete
+    }
+
+    public Task WaitForReadersAsync() => Task.WhenAll(_subscriptions.Values.Select(one => one.Reading));
+
+    private async Task ResubscribeWhileInClusterAsync(DateTimeOffset until, CancellationToken ct)
+    {
         while (context.Engines.For(http) is { IsCluster: true } scope && context.Time.GetUtcNow() < until)
         {
             foreach (var engine in scope.Engines.Where(engine => !engine.Node!.IsDown))
-                if (!_followed.TryGetValue(engine, out var followed) || followed.Reading.IsCompleted)
-                    Follow(scope, engine, ct);
+                if (!_subscriptions.TryGetValue(engine, out var subscription) || subscription.Reading.IsCompleted)
+                    Subscribe(scope, engine, ct);
             await Task.Delay(RescanInterval, context.Time, ct);
         }
-        await WaitForReadersAsync();
-        if (_followed.Values.Any(followed => followed.Cursor.Error is not null) && !context.Engines.For(http).IsCluster)
-            http.Abort();
     }
-
-    public Task WaitForReadersAsync() => Task.WhenAll(_followed.Values.Select(followed => followed.Reading));
 
     private static bool SelectsEngineEvents(HttpContext http, ListFilters filters)
     {
@@ -60,27 +66,27 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
         return filters["label"].Count > 0 && filters["type"].Count == 0 && !http.Flag("tasks");
     }
 
-    private Cursor Follow(EngineView scope, NodeEngine engine, CancellationToken ct)
+    private Subscription Subscribe(EngineView scope, NodeEngine engine, CancellationToken ct)
     {
-        var cursor = _followed.GetValueOrDefault(engine).Cursor ?? new Cursor();
-        _followed[engine] = (ReadAsync(scope, engine, cursor, ct), cursor);
-        return cursor;
+        var subscription = _subscriptions.GetValueOrDefault(engine) ?? new Subscription();
+        subscription.Reading = ReadAsync(scope, engine, subscription, ct);
+        return _subscriptions[engine] = subscription;
     }
 
-    private async Task ReadAsync(EngineView scope, NodeEngine engine, Cursor cursor, CancellationToken ct)
+    private async Task ReadAsync(EngineView scope, NodeEngine engine, Subscription subscription, CancellationToken ct)
     {
         try
         {
-            var path = RequestPathOf(cursor);
+            var path = RequestPathAfter(subscription.LastEventNanoseconds);
             using var request = await engine.CreateRequestAsync(HttpMethod.Get, path, http.Version(), ct);
             using var response = await engine.SendAsync(request, ct);
             await NodeEngine.RequireSuccessAsync(response, ct);
-            cursor.Started.TrySetResult();
+            subscription.Started.TrySetResult();
             using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(ct));
             while (await lines.ReadLineAsync(ct) is { } line)
                 if (line.Length > 0 && JsonNode.Parse(line) is { } message)
                 {
-                    cursor.Nanoseconds = message.Number("timeNano");
+                    subscription.LastEventNanoseconds = message.Number("timeNano");
                     await DecorateAsync(scope, engine, message, ct);
                     await send(message);
                 }
@@ -88,20 +94,20 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
         catch (Exception e) when (e is ApiException or IOException or HttpRequestException or JsonException
             or OperationCanceledException or ObjectDisposedException)
         {
-            cursor.Error = e as ApiException ?? ApiException.Unavailable($"{engine.Name}: {e.Message}");
+            subscription.Error = e as ApiException ?? ApiException.Unavailable($"{engine.Name}: {e.Message}");
         }
         finally
         {
-            cursor.Started.TrySetResult();
+            subscription.Started.TrySetResult();
         }
     }
 
     /// <summary>After a reconnection, resumes after the last event.</summary>
-    private string RequestPathOf(Cursor cursor)
+    private string RequestPathAfter(long lastEventNanoseconds)
     {
-        if (cursor.Nanoseconds == 0)
+        if (lastEventNanoseconds == 0)
             return http.Target();
-        var (seconds, nanoseconds) = Math.DivRem(cursor.Nanoseconds + 1, 1_000_000_000);
+        var (seconds, nanoseconds) = Math.DivRem(lastEventNanoseconds + 1, 1_000_000_000);
         return "/events" + QueryString.Create(http.Request.Query.Where(argument => argument.Key != "since"))
             .Add("since", $"{seconds}.{nanoseconds:D9}").ToUriComponent();
     }
@@ -117,12 +123,15 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
             (attributes["node.name"], attributes["node.id"]) = (engine.Name, engine.Node!.Key);
     }
 
-    private sealed class Cursor
+    /// <summary>The state of one engine's event stream, which survives reconnections.</summary>
+    private sealed class Subscription
     {
+        public Task Reading { get; set; } = Task.CompletedTask;
+
         public TaskCompletionSource Started { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         /// <summary>The engine's time of its last event; 0 before the first.</summary>
-        public long Nanoseconds { get; set; }
+        public long LastEventNanoseconds { get; set; }
 
         public ApiException? Error { get; set; }
     }

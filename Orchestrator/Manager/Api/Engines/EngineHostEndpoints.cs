@@ -32,11 +32,7 @@ internal sealed class EngineHostEndpoints(ApiContext context)
     /// <summary>Has no timeout, because measuring large volumes is slow.</summary>
     private async Task DiskUsageAsync(HttpContext http)
     {
-        var (engine, ct) = (context.Engines.For(http).Local, http.RequestAborted);
-        using var request = await engine.CreateRequestAsync(HttpMethod.Get, http.Target(), http.Version(), ct);
-        using var response = await engine.SendAsync(request, ct);
-        await NodeEngine.RequireSuccessAsync(response, ct);
-        var usage = JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(ct)) ?? new JsonObject();
+        var usage = await context.Engines.For(http).Local.CallForClientAsync(http, HttpMethod.Get, http.Target());
         foreach (var container in usage.Field("Containers").Items())
             SecretRedaction.RedactListed(container);
         await JsonTree.RespondAsync(http, usage);

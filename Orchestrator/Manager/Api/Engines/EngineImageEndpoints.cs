@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Images;
 
 namespace Orchestrator.Manager.Api.Engines;
 
@@ -13,9 +14,6 @@ namespace Orchestrator.Manager.Api.Engines;
 internal sealed class EngineImageEndpoints(ApiContext context)
 {
     private const string Kind = "engine-image";
-    private const string AuthHeader = "X-Registry-Auth";
-
-    private static readonly string[] NameFields = ["RepoTags", "RepoDigests"];
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -80,7 +78,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
     private static JsonNode Merge(IEnumerable<EngineImage> copies)
     {
         var image = copies.First().Image;
-        foreach (var field in NameFields)
+        foreach (var field in new[] { "RepoTags", "RepoDigests" })
         {
             string[] names = [.. copies.SelectMany(copy => copy.Image.Texts(field)).Distinct()];
             image[field] = (names.Length > 1 ? names.Where(name => name[0] != '<') : names).ToJson();
@@ -158,18 +156,14 @@ internal sealed class EngineImageEndpoints(ApiContext context)
             : throw ApiException.Conflict(string.Join("; ", errors)));
     }
 
-    private async Task PullAsync(HttpContext http)
+    private Task PullAsync(HttpContext http)
     {
-        var view = context.Engines.For(http);
-        if (!view.IsCluster || http.Argument("fromImage") is not { Length: > 0 } image || view.Engines.IsEmpty)
-        {
-            await view.Local.ForwardAsync(http);
-            return;
-        }
-        if (view.Engines is [var only])
-            await only.ForwardAsync(http);
-        else
-            await PullOnAllAsync(http, view, image, http.RequestAborted);
+        var (view, image) = (context.Engines.For(http), http.Argument("fromImage"));
+        if (!view.IsCluster || image.Length == 0 || view.Engines.IsEmpty)
+            return view.Local.ForwardAsync(http);
+        return view.Engines is [var only]
+            ? only.ForwardAsync(http)
+            : PullOnAllAsync(http, view, image, http.RequestAborted);
     }
 
     /// <summary>Reports one progress line per node, and fails only if no node got the image.</summary>
@@ -178,13 +172,14 @@ internal sealed class EngineImageEndpoints(ApiContext context)
         await Respond.BeginAsync(http, Respond.JsonType);
         foreach (var engine in view.Engines)
             await WriteAsync(new() { ["id"] = engine.Name, ["status"] = $"Pulling {image}" });
+        var credentials = http.Request.Headers[RegistryHeader.Name].ToString();
         var errors = new List<string>();
         await foreach (var pull in Task.WhenEach(view.Engines.Select(PullOnAsync)))
         {
             var (engine, error) = await pull;
             if (error is not null)
                 errors.Add(error);
-            await WriteAsync(new() { ["id"] = engine.Name, ["status"] = error is null ? "Pull complete" : error });
+            await WriteAsync(new() { ["id"] = engine.Name, ["status"] = error ?? "Pull complete" });
         }
         if (errors.Count == view.Engines.Length)
         {
@@ -200,7 +195,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
             try
             {
                 using var request = await engine.CreateRequestAsync(HttpMethod.Post, http.Target(), http.Version(), ct);
-                request.Headers.TryAddWithoutValidation(AuthHeader, http.Request.Headers[AuthHeader].ToString());
+                request.Headers.TryAddWithoutValidation(RegistryHeader.Name, credentials);
                 return (engine, await ImageCopies.SendAndReadErrorAsync(engine, request, ct));
             }
             catch (ApiException e)

@@ -79,10 +79,13 @@ internal static class EngineProxy
             StreamingBody.Allow(http);
             request.Content = new StreamedBody(http.Request.Body);
         }
-        foreach (var (name, values) in http.Request.Headers)
-            if (!SkippedHeaders.Contains(name) && !request.Headers.TryAddWithoutValidation(name, AsLines(name, values))
-                && body is null)
+        foreach (var (name, values) in http.Request.Headers.Where(header => !SkippedHeaders.Contains(header.Key)))
+        {
+            // Request headers reject those of the body, such as Content-Type. They do not describe a replaced body.
+            var isBodyHeader = !request.Headers.TryAddWithoutValidation(name, AsLines(name, values));
+            if (isBodyHeader && body is null)
                 request.Content?.Headers.TryAddWithoutValidation(name, AsLines(name, values));
+        }
         return request;
     }
 
@@ -101,11 +104,12 @@ internal static class EngineProxy
             || response.StatusCode is HttpStatusCode.NoContent or HttpStatusCode.NotModified)
             return;
         Action<ReadOnlySpan<byte>>? observe = null;
+        // A build, pull, push, load or plugin installation reports its failure in the body, after the status 200.
         if (HttpMethods.IsPost(http.Request.Method) && response.StatusCode == HttpStatusCode.OK
             && http.RequiredPermission() is { Kind: "engine-image" or "engine-host" })
         {
             observe = new EngineProgress(http).Observe;
-            http.Response.ContentLength = null; // with a length, the audit entry would precede the outcome
+            http.Response.ContentLength = null; // the audit log waits for the end of a response without a length
         }
         // `docker run` starts its container only after it receives the response headers of `wait`.
         if (http.Response.ContentLength is null)

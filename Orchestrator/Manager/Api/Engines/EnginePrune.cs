@@ -21,14 +21,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         http.Version() < AnonymousOnlyVersion || BooleanFilter(http, "all", byDefault: false);
 
     /// <summary>Forwards the request to the engine's own prune, with no timeout other than the client's.</summary>
-    public async Task<JsonNode> ForwardAsync()
-    {
-        var target = EngineFilters.TargetOf(http, ListFilters.Unchecked(http));
-        using var request = await engine.CreateRequestAsync(HttpMethod.Post, target, http.Version(), _ct);
-        using var response = await engine.SendAsync(request, _ct);
-        await NodeEngine.RequireSuccessAsync(response, _ct);
-        return JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(_ct)) ?? new JsonObject();
-    }
+    public Task<JsonNode> ForwardAsync() =>
+        engine.CallForClientAsync(http, HttpMethod.Post, EngineFilters.TargetOf(http, ListFilters.Unchecked(http)));
 
     /// <summary>Keeps cluster and Swarm mode networks, and those that stopped containers need to start.</summary>
     /// <returns>the names of the deleted networks</returns>
@@ -55,7 +49,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         return deleted;
     }
 
-    /// <returns>the API response; null if the cluster uses none of the objects, so the request is forwarded</returns>
+    /// <returns>the API response; null if nothing needs protection, so the engine can prune by itself</returns>
     public async Task<JsonNode?> PruneVolumesAsync()
     {
         if (!_guard.IsInCluster || !IncludesNamedVolumes(http))
@@ -92,15 +86,18 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var selected = (await engine.GetAsync("/images/json", _ct)).Items()
             .Where(image => !onlyDangling || UsedImageIndex.TagsOf(image).Length == 0).ToArray();
         var usedByCluster = await _guard.KeptImagesAsync(_ct);
-        await _guard.UnpinAsync(usedByCluster, selected, _ct); // removes the placeholder containers of unneeded images
-        if (selected.All(image => usedByCluster.UseOf(image) is null))
-            return null;
-        var usedImageIds = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
+        // A placeholder container, which never runs, pins each image that the cluster needs. Outdated pins are removed.
+        await _guard.UnpinAsync(usedByCluster, selected, _ct);
+        var unneeded = Array.FindAll(selected, image => usedByCluster.UseOf(image) is null);
+        return unneeded.Length == selected.Length ? null : await DeleteImagesAsync(unneeded, filter);
+    }
+
+    /// <summary>Deletes those images that match the filter and that no container uses.</summary>
+    private async Task<JsonNode> DeleteImagesAsync(JsonNode[] images, PruneFilter filter)
+    {
+        var inContainers = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
             .Select(container => container.Text("ImageID")).ToHashSet();
-        var unused = selected.Where(image => usedByCluster.UseOf(image) is null
-            && !usedImageIds.Contains(image.Text("Id"))
-            && filter.Matches(DateTimeOffset.FromUnixTimeSeconds(image.Number("Created")), image.Map("Labels")))
-            .ToArray();
+        var unused = Array.FindAll(images, image => !inContainers.Contains(image.Text("Id")) && Matches(filter, image));
         var before = unused.Length == 0 ? null : await DiskUsageAsync("image");
         var deleted = new List<JsonNode>();
         foreach (var name in unused.SelectMany(NamesOf))
@@ -121,8 +118,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
             return null;
         var filter = FilterOf("until");
         var unused = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
-            .Where(item => item.Text("State") is "created" or "exited" or "dead" && !IsManaged(item.Map("Labels"))
-                && filter.Matches(DateTimeOffset.FromUnixTimeSeconds(item.Number("Created")), item.Map("Labels")))
+            .Where(item => item.Text("State") is "created" or "exited" or "dead")
+            .Where(item => !IsManaged(item.Map("Labels")) && Matches(filter, item))
             .Select(item => item.Text("Id")).ToArray();
         var diskUsage = unused.Length == 0 ? null : await DiskUsageAsync("container");
         var sizes = diskUsage.Field("Containers").Items()
@@ -145,6 +142,9 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     /// <summary>Without force, an image with several tags or digests must be deleted one name at a time.</summary>
     private static IEnumerable<string> NamesOf(JsonNode image) => UsedImageIndex.TagsOf(image)
         .Concat(image.Texts("RepoDigests").Where(digest => !digest.StartsWith('<'))).DefaultIfEmpty(image.Text("Id"));
+
+    private static bool Matches(PruneFilter filter, JsonNode imageOrContainer) => filter.Matches(
+        DateTimeOffset.FromUnixTimeSeconds(imageOrContainer.Number("Created")), imageOrContainer.Map("Labels"));
 
     private PruneFilter FilterOf(params string[] keys) =>
         new(ListFilters.Of(http, ["label", "label!", EngineFilters.Node, .. keys]), context.Time.GetUtcNow());

@@ -15,6 +15,7 @@ namespace Orchestrator.Manager.Api.Engines;
 /// <summary>Docker's volume API. In a cluster, several nodes may have a Docker volume with the same name, and
 /// <c>NODE/NAME</c> selects one node's copy. Tasks mount the current copy. An <see cref="UnplacedVolume"/> exists only
 /// in the cluster state, like a PersistentVolumeClaim that waits for its first consumer.</summary>
+/// <remarks>A copy's <c>EngineName</c> names its Docker volume, whereas <c>engine.Name</c> names a node.</remarks>
 internal sealed partial class EngineVolumeEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -39,15 +40,13 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
     private async Task InspectOnHostAsync(HttpContext http, NodeEngine engine)
     {
         var copies = await new EngineGuard(context, engine).ResolveAsync([http.RouteText("id")], http.RequestAborted);
-        await engine.ForwardAsync( // EngineName is the name of the Docker volume that holds the current copy
-            http, copies is [var copy] ? $"/volumes/{Uri.EscapeDataString(copy.EngineName)}" : null);
+        await engine.ForwardAsync(http, copies is [var copy] ? PathOf(copy.EngineName) : null);
     }
 
     private async Task RemoveOnHostAsync(HttpContext http, NodeEngine engine)
     {
         var (guard, name) = (new EngineGuard(context, engine), http.RouteText("id"));
-        if (guard.IsInCluster
-            && await engine.FindAsync($"/volumes/{Uri.EscapeDataString(name)}", http.RequestAborted) is { } volume)
+        if (guard.IsInCluster && await engine.FindAsync(PathOf(name), http.RequestAborted) is { } volume)
             await guard.RequireUnusedVolumeAsync(volume.Text("Name"), http.Flag("force"), http.RequestAborted);
         await engine.ForwardAsync(http);
     }
@@ -60,34 +59,42 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var (responses, unreachable) = await view.FilterByNode(filters[EngineFilters.Node])
             .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
         var isFiltered = filters.Keys.Any(key => key != EngineFilters.Node);
-        var enginesByVolume = EnginesByVolume(view, responses, isFiltered);
-        // Compose compares these names with its containers' mounts, and recreates a container if they differ.
-        var isCompose = EngineFilters.AreFromCompose(filters);
-        var onReachable = new List<JsonNode>();
-        foreach (var (engine, list) in responses)
-            foreach (var volume in list.Field("Volumes").Items())
-            {
-                if (!isCompose)
-                    volume["Name"] = ListedName(volume.Text("Name"), engine);
-                onReachable.Add(WithNode(volume, engine));
-            }
-        // These names come from each node's last report. They borrow the type UnplacedVolume for its JSON format.
-        var onUnreachable = unreachable.SelectMany(node => ReportedNames(node.Engine)
-            .Select(name => new UnplacedVolume { Name = ListedName(name, node.Engine), Driver = "Host Down" })
-            .Where(volume => filters["dangling"].Count == 0 && Matches(filters, volume)));
+        var holders = EnginesByVolume(view, responses, isFiltered);
+        var onReachable = responses.SelectMany(list => OfReachable(view, filters, holders, list.Engine, list.Value))
+            .ToList();
+        var onUnreachable = unreachable.SelectMany(node => OfUnreachable(view, filters, holders, node.Engine));
         var unplaced = UnplacedToList(view, filters, onReachable);
         await JsonTree.RespondAsync(http, new JsonObject
         {
             ["Volumes"] = onReachable.Concat(onUnreachable.Concat(unplaced).Select(ToDockerJson)).ToJson(),
             ["Warnings"] = unreachable.IsEmpty ? null : unreachable.Select(node => node.Error).ToJson(),
         });
-
-        // An ambiguous name gets the node as a prefix, so that the client can use it in its next request.
-        string ListedName(string name, NodeEngine engine) =>
-            enginesByVolume[name].Any(other => other != engine) || ResolvesToOtherCopy(view, name, engine)
-                ? $"{engine.Name}/{name}"
-                : name;
     }
+
+    private static IEnumerable<JsonNode> OfReachable(
+        EngineView view, ListFilters filters, ILookup<string, NodeEngine> holders, NodeEngine engine, JsonNode list)
+    {
+        var volumes = list.Field("Volumes").Items();
+        // Compose compares the names with its containers' mounts, and would recreate a container if they differed.
+        if (!EngineFilters.AreFromCompose(filters))
+            foreach (var volume in volumes)
+                volume["Name"] = ListedName(view, holders, volume.Text("Name"), engine);
+        return volumes.Select(volume => WithNode(volume, engine));
+    }
+
+    /// <summary>The volumes of the node's last report. They borrow the JSON format of unplaced volumes.</summary>
+    private static IEnumerable<UnplacedVolume> OfUnreachable(
+        EngineView view, ListFilters filters, ILookup<string, NodeEngine> holders, NodeEngine engine) =>
+        ReportedNames(engine)
+            .Select(name => new UnplacedVolume { Name = ListedName(view, holders, name, engine), Driver = "Host Down" })
+            .Where(volume => filters["dangling"].Count == 0 && Matches(filters, volume));
+
+    /// <summary>An ambiguous name gets the node as a prefix, so that a client can use it in a request.</summary>
+    private static string ListedName(
+        EngineView view, ILookup<string, NodeEngine> holders, string name, NodeEngine engine) =>
+        holders[name].Any(other => other != engine) || ResolvesToOtherCopy(view, name, engine)
+            ? $"{engine.Name}/{name}"
+            : name;
 
     private static bool Matches(ListFilters filters, UnplacedVolume volume) => filters.Labels("label", volume.Labels)
         && filters.Any("name", part => volume.Name.Contains(part, StringComparison.Ordinal))
@@ -188,20 +195,30 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var text = http.RouteText("id");
         var results = await SearchAsync(http, view, text);
         results.RequireUnique("volume", text);
+        // If an unreachable node has reported a volume of this name, the user may mean that one.
         foreach (var (other, error) in results.Unreachable)
             if (other.Node!.Description.Volumes?.Find(text) is not null)
                 throw ApiException.Conflict($"{other.Name} has a volume {text}, so name it as NODE/{text}; {error}");
         if (results.Found is [var (engine, volume)])
-        {
-            await new EngineGuard(context, engine)
-                .RequireUnusedVolumeAsync(volume.Text("Name"), http.Flag("force"), http.RequestAborted);
-            if (ResolvesToOtherCopy(view, text, engine))
-                throw ApiException.Conflict($"volume {text} has several copies: see swarmnet volume ls"
-                    + $"{Namespaces.Flag(EngineNames.NamespaceOf(text))}, and name one as NODE/NAME");
-            var name = Uri.EscapeDataString(volume.Text("Name"));
-            await engine.ForwardAsync(http, $"/volumes/{name}{http.Request.QueryString.ToUriComponent()}");
-            return;
-        }
+            await RemoveCopyAsync(http, view, engine, volume.Text("Name"));
+        else
+            await RemoveUnplacedAsync(http, view, results);
+    }
+
+    private async Task RemoveCopyAsync(HttpContext http, EngineView view, NodeEngine engine, string name)
+    {
+        var text = http.RouteText("id");
+        await new EngineGuard(context, engine).RequireUnusedVolumeAsync(name, http.Flag("force"), http.RequestAborted);
+        if (ResolvesToOtherCopy(view, text, engine))
+            throw ApiException.Conflict($"volume {text} has several copies: see swarmnet volume ls"
+                + $"{Namespaces.Flag(EngineNames.NamespaceOf(text))}, and name one as NODE/NAME");
+        await engine.ForwardAsync(http, PathOf(name) + http.Request.QueryString.ToUriComponent());
+    }
+
+    /// <summary>With force, a missing volume is not an error, provided that all nodes have responded.</summary>
+    private static async Task RemoveUnplacedAsync(HttpContext http, EngineView view, EngineResults<JsonNode> results)
+    {
+        var text = http.RouteText("id");
         if (view.IsCluster && FindUnplaced(view, text) is not null)
             await view.Manager.CommitAsync(
                 _ => FindUnplaced(view, text) is { } stored ? [Change.Delete(stored)] : [], http.RequestAborted);
@@ -215,10 +232,11 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var parts = text.Split('/', 2);
         if (parts is [var node, _])
             view = view with { Engines = view.Find(node) is { } engine ? [engine] : [] };
-        return view.SearchAsync(
-            engine => engine.FindAsync($"/volumes/{Uri.EscapeDataString(parts[^1])}", http.RequestAborted),
-            http.RequestAborted);
+        var ct = http.RequestAborted;
+        return view.SearchAsync(engine => engine.FindAsync(PathOf(parts[^1]), ct), ct);
     }
+
+    private static string PathOf(string volume) => $"/volumes/{Uri.EscapeDataString(volume)}";
 
     /// <returns><c>NODE/NAME</c> of the copy that tasks mount; null unless the volume has exactly one</returns>
     private static string? CurrentCopyOf(EngineView view, string text) =>

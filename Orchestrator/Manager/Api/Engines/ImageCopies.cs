@@ -71,14 +71,19 @@ internal static class ImageCopies
         var existing = present is null ? null : new EngineImage(target, present);
         if (existing is not null && (existing.HasContentOf(source) || existing.IsNewerThan(source)))
             return name;
-        // Pull instead of copying if the source is untrusted, or if an export would lack the digest or the platform.
-        if (!source.IsOnManager || name.Contains('@')
-            || source.Engine.Node!.Description.Platform != target.Node!.Description.Platform)
-        {
-            if (present is null)
-                await PullAsync(name, target, ct);
-            return name;
-        }
+        // Copy only from a trusted source. An export would lack the digest, and has only the platform of its source.
+        if (source.IsOnManager && !name.Contains('@')
+            && source.Engine.Node!.Description.Platform == target.Node!.Description.Platform)
+            return await CopyAsync(name, source, target, ct);
+        if (present is null)
+            await PullAsync(name, target, ct);
+        return name;
+    }
+
+    /// <summary>Streams the source's export into the target's load.</summary>
+    private static async Task<string> CopyAsync(
+        string name, EngineImage source, NodeEngine target, CancellationToken ct)
+    {
         var isId = source.Image.Text("Id").Contains(name, StringComparison.Ordinal);
         // The export of a bare repository name would hold all of its tags.
         var exported = isId ? name : Tagged(name);
@@ -90,7 +95,7 @@ internal static class ImageCopies
             HttpMethod.Post, "/images/load?quiet=1", ApiVersions.Newest, ct);
         load.Content = new EngineProxy.StreamedBody(await archive.Content.ReadAsStreamAsync(ct));
         var loaded = name;
-        if (await SendAndReadErrorAsync(target, load, RecordId, ct) is { } error)
+        if (await SendAndReadErrorAsync(target, load, ct, RecordId) is { } error)
             throw ApiException.Unavailable(
                 $"cannot copy image {name} from {source.Engine.Name} to {target.Name}: {error}");
         return loaded;
@@ -119,12 +124,8 @@ internal static class ImageCopies
 
     /// <summary>Sends a request whose response is a stream of progress messages, and waits for its end.</summary>
     /// <returns>null when it succeeded</returns>
-    public static Task<string?> SendAndReadErrorAsync(
-        NodeEngine engine, HttpRequestMessage request, CancellationToken ct) =>
-        SendAndReadErrorAsync(engine, request, _ => { }, ct);
-
-    private static async Task<string?> SendAndReadErrorAsync(
-        NodeEngine engine, HttpRequestMessage request, Action<string> output, CancellationToken ct)
+    public static async Task<string?> SendAndReadErrorAsync(
+        NodeEngine engine, HttpRequestMessage request, CancellationToken ct, Action<string>? output = null)
     {
         try
         {
@@ -135,7 +136,7 @@ internal static class ImageCopies
             {
                 if (message.Field("errorDetail").Text("message") is { Length: > 0 } error)
                     return error;
-                output(message.Text("stream"));
+                output?.Invoke(message.Text("stream"));
             }
             return null;
         }

@@ -13,12 +13,8 @@ internal static class JsonTree
     public static Task<JsonObject> ReadAsync(HttpContext http) =>
         RequestBody.ReadAsync(http, JsonTreeContext.Default.JsonObject);
 
-    public static async Task RespondAsync(HttpContext http, JsonNode value, int status = StatusCodes.Status200OK)
-    {
-        using var buffer = new PooledBuffer();
-        Respond.Write(buffer, value, JsonTreeContext.Default.JsonNode);
-        await Respond.BytesAsync(http, status, buffer.Written);
-    }
+    public static Task RespondAsync(HttpContext http, JsonNode value, int status = StatusCodes.Status200OK) =>
+        Respond.JsonAsync(http, status, value, JsonTreeContext.Default.JsonNode);
 
     /// <summary>Ignores case when no field has the exact name, as the engine does.</summary>
     public static JsonNode? Field(this JsonNode? node, string name)

@@ -24,6 +24,8 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
     private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(1);
 
     private readonly HttpMessageInvoker _pool = CreateClient(connect);
+
+    // These fields cache the engine's responses. Concurrent requests share them without a lock.
     private volatile IReadOnlyList<EngineNetwork> _networks = [];
 
     /// <summary>Minor API version; 0 after a failure, because the engine may come back as another version.</summary>
@@ -48,7 +50,8 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
     /// <summary>The result of the last network listing.</summary>
     public IReadOnlyList<EngineNetwork> KnownNetworks => _networks;
 
-    public ContainerNameCache ContainerNames { get; } = new();
+    /// <summary>Whether the engine had an untracked container of each name when it last responded.</summary>
+    public BoundedCache<bool> ContainerNames { get; } = new(capacity: 1000);
 
     public static StringContent Body(JsonNode json) =>
         new(json.ToJsonString(), Encoding.UTF8, new MediaTypeHeaderValue(Respond.JsonType));
@@ -77,7 +80,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
     {
         if (_builderVersion is not null)
             return _builderVersion;
-        _builderVersion = "1";
+        _builderVersion = "1"; // a successful ping replaces this default
         Task ping = PingAsync(EngineView.ListTimeout, ct);
         await ping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return _builderVersion;
@@ -89,10 +92,12 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
         HttpMethod method, string target, int version, CancellationToken ct)
     {
         var newest = await VersionAsync(ct);
-        // From API 1.41 on, the engine would ignore this argument and list all images.
+        // Recent engines reject old API versions, so the version is raised to the engine's minimum. That would break
+        // the old query argument "filter": from API 1.41 on, the engine ignores it and lists all images.
+        var mayBeRejected = newest == ApiVersions.Newest && version < HighestMinimumVersion;
         var hasOldFilter = target.Contains("?filter=", StringComparison.Ordinal)
             || target.Contains("&filter=", StringComparison.Ordinal);
-        if (version < HighestMinimumVersion && newest == ApiVersions.Newest && !hasOldFilter)
+        if (mayBeRejected && !hasOldFilter)
             version = Math.Max(version, await OldestVersionAsync(ct));
         return new(method, new Uri(
             $"http://docker/v{ApiVersions.Text(Math.Min(version, newest))}{target}",
@@ -125,6 +130,16 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
             var json = await response.Content.ReadAsByteArrayAsync(limit);
             return json.AsSpan().Trim("\n"u8).IsEmpty ? null : JsonNode.Parse(json);
         }, ct);
+
+    /// <summary>Forwards a slow request that has no body. Only the client limits its duration.</summary>
+    public async Task<JsonNode> CallForClientAsync(HttpContext http, HttpMethod method, string target)
+    {
+        var ct = http.RequestAborted;
+        using var request = await CreateRequestAsync(method, target, http.Version(), ct);
+        using var response = await SendAsync(request, ct);
+        await RequireSuccessAsync(response, ct);
+        return JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(ct)) ?? new JsonObject();
+    }
 
     public async Task<JsonNode> GetAsync(string target, CancellationToken ct, int version = ApiVersions.Newest) =>
         await CallAsync(HttpMethod.Get, target, null, ct, version) ?? new JsonArray();
@@ -223,11 +238,10 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
     private async Task<T> WithTimeoutAsync<T>(
         TimeSpan timeout, Func<CancellationToken, Task<T>> call, CancellationToken ct)
     {
-        using var deadline = new CancellationTokenSource(timeout, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, deadline.Token);
+        using var deadline = new Deadline(timeout, time, ct);
         try
         {
-            return await call(limit.Token);
+            return await call(deadline.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {

@@ -30,29 +30,29 @@ internal sealed class EventEndpoints(ApiContext context)
     /// <summary>Streams the events of the cluster and the engines until both end, or until one fails.</summary>
     private async Task StreamMergedEventsAsync(HttpContext http, EventWriter writer)
     {
-        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
+        using var stopEngines = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
         var engines = new EngineEventFollower(http, context, item => writer.WriteAsync(
-            buffer => Respond.Write(buffer, item, JsonTreeContext.Default.JsonNode), lifetime.Token));
-        List<Task> sources = []; // the cluster's events (none on a worker), then the engines'
+            buffer => Respond.Write(buffer, item, JsonTreeContext.Default.JsonNode), stopEngines.Token));
+        var (clusterEvents, engineEvents) = (Task.CompletedTask, Task.CompletedTask);
         try
         {
-            await engines.StartAsync(lifetime.Token);
-            sources.Add(context.Manager is null ? writer.BeginAsync() : StreamClusterEventsAsync(http, writer));
-            sources.Add(engines.RunAsync(lifetime.Token));
-            await foreach (var source in Task.WhenEach(sources))
+            await engines.StartAsync(stopEngines.Token);
+            clusterEvents = context.Manager is null ? writer.BeginAsync() : StreamClusterEventsAsync(http, writer);
+            engineEvents = engines.RunAsync(stopEngines.Token);
+            await foreach (var source in Task.WhenEach(clusterEvents, engineEvents))
                 await source;
         }
-        catch (Exception e) when (e is not OperationCanceledException && sources.Count > 0)
+        catch (Exception e) when (e is not OperationCanceledException)
         {
-            await lifetime.CancelAsync();
-            if (!sources[0].IsCompleted)
-                http.Abort(); // the cluster's stream does not observe the lifetime token
+            await stopEngines.CancelAsync();
+            if (!clusterEvents.IsCompleted)
+                http.Abort(); // the cluster's stream ends only with the request
             throw;
         }
         finally
         {
-            await lifetime.CancelAsync();
-            await Task.WhenAll(sources).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stopEngines.CancelAsync();
+            await Task.WhenAll(clusterEvents, engineEvents).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await engines.WaitForReadersAsync();
         }
     }

@@ -23,15 +23,8 @@ internal sealed class EventWriter(HttpContext http) : IDisposable
         write(buffer);
         if (buffer.Written.IsEmpty)
             return;
-        await _writeLock.WaitAsync(ct);
-        try
-        {
-            await http.Response.BodyWriter.WriteAsync(buffer.Written, http.RequestAborted);
-        }
-        finally
-        {
-            _writeLock.Release();
-        }
+        using var permit = await _writeLock.AcquireAsync(ct);
+        await http.Response.BodyWriter.WriteAsync(buffer.Written, http.RequestAborted);
     }
 
     public void Dispose() => _writeLock.Dispose();

@@ -76,8 +76,7 @@ internal sealed class WatchEndpoint(ApiContext context)
 
     private static async Task WriteAsync(HttpContext http, ReadOnlyMemory<byte> bytes, TimeProvider time)
     {
-        using var limit = new CancellationTokenSource(WriteTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, limit.Token);
-        await http.Response.BodyWriter.WriteAsync(bytes, linked.Token);
+        using var deadline = new Deadline(WriteTimeout, time, http.RequestAborted);
+        await http.Response.BodyWriter.WriteAsync(bytes, deadline.Token);
     }
 }

@@ -8,6 +8,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Gateway;
 
+/// <summary>Checks whether services' HTTP routes work: gateway, labels, tasks, certificates and DNS.</summary>
 internal static class DomainDiagnosis
 {
     private const string Check = RouteProblems.Check;
@@ -20,14 +21,14 @@ internal static class DomainDiagnosis
         if (withDomains.Length == 0)
             return [];
         var routes = RoutesOf(state, withDomains, manager.Time.GetUtcNow());
-        Finding[] findings =
+        var hostNameFindings = await OfHostNamesAsync(manager, state, routes, ct);
+        Finding[] unsorted =
         [
-            .. OfGatewayNodes(new GatewayHealth(state), routes).Concat(OfLabels(state, withDomains))
-                .Concat(OfBackends(routes)).Concat(OfAuthentication(state, routes))
-                .Concat(routes.DistinctBy(route => route.Route.Host).Select(OfCertificate).OfType<Finding>())
-                .Concat((await OfHostNamesAsync(manager, state, routes, ct)).Select(pair => pair.Finding))
-                .OrderByDescending(finding => finding.Severity),
+            .. OfGatewayNodes(new GatewayHealth(state), routes), .. OfLabels(state, withDomains), .. OfBackends(routes),
+            .. OfAuthentication(state, routes), .. OnePerHost(routes).Select(OfCertificate).OfType<Finding>(),
+            .. hostNameFindings.Select(pair => pair.Finding),
         ];
+        var findings = unsorted.OrderByDescending(finding => finding.Severity).ToArray();
         if (findings.Length > MaxFindings)
             return
             [
@@ -47,15 +48,18 @@ internal static class DomainDiagnosis
         var routes = RoutesOf(state, [service], manager.Time.GetUtcNow());
         Finding[] serviceFindings = [.. OfLabels(state, [service]), .. OfAuthentication(state, routes)];
         var findings = await OfHostNamesAsync(manager, state, routes, ct);
-        foreach (var host in routes.DistinctBy(route => route.Route.Host))
+        foreach (var route in OnePerHost(routes))
         {
-            findings.AddRange(serviceFindings.Select(finding => (host.Route.Host, finding)));
-            if (host.CertificateProblem is { IsServed: true })
-                findings.Add((host.Route.Host, OfCertificate(host)!));
+            findings.AddRange(serviceFindings.Select(finding => (route.Host, finding)));
+            if (route.CertificateProblem is { IsServed: true })
+                findings.Add((route.Host, OfCertificate(route)!));
         }
         return findings.Where(pair => pair.Finding.Severity != Severity.Ok)
             .ToLookup(pair => pair.Host, pair => $"{pair.Finding.Summary}: {pair.Finding.Fix}");
     }
+
+    /// <summary>The routes of a host share its DNS records and its certificate.</summary>
+    private static IEnumerable<ServiceRoute> OnePerHost(ServiceRoute[] routes) => routes.DistinctBy(one => one.Host);
 
     private static ServiceRoute[] RoutesOf(StateSnapshot state, Service[] services, DateTimeOffset now) =>
     [
@@ -73,17 +77,18 @@ internal static class DomainDiagnosis
     {
         // Hosts without a certificate first: DNS is the most common cause.
         var addresses = await HostLookup.ResolveAsync(
-            manager, routes.OrderBy(route => route.CertificateProblem is null).Select(route => route.Route.Host), ct);
+            manager, routes.OrderBy(route => route.CertificateProblem is null).Select(route => route.Host), ct);
         var nodes = state.Nodes.Values.SelectMany(AddressesOf, (node, address) => (Node: node, Address: address))
             .ToLookup(pair => pair.Address, pair => pair.Node);
         var gateway = GatewayPorts.PlacementOf(state);
         List<(string Host, Finding Finding)> findings = [];
-        foreach (var host in routes.DistinctBy(route => route.Route.Host))
+        foreach (var route in OnePerHost(routes))
         {
-            var name = host.Route.Host;
+            var name = route.Host;
             if (addresses.TryGetValue(name, out var found))
-                findings.AddRange(OfDns(host, found, nodes, gateway).Select(finding => (name, finding)));
-            if (host is { UsesHttp01: true, CertificateProblem: not null }
+                findings.AddRange(OfDns(route, found, nodes).Concat(OfNodes(name, found, nodes, gateway))
+                    .Select(finding => (name, finding)));
+            if (route is { UsesHttp01: true, CertificateProblem: not null }
                 && GatewayHealth.ChallengeProblem(state) is { } problem)
                 findings.Add((name, new(
                     Severity.Warn, Check, $"{name}: {problem.Cause}", "the CA's validation may fail", problem.Remedy)));
@@ -120,20 +125,19 @@ internal static class DomainDiagnosis
         select new Finding(Severity.Error, Check, $"service {service.UniqueName}: {problem}",
             "users cannot sign in", "store a valid htpasswd file in the secret");
 
-    private static Finding? OfCertificate(ServiceRoute host) =>
-        host.CertificateProblem is { } problem ? RouteProblems.OfCertificate(host.Route, problem) : null;
+    private static Finding? OfCertificate(ServiceRoute route) =>
+        route.CertificateProblem is { } problem ? RouteProblems.OfCertificate(route.Route, problem) : null;
 
     /// <summary>Never an error: NAT, load balancers, CDNs and split DNS all hide the nodes' addresses.</summary>
-    private static IEnumerable<Finding> OfDns(
-        ServiceRoute host, IPAddress[] found, ILookup<IPAddress, Node> nodes, GatewayPlacement gateway)
+    private static IEnumerable<Finding> OfDns(ServiceRoute route, IPAddress[] found, ILookup<IPAddress, Node> nodes)
     {
-        var name = host.Route.Host;
+        var name = route.Host;
         if (found.Length == 0)
             yield return new(Severity.Warn, Check, $"{name} has no address in this manager's DNS",
                 "clients and the CA cannot find the gateway, unless they use another DNS",
                 "create an A record with the address of a node");
         // A valid certificate from HTTP-01 shows that the CA reached the gateway under this name.
-        var caReachedGateway = host is { UsesHttp01: true, CertificateProblem: null };
+        var caReachedGateway = route is { UsesHttp01: true, CertificateProblem: null };
         foreach (var family in found.Where(address => !nodes.Contains(address)).GroupBy(item => item.AddressFamily))
         {
             var isIpv6 = family.Key == AddressFamily.InterNetworkV6;
@@ -147,6 +151,12 @@ internal static class DomainDiagnosis
                     + "this works only if a node has the address, or NAT, a load balancer or a CDN forwards it",
                     $"check that it leads to a node, or {(isIpv6 ? "remove" : "correct")} the {record} record");
         }
+    }
+
+    /// <summary>Checks the nodes that the name points to.</summary>
+    private static IEnumerable<Finding> OfNodes(
+        string name, IPAddress[] found, ILookup<IPAddress, Node> nodes, GatewayPlacement gateway)
+    {
         foreach (var address in found.Where(item => nodes.Contains(item) && nodes[item].All(node => node.IsDown)))
             yield return new(Severity.Warn, Check,
                 $"{name} points to {address}, but node {nodes[address].First().Description.Hostname} is down",
@@ -164,5 +174,8 @@ internal static class DomainDiagnosis
 
     private sealed record ServiceRoute(
         Service Service, HttpRoute Route, RouteProblem? BackendProblem, RouteProblem? CertificateProblem,
-        bool UsesHttp01);
+        bool UsesHttp01)
+    {
+        public string Host => Route.Host;
+    }
 }

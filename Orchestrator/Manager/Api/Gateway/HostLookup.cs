@@ -35,13 +35,12 @@ internal static class HostLookup
         ManagerContext manager, IEnumerable<string> hosts, CancellationToken ct)
     {
         string[] names = [.. hosts.Where(host => !DomainName.IsWildcard(host)).Distinct().Take(MaxHosts)];
-        using var limit = new CancellationTokenSource(Timeout, manager.Time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, ct);
+        using var deadline = new Deadline(Timeout, manager.Time, ct);
         var results = await Task.WhenAll(names.Select(async host =>
         {
             try
             {
-                return await manager.Resolver(host, stop.Token).WaitAsync(stop.Token);
+                return await manager.Resolver(host, deadline.Token).WaitAsync(deadline.Token);
             }
             catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {

@@ -19,11 +19,12 @@ internal static class PlacementUpdate
         ManagerContext manager, StateSnapshot state, GatewaySettingsDto request, int? apiPort)
     {
         var old = GatewayPorts.PlacementOf(state);
+        var constraints = Wire.OptionalSet("Constraints", request.Constraints, MaxConstraints, RequireHardConstraint);
         var next = new GatewayPlacement
         {
             HttpPort = request.HttpPort ?? old.HttpPort,
             HttpsPort = request.HttpsPort ?? old.HttpsPort,
-            Constraints = request.Constraints is { } texts ? Constraints(texts) : old.Constraints,
+            Constraints = constraints is { } texts ? [.. texts.DistinctBy(Constraint.Canonicalize)] : old.Constraints,
         };
         if (!Canonical.Same(old, next))
         {
@@ -36,18 +37,13 @@ internal static class PlacementUpdate
         return next.IsDefault ? null : next;
     }
 
-    private static ImmutableArray<string> Constraints(IReadOnlyList<string> texts)
+    private static string RequireHardConstraint(string text)
     {
-        if (texts.Count > MaxConstraints)
-            throw ApiException.Bad($"Constraints: at most {MaxConstraints} entries are allowed");
-        foreach (var text in texts)
-        {
-            if (!Constraint.TryParse(text ?? "", out var constraint, out var error))
-                throw ApiException.Bad(error);
-            if (constraint.IsSoft)
-                throw ApiException.Bad($"the gateway cannot have the soft constraint '{text}': remove the ~");
-        }
-        return [.. texts.DistinctBy(Constraint.Canonicalize)];
+        if (!Constraint.TryParse(text, out var constraint, out var error))
+            throw ApiException.Bad(error);
+        if (constraint.IsSoft)
+            throw ApiException.Bad($"the gateway cannot have the soft constraint '{text}': remove the ~");
+        return text;
     }
 
     private static void CheckPorts(StateSnapshot state, GatewayPlacement old, GatewayPlacement next, int? apiPort)

@@ -37,13 +37,9 @@ internal sealed class RouteEndpoints(ApiContext context)
             warnings = await DomainDiagnosis.WarningsAsync(
                 manager, state, only ?? throw ApiException.Bad("diagnose requires a service"), http.RequestAborted);
         var gateway = new GatewayHealth(state);
-        IReadOnlyList<RouteDto> list =
-        [
-            .. services.SelectMany(service => RouteMapper.ToDto(state, service, gateway, warnings, now))
-                .OrderBy(route => route.Host, StringComparer.Ordinal)
-                .ThenBy(route => route.Path, StringComparer.Ordinal),
-        ];
-        await Respond.JsonAsync(http, list, RouteJson.Wire.IReadOnlyListRouteDto);
+        var routes = services.SelectMany(service => RouteMapper.ToDto(state, service, gateway, warnings, now))
+            .OrderBy(route => route.Host, StringComparer.Ordinal).ThenBy(route => route.Path, StringComparer.Ordinal);
+        await Respond.JsonAsync(http, [.. routes], RouteJson.Wire.IReadOnlyListRouteDto);
     }
 
     private Task InspectAsync(HttpContext http)
@@ -80,7 +76,7 @@ internal sealed class RouteEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, RouteJson.Wire.GatewaySettingsDto);
         var trusted = Ranges(nameof(request.TrustedProxies), request.TrustedProxies);
         var peers = Ranges(nameof(request.ProxyProtocolPeers), request.ProxyProtocolPeers);
-        await manager.CommitAsync(state =>
+        await manager.CommitAndRespondAsync(http, state =>
         {
             var (old, now) = (GatewayPorts.SettingsOf(state), manager.Time.GetUtcNow());
             if ((old?.Meta.Version ?? 0) != request.Version.Index)
@@ -93,17 +89,10 @@ internal sealed class RouteEndpoints(ApiContext context)
                 Placement = PlacementUpdate.Apply(manager, state, request, context.TlsPort),
             };
             return [old is null ? Change.Create(next) : Change.Update(next)];
-        }, http.RequestAborted);
-        await Respond.EmptyAsync(http);
+        });
     }
 
-    private static ImmutableArray<string>? Ranges(string field, IReadOnlyList<string>? texts)
-    {
-        if (texts is null)
-            return null;
-        if (texts.Count > MaxRanges)
-            throw ApiException.Bad($"{field}: at most {MaxRanges} entries are allowed");
-        return [.. texts.Select(text => GatewayOptions.ParseCidr(text ?? "") ?? throw ApiException.Bad(
-            $"{field}: '{text}' is not an IP address or a CIDR range such as 10.0.0.0/8")).Distinct()];
-    }
+    private static ImmutableArray<string>? Ranges(string field, IReadOnlyList<string>? texts) =>
+        Wire.OptionalSet(field, texts, MaxRanges, text => GatewayOptions.ParseCidr(text) ?? throw ApiException.Bad(
+            $"{field}: '{text}' is not an IP address or a CIDR range such as 10.0.0.0/8"));
 }

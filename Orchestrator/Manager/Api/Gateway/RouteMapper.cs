@@ -2,6 +2,7 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Gateway;
@@ -40,14 +41,8 @@ internal static class RouteMapper
                 ServiceId = service.Id.Value,
                 Service = service.Spec.Name,
                 Ports = health.PortsOf(route),
-                RedirectTo = route.RedirectTo.Length == 0 ? null : route.RedirectTo,
-                Tls = route.Tls switch
-                {
-                    CertificateSource.None => "off",
-                    CertificateSource.Acme => "acme",
-                    CertificateSource.Internal => "internal",
-                    CertificateSource.Secret => "secret",
-                },
+                RedirectTo = Wire.OrNull(route.RedirectTo),
+                Tls = route.Tls == CertificateSource.None ? "off" : Wire.Name(route.Tls),
                 ReadyTasks = health.ReadyTasksOf(route),
                 Status = problem?.Status
                     ?? (route.RedirectTo.Length == 0 && state.IsIdle(service) ? RouteDto.Idle : RouteDto.Ready),

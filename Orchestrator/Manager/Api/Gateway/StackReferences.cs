@@ -1,13 +1,19 @@
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Gateway;
 
-/// <summary>
-/// Resolves the secret, config and service names in a service's ingress labels. Docker's client does not add the stack
-/// prefix there, so NAME resolves to STACK_NAME if that exists. A name in the stored spec keeps its earlier resolution.
-/// </summary>
+/// <summary>Resolves the secret, config and service names in a service's ingress labels. Docker's client does not add
+/// the stack's prefix there, so NAME may mean STACK_NAME.</summary>
+/// <remarks>
+/// STACK_NAME exists | NAME exists | result
+/// yes               | no          | STACK_NAME
+/// yes               | yes         | NAME if the stored spec has it, else STACK_NAME; with a warning
+/// no                | any         | NAME, except for a service: see <see cref="ResolveFutureService"/>
+/// If the client sends full names, only the first row applies, and only to secrets and configs.
+/// </remarks>
 /// <param name="stored">null for a new service</param>
 internal sealed class StackReferences(ManagerContext manager, ServiceSpec? stored)
 {
@@ -31,15 +37,21 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
         return spec with { Labels = labels };
     }
 
-    /// <summary>Docker's client creates services in random order, so STACK_NAME may not exist yet. In that case, the
-    /// form that the stored spec uses is kept. If it uses neither, the prefix is added unless NAME exists.</summary>
     private string ResolveService(string stack, string name, List<string> storedNames)
     {
         if (SendsFullNames || name.StartsWith($"{stack}_", StringComparison.Ordinal))
             return name;
-        var (state, prefixed) = (manager.State, $"{stack}_{name}");
-        if (state.ServiceNamed(prefixed) is not null)
-            return ResolveName(stack, "service", name, state.ServiceNamed, storedNames);
+        var state = manager.State;
+        return state.ServiceNamed($"{stack}_{name}") is null
+            ? ResolveFutureService(state, stack, name, storedNames)
+            : ResolveName(stack, "service", name, state.ServiceNamed, storedNames);
+    }
+
+    /// <summary>Docker's client creates services in random order, so STACK_NAME may not exist yet. The form that the
+    /// stored spec uses is kept. If it uses neither, the prefix is added unless NAME exists.</summary>
+    private string ResolveFutureService(StateSnapshot state, string stack, string name, List<string> storedNames)
+    {
+        var prefixed = $"{stack}_{name}";
         if (storedNames.Contains(name))
             return name;
         if (storedNames.Contains(prefixed) || state.ServiceNamed(name) is null)

@@ -16,17 +16,9 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 
     public void Advance(int count) => _length += count;
 
-    public Memory<byte> GetMemory(int sizeHint = 0)
-    {
-        Reserve(sizeHint);
-        return _array.AsMemory(_length);
-    }
+    public Memory<byte> GetMemory(int sizeHint = 0) => ArrayWithRoomFor(sizeHint).AsMemory(_length);
 
-    public Span<byte> GetSpan(int sizeHint = 0)
-    {
-        Reserve(sizeHint);
-        return _array.AsSpan(_length);
-    }
+    public Span<byte> GetSpan(int sizeHint = 0) => ArrayWithRoomFor(sizeHint).AsSpan(_length);
 
     public void Dispose()
     {
@@ -34,14 +26,14 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         _array = [];
     }
 
-    private void Reserve(int sizeHint)
+    private byte[] ArrayWithRoomFor(int sizeHint)
     {
         var wanted = Math.Max(sizeHint, 1);
         if (_array.Length - _length >= wanted)
-            return;
+            return _array;
         var larger = ArrayPool<byte>.Shared.Rent(Math.Max(_array.Length * 2, _length + wanted));
         _array.AsSpan(0, _length).CopyTo(larger);
         ArrayPool<byte>.Shared.Return(_array);
-        _array = larger;
+        return _array = larger;
     }
 }

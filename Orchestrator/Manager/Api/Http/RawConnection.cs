@@ -56,18 +56,18 @@ internal sealed class RawConnection(ConnectionContext inner, ApiSocketKind kind)
     public static Func<ConnectionDelegate, ConnectionDelegate> Middleware(ApiSocketKind kind, TimeProvider time) =>
         next => async inner =>
         {
-            using var closed = new CancellationTokenSource();
-            using var ended = new CancellationTokenSource();
-            await using var connection = new RawConnection(inner, kind) { ConnectionClosed = closed.Token };
+            using var peerClosed = new CancellationTokenSource();
+            using var handlerEnded = new CancellationTokenSource();
+            await using var connection = new RawConnection(inner, kind) { ConnectionClosed = peerClosed.Token };
             inner.Features.Set(connection);
-            var watching = connection.WatchAsync(closed, time, ended.Token);
+            var watching = connection.WatchAsync(peerClosed, time, handlerEnded.Token);
             try
             {
                 await next(connection);
             }
             finally
             {
-                await ended.CancelAsync();
+                await handlerEnded.CancelAsync();
                 await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         };
@@ -90,18 +90,22 @@ internal sealed class RawConnection(ConnectionContext inner, ApiSocketKind kind)
             inner.Abort(abortReason);
     }
 
-    /// <summary>Signals <paramref name="closed"/> once the peer has closed fully, not on a half-close.</summary>
-    private async Task WatchAsync(CancellationTokenSource closed, TimeProvider time, CancellationToken ended)
+    /// <summary>Signals <paramref name="peerClosed"/> once the peer has closed fully, not on a half-close.</summary>
+    /// <param name="handlerEnded">Kestrel has finished with the connection</param>
+    private async Task WatchAsync(CancellationTokenSource peerClosed, TimeProvider time, CancellationToken handlerEnded)
     {
-        using (var either = CancellationTokenSource.CreateLinkedTokenSource(inner.ConnectionClosed, ended))
-            await Task.Delay(Timeout.InfiniteTimeSpan, time, either.Token)
+        // The transport signals ConnectionClosed as soon as the peer stops sending, which may be a half-close.
+        using (var inputEnded = CancellationTokenSource.CreateLinkedTokenSource(inner.ConnectionClosed, handlerEnded))
+            await Task.Delay(Timeout.InfiniteTimeSpan, time, inputEnded.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        while (!ended.IsCancellationRequested && PeerStillReads())
-            await Task.Delay(ClosePoll, time, ended);
-        await closed.CancelAsync();
+        while (!handlerEnded.IsCancellationRequested && PeerStillReads())
+            await Task.Delay(ClosePoll, time, handlerEnded);
+        await peerClosed.CancelAsync();
     }
 
-    /// <summary>TCP cannot tell a half-close from a close before data is sent; a Unix socket can.</summary>
+    /// <summary>Probes with an empty send, which fails on a Unix socket once the peer has closed fully. TCP cannot tell
+    /// a half-close from a close before data is sent, so it counts as closed. The exception is a hijacked connection,
+    /// because the client of an attach or exec half-closes at the end of its input, and still reads output.</summary>
     private bool PeerStillReads()
     {
         if (inner.Features.Get<IConnectionSocketFeature>()?.Socket is not { } socket)

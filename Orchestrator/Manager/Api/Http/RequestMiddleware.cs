@@ -26,7 +26,7 @@ internal sealed partial class RequestMiddleware(
         using var span = Spans.StartServer(http.Request.Method, http.Request.Headers.TraceParent);
         try
         {
-            ApiVersions.StripPrefix(http.Request.Path.Value ?? "/", out var rest, out var minor);
+            var (rest, minor) = ApiVersions.StripPrefix(http.Request.Path.Value ?? "/");
             http.Request.Path = rest;
             http.Features.Set(new RequestVersion(minor));
             http.Features.Set(bodies);
@@ -55,22 +55,19 @@ internal sealed partial class RequestMiddleware(
             .SetTag("http.response.status_code", http.Response.StatusCode);
     }
 
-    private async Task WriteErrorAsync(HttpContext http, Exception error)
+    private Task WriteErrorAsync(HttpContext http, Exception error)
     {
         if (http.Response.HasStarted)
         {
             LogCutOff(error, http.Request.Method, http.Request.Path);
             AuditTarget.Fail(http);
             http.Abort();
-            return;
+            return Task.CompletedTask;
         }
         if (ToApiError(error) is { } expected)
-        {
-            await Respond.ErrorAsync(http, expected);
-            return;
-        }
+            return Respond.ErrorAsync(http, expected);
         LogFailed(error, http.Request.Method, http.Request.Path);
-        await Respond.ErrorAsync(http, StatusCodes.Status500InternalServerError,
+        return Respond.ErrorAsync(http, StatusCodes.Status500InternalServerError,
             $"internal error ({error.GetType().Name}): the daemon's log has the details");
     }
 

@@ -15,7 +15,7 @@ internal static class Respond
     public const string JsonType = "application/json";
 
     /// <summary>Relaxed escaping is safe because these responses are never embedded in HTML.</summary>
-    public static readonly JsonWriterOptions WriterOptions = new()
+    private static readonly JsonWriterOptions WriterOptions = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         SkipValidation = true,
@@ -31,13 +31,13 @@ internal static class Respond
         await BytesAsync(http, status, buffer.Written);
     }
 
-    /// <param name="json">may be reused once this completes</param>
-    public static async Task BytesAsync(HttpContext http, int status, ReadOnlyMemory<byte> json)
+    /// <param name="body">may be reused once this completes</param>
+    public static async Task BytesAsync(HttpContext http, int status, ReadOnlyMemory<byte> body, string type = JsonType)
     {
         http.Response.StatusCode = status;
-        http.Response.ContentType = JsonType;
-        http.Response.ContentLength = json.Length;
-        await http.Response.BodyWriter.WriteAsync(json, http.RequestAborted);
+        http.Response.ContentType = type;
+        http.Response.ContentLength = body.Length;
+        await http.Response.BodyWriter.WriteAsync(body, http.RequestAborted);
     }
 
     /// <summary>Starts a streaming response: flushes the headers and disables the minimum data rate.</summary>

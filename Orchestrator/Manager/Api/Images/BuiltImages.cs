@@ -1,14 +1,16 @@
+using Orchestrator.Control.Access;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <summary>Prevents an image that one namespace has built from reaching another namespace's services.</summary>
+/// <summary>Keeps an image that a namespace has built out of other namespaces and of privileged services.</summary>
 internal static class BuiltImages
 {
     private static readonly Permission PushAny = new(Verb.Create, "image");
@@ -46,6 +48,22 @@ internal static class BuiltImages
             $"a service of another namespace uses the image {tag}, and would get this build with its next update. "
             + "Give the image another name in the Compose file. To replace it for all namespaces, first run: "
             + $"swarmnet image push {tag}");
+    }
+
+    /// <summary>A service with host or API access gets a private image by its shared tag only if that image is trusted.
+    /// Any deployer can push one, so it is trusted only once a user who may mount host paths has deployed it.</summary>
+    public static void RequireTrusted(StateSnapshot state, ServiceSpec spec, ImageName shared, ImageName privateImage)
+    {
+        // A service that shares the network or volumes of another service counts as having its access.
+        var hasAccess = HostPermissions.Of(spec, state, apiPort: null).Any()
+            || ServiceOptions.ServiceAccount.Of(spec).Length > 0 || !Dependencies.Of(spec).IsEmpty;
+        var trustedImages = state.Revisions.Values
+            .Where(revision => !revision.Spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
+            .SelectMany(revision => revision.Spec.Template.AllImages());
+        if (hasAccess && !trustedImages.Contains(privateImage.Text))
+            throw ApiException.Conflict($"image {shared.WithoutDigest.Text} is a build of this namespace, which "
+                + "no user with host permissions has deployed. To give it this service's access, specify it as "
+                + privateImage.WithoutDigest.Text);
     }
 
     /// <summary>The images of the spec that have this tag, pinned or not.</summary>

@@ -33,6 +33,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         routes.MapGet(Root, ListAsync).Requires(Verb.Read, "image");
         routes.MapPost(Root + "/plan", PlanAsync).Requires(Verb.Plan, "image");
         routes.MapPost(Root + "/push", PushAsync).Requires(Verb.Create, "image");
+        // The same push with a permission that a namespace's roles can grant. It covers only private images.
         routes.MapPost(BuiltRoot + "/plan", PlanAsync).Requires(Verb.Plan, "built-image");
         routes.MapPost(BuiltRoot + "/push", PushAsync).Requires(Verb.Create, "built-image");
         routes.MapPost(Root + "/untag", UntagAsync).Requires(Verb.Delete, "image");
@@ -47,26 +48,31 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var state = seesAll ? manager.State.AllNamespaces : manager.State;
         var needed = ImageCatalog.NeededImages(state).Select(PushedReference.EngineNameOf)
             .ToHashSet(StringComparer.Ordinal);
-        IReadOnlyList<PushedImageDto> images =
-        [
-            .. from tag in ImageCatalog.Copies(state).GroupBy(copy => copy.Tag)
-               where seesAll || PrivateImages.OwnerOf(tag.Key) == manager.Caller.Namespace
-                   || tag.Any(copy => needed.Contains(PushedReference.EngineNameOf(copy.Image.Reference)))
-               let latest = ImageCatalog.Latest(state, tag)
-               from version in tag.GroupBy(copy => copy.Name.Digest)
-               let isLatest = version.Key == latest?.Name.Digest
-               orderby isLatest descending
-               select new PushedImageDto
-               {
-                   Name = tag.Key,
-                   Digest = version.Key,
-                   TaggedAt = isLatest ? DateTimeOffset.FromUnixTimeMilliseconds(latest!.Image.TaggedAt) : null,
-                   Size = version.Max(copy => copy.Image.Size),
-                   InUse = needed.Contains(PushedReference.EngineNameOf(version.First().Image.Reference)),
-                   Nodes = [.. version.Select(copy => copy.Node.Description.Hostname).Order(StringComparer.Ordinal)],
-               },
-        ];
-        return Respond.JsonAsync(http, images, ClusterImageJson.Wire.IReadOnlyListPushedImageDto);
+        var tags = ImageCatalog.Copies(state).GroupBy(copy => copy.Tag)
+            .Where(tag => seesAll || PrivateImages.OwnerOf(tag.Key) == manager.Caller.Namespace || tag.Any(IsNeeded));
+        var images = tags.SelectMany(tag => VersionsOf(state, tag, IsNeeded))
+            .OrderByDescending(image => image.TaggedAt is not null);
+        return Respond.JsonAsync(http, [.. images], ClusterImageJson.Wire.IReadOnlyListPushedImageDto);
+
+        bool IsNeeded(ImageCopy copy) => needed.Contains(PushedReference.EngineNameOf(copy.Image.Reference));
+    }
+
+    /// <summary>One entry per digest that was pushed under the tag. Only the latest has a tag time.</summary>
+    private static IEnumerable<PushedImageDto> VersionsOf(
+        StateSnapshot state, IGrouping<string, ImageCopy> tag, Func<ImageCopy, bool> isNeeded)
+    {
+        var latest = ImageCatalog.Latest(state, tag);
+        return tag.GroupBy(copy => copy.Name.Digest, (digest, copies) => new PushedImageDto
+        {
+            Name = tag.Key,
+            Digest = digest,
+            TaggedAt = digest == latest?.Name.Digest
+                ? DateTimeOffset.FromUnixTimeMilliseconds(latest.Image.TaggedAt)
+                : null,
+            Size = copies.Max(copy => copy.Image.Size),
+            InUse = isNeeded(copies.First()),
+            Nodes = [.. copies.Select(copy => copy.Node.Description.Hostname).Order(StringComparer.Ordinal)],
+        });
     }
 
     /// <summary>The first step of a push: finds the layers that each node already has.</summary>
@@ -135,23 +141,24 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         if (!ImageName.TryParse(http.Argument("image"), out var name) || name.Digest.Length > 0)
             throw ApiException.Bad($"'{http.Argument("image")}' is not a valid image name: expected NAME[:TAG]");
-        var tag = PushedReference.TagOf(GeneratedTags.PrivateBuildFor(manager.State, name) ?? name);
+        var tag = PushedReference.TagOf(GeneratedTags.PrivateImageFor(manager.State, name) ?? name);
         var nodes = ImageCatalog.Copies(manager.State).Where(IsTagged).Select(copy => copy.Node)
             .DistinctBy(node => node.Id).ToList();
         if (nodes.Count == 0)
             throw ApiException.Missing($"no pushed image has the tag {tag}");
         var request = new ImageStreamRequest { Operation = ImageOperation.Untag, Image = tag };
-        var results = await OnEachAsync(
-            nodes, ImageCatalog.SkipReason,
-            async (node, ct) => await WaitForReportAsync(
-                manager, node.Id, await NodesOf(manager).RequestAsync(node.Id, request, ct),
-                copies => !copies.Any(IsTagged), ct),
-            http.RequestAborted);
+        var results = await OnEachAsync(nodes, ImageCatalog.SkipReason, UntagOnAsync, http.RequestAborted);
         if (results.Any(result => result.Skipped is not null))
             AuditTarget.Fail(http); // the skipped node keeps the tag
         await RespondAsync(http, results);
 
         bool IsTagged(ImageCopy copy) => copy.Image.TaggedAt > 0 && copy.Tag == tag;
+
+        async Task<ImageReply> UntagOnAsync(Node node, CancellationToken ct)
+        {
+            var reply = await NodesOf(manager).RequestAsync(node.Id, request, ct);
+            return await WaitForReportAsync(manager, node.Id, reply, copies => !copies.Any(IsTagged), ct);
+        }
     }
 
     private async Task PruneAsync(HttpContext http)
@@ -167,20 +174,19 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
             request = request with { MinAge = delay };
         }
         var awaiting = ImageCatalog.AwaitingDeployment(manager.State);
-        var results = await OnEachAsync(
-            NamedOrAllNodes(manager.State, http.Request.Query["node"].OfType<string>()), ImageCatalog.SkipReason,
-            async (node, ct) =>
-            {
-                var needed = ImageCatalog.NeededImages(manager.State).AddRange(awaiting);
-                var reply = await NodesOf(manager).PruneAsync(node.Id, request, needed, ct);
-                return await WaitForReportAsync(
-                    manager, node.Id, reply,
-                    copies => !copies.Any(copy => reply.Removed.Contains(copy.Image.Reference)), ct);
-            },
-            http.RequestAborted);
+        var nodes = NamedOrAllNodes(manager.State, http.Request.Query["node"].OfType<string>());
+        var results = await OnEachAsync(nodes, ImageCatalog.SkipReason, PruneOnAsync, http.RequestAborted);
         manager.Audit?.Name = string.Join(
             ", ", results.SelectMany(result => result.Removed ?? []).Select(image => image.Split('@')[0]).Distinct());
         await RespondAsync(http, results);
+
+        async Task<ImageReply> PruneOnAsync(Node node, CancellationToken ct)
+        {
+            var needed = ImageCatalog.NeededImages(manager.State).AddRange(awaiting);
+            var reply = await NodesOf(manager).PruneAsync(node.Id, request, needed, ct);
+            return await WaitForReportAsync(
+                manager, node.Id, reply, copies => !copies.Any(c => reply.Removed.Contains(c.Image.Reference)), ct);
+        }
     }
 
     private static Task RespondAsync(HttpContext http, IReadOnlyList<NodeImageResultDto> results)

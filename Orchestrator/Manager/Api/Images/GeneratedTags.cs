@@ -1,56 +1,48 @@
-using Orchestrator.Control.Access;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <summary>Resolves the tag that is generated for an image that a stack builds and pushes directly to the nodes.
-/// Clients of version 0.3 push under a shared tag, such as <c>shop_web:latest</c>, which is the same in all namespaces.
-/// Later clients push under a private tag, such as <c>swarmnet-ns_blue_shop_web:latest</c> in the namespace blue.
-/// Scripts use the shared tag, whichever client pushed the image. Pure.</summary>
-/// <remarks>The state is filtered to the namespace <c>state.Scope</c>, or not filtered if that is null.</remarks>
+/// <summary>Resolves the generated tag of an image that a stack builds and pushes to the nodes. Pure.</summary>
+/// <remarks>
+/// Clients of version 0.3 push under the shared tag, such as <c>shop_web:latest</c>, which is the same in all
+/// namespaces. Later clients push under a private tag, such as <c>swarmnet-ns_blue_shop_web:latest</c>. Scripts always
+/// name the shared tag. Within a namespace, it resolves to the first of these that exists:
+/// 1. The namespace's private image, if it is newer than the shared tag's latest push, or if that push is foreign.
+/// 2. The image that the namespace's own service runs under the shared tag, if the latest push is foreign.
+/// 3. The shared tag's latest push.
+/// A push is foreign if only other namespaces have deployed it. For example, blue and red both have a stack shop, and
+/// red deploys a new <c>shop_web:latest</c>. A job that blue then starts from that tag must not run red's code.
+/// <c>state.Scope</c> is the namespace's stored name. It is null for a cluster-wide request, which gets only rule 3.
+/// </remarks>
 internal static class GeneratedTags
 {
-    /// <summary>Resolves a name to the first of these that applies, or to null if the name was not pushed:
-    /// 1. This namespace's private image, if <see cref="PrivateBuildFor"/> prefers it to the shared one.
-    /// 2. The image that this namespace runs, if only another namespace has deployed the latest push of the tag.
-    /// 3. The latest push of the tag.</summary>
+    /// <returns>null if the name was not pushed</returns>
     public static RegistryImage? Find(StateSnapshot state, ImageName name)
     {
-        if (PrivateBuildFor(state, name) is { } privateImage)
+        if (PrivateImageFor(state, name) is { } privateImage)
             return ImageCatalog.Find(state, privateImage);
-        var latest = ImageCatalog.Find(state, name);
-        if (latest is null || name.Digest.Length > 0 || state.Scope is null)
+        if (ImageCatalog.Find(state, name) is not { } latest)
+            return null;
+        if (DeployedImageFor(state, name, latest.Digest) is not { } deployed)
             return latest;
-        var tag = PushedReference.TagOf(name);
-        var deployedImage = state.Services.Values.Where(service => IsSharedTagOf(service.Spec, tag))
-            .SelectMany(service => BuiltImages.Uses(service.Spec, tag))
-            .FirstOrDefault(used => PushedReference.IsPushed(used.Text));
-        if (deployedImage is null || !IsDeployedOnlyElsewhere(state, tag, latest.Digest))
-            return latest;
-        return ImageCatalog.Find(state, deployedImage) ?? latest with { Digest = deployedImage.Digest };
+        return ImageCatalog.Find(state, deployed) ?? latest with { Digest = deployed.Digest };
     }
 
-    /// <summary>Replaces shared tags with the namespace's private tags, and pins pushed images to digests.</summary>
+    /// <summary>Replaces shared tags with the namespace's private images, and pins pushed images to digests.</summary>
     /// <param name="stored">null for a new service; its images stay as they are if the spec repeats them</param>
-    /// <exception cref="ApiException">an untrusted build would get the service's host or API access</exception>
+    /// <exception cref="ApiException">an untrusted image would get the service's host or API access</exception>
     public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
     {
         var replacements = new Dictionary<string, string>(StringComparer.Ordinal);
-        var newImages = spec.Template.AllImages().Where(image => stored?.Template.AllImages().Contains(image) != true);
-        foreach (var image in newImages)
-        {
-            if (!ImageName.TryParse(image, out var name) || PrivateBuildFor(state, name) is not { } privateImage)
-                continue;
-            if (HasHostOrApiAccess(state, spec) && !IsFromTrustedAuthor(state, privateImage))
-                throw ApiException.Conflict($"image {name.WithoutDigest.Text} is a build of this namespace, which "
-                    + "no user with host permissions has deployed. To give it this service's access, specify it as "
-                    + privateImage.WithoutDigest.Text);
-            replacements[image] = privateImage.Text;
-        }
+        foreach (var image in spec.Template.AllImages().Except(stored?.Template.AllImages() ?? []))
+            if (ImageName.TryParse(image, out var name) && PrivateImageFor(state, name) is { } privateImage)
+            {
+                BuiltImages.RequireTrusted(state, spec, name, privateImage);
+                replacements[image] = privateImage.Text;
+            }
         if (replacements.Count > 0)
             spec = spec with { Template = spec.Template.MapContainers(WithPrivateImage) };
         return ImageCatalog.Pin(state, spec, stored);
@@ -59,21 +51,19 @@ internal static class GeneratedTags
             container with { Image = replacements.GetValueOrDefault(container.Image, container.Image) };
     }
 
-    /// <summary>Resolves a shared tag to this namespace's private image. If an image was also pushed under the shared
-    /// tag, the private one wins only if it is newer, or if only other namespaces ran the shared one.</summary>
-    /// <returns>the private tag with its digest; null if there is no private image, or if the shared one wins</returns>
-    public static ImageName? PrivateBuildFor(StateSnapshot state, ImageName name)
+    /// <summary>Rule 1.</summary>
+    /// <returns>the private tag with its digest; null if the rule does not apply</returns>
+    public static ImageName? PrivateImageFor(StateSnapshot state, ImageName name)
     {
-        if (state.Scope is not { } ns || PrivateNameOf(ns, name) is not { } privateTag
-            || ImageCatalog.Resolve(state, privateTag) is not { } own)
+        if (state.Scope is not { } ns || PrivateNameOf(ns, name) is not { } privateName
+            || ImageCatalog.Resolve(state, privateName) is not { } own)
             return null;
-        var shared = ImageCatalog.Resolve(state, name);
-        if (shared is null)
+        if (ImageCatalog.Resolve(state, name) is not { } shared)
             return own.Name;
         if (name.Digest.Length > 0)
             return null; // the digest names the shared image
         var isOwnNewer = own.Image.TaggedAt > shared.Image.TaggedAt;
-        return isOwnNewer || IsDeployedOnlyElsewhere(state, shared.Tag, shared.Name.Digest) ? own.Name : null;
+        return isOwnNewer || IsForeign(state, shared.Tag, shared.Name.Digest) ? own.Name : null;
     }
 
     /// <summary>Makes a shared tag private. Requires an underscore, so it shadows no official Docker image.</summary>
@@ -91,24 +81,26 @@ internal static class GeneratedTags
         return ImageName.TryParse(privateTag + digest, out var privateName) ? privateName : null;
     }
 
+    /// <summary>Rule 2. Returns null if the rule does not apply.</summary>
+    private static ImageName? DeployedImageFor(StateSnapshot state, ImageName name, string latestDigest)
+    {
+        if (state.Scope is null || name.Digest.Length > 0)
+            return null;
+        var tag = PushedReference.TagOf(name);
+        var deployed = state.Services.Values.Where(service => IsSharedTagOf(service.Spec, tag))
+            .SelectMany(service => BuiltImages.Uses(service.Spec, tag))
+            .FirstOrDefault(used => PushedReference.IsPushed(used.Text));
+        return deployed is not null && IsForeign(state, tag, latestDigest) ? deployed : null;
+    }
+
     private static bool IsSharedTagOf(ServiceSpec spec, string tag) =>
         spec.Labels.ContainsKey(StackLabels.Namespace) // Docker's label for the name of the stack
         && tag.Equals($"{spec.Name}:latest", StringComparison.OrdinalIgnoreCase);
 
-    private static bool IsDeployedOnlyElsewhere(StateSnapshot state, string tag, string digest) =>
+    private static bool IsForeign(StateSnapshot state, string tag, string digest) =>
         !WasDeployedIn(state, tag, digest) && WasDeployedIn(state.AllNamespaces, tag, digest);
 
     private static bool WasDeployedIn(StateSnapshot state, string tag, string digest) =>
         state.Revisions.Values.Any(revision => IsSharedTagOf(revision.Spec, tag)
             && BuiltImages.Uses(revision.Spec, tag).Any(used => used.Digest == digest));
-
-    /// <summary>A service that shares the network or volumes of another service counts as having its access.</summary>
-    private static bool HasHostOrApiAccess(StateSnapshot state, ServiceSpec spec) =>
-        HostPermissions.Of(spec, state, apiPort: null).Any() || ServiceOptions.ServiceAccount.Of(spec).Length > 0
-        || !Dependencies.Of(spec).IsEmpty;
-
-    /// <summary>Any deployer can push a build. It is trusted once a user who may mount host paths deploys it.</summary>
-    private static bool IsFromTrustedAuthor(StateSnapshot state, ImageName privateImage) => state.Revisions.Values.Any(
-        revision => !revision.Spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes)
-            && revision.Spec.Template.AllImages().Contains(privateImage.Text));
 }

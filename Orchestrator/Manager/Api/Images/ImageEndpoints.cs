@@ -5,6 +5,7 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Images;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Images;
@@ -16,8 +17,10 @@ internal sealed class ImageEndpoints(ApiContext context)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/distribution/{**name}", FindAsync).Requires(Verb.Read, "image");
-        routes.MapPost("/auth", LoginAsync).Requires(Verb.Create, "registry-login");
+        routes.MapGet("/distribution/{**name}", http => MapRegistryErrorsAsync(FindAsync(http)))
+            .Requires(Verb.Read, "image");
+        routes.MapPost("/auth", http => MapRegistryErrorsAsync(LoginAsync(http)))
+            .Requires(Verb.Create, "registry-login");
     }
 
     /// <summary>Resolves a tag to a digest for clients to pin. A tag pushed to the nodes takes precedence.</summary>
@@ -34,9 +37,8 @@ internal sealed class ImageEndpoints(ApiContext context)
             throw ApiException.Bad(
                 $"invalid reference format: '{name[..^Suffix.Length]}' is not a valid name for an image in a registry");
         ImagePolicy.Require(state, Caller.Of(http).Namespace, image.Text);
-        var found = GeneratedTags.Find(state, image) ?? await CallRegistryAsync(() => context.Registries.FindAsync(
-            image, RegistryHeader.Credentials(http) ?? PullCredentials.OfRepository(state, image),
-            http.RequestAborted));
+        var found = GeneratedTags.Find(state, image) ?? await context.Registries.FindAsync(
+            image, RegistryHeader.Credentials(http) ?? PullCredentials.OfRepository(state, image), http.RequestAborted);
         await Respond.JsonAsync(http, new DistributionDto
         {
             Descriptor = new DescriptorDto { MediaType = found.MediaType, Digest = found.Digest, Size = found.Size },
@@ -46,7 +48,7 @@ internal sealed class ImageEndpoints(ApiContext context)
                 {
                     Architecture = platform.Architecture,
                     Os = platform.Os,
-                    Variant = platform.Variant.Length == 0 ? null : platform.Variant,
+                    Variant = Wire.OrNull(platform.Variant),
                 }),
             ],
         }, WireJson.Default.DistributionDto);
@@ -60,21 +62,17 @@ internal sealed class ImageEndpoints(ApiContext context)
             : RegistryCredentials.HostOf(credentials.Server);
         if (!ImageName.IsRegistry(registry))
             throw ApiException.Bad($"serveraddress: '{registry}' is not a valid registry host");
-        await CallRegistryAsync(async () =>
-        {
-            await context.Registries.LoginAsync(registry, credentials, http.RequestAborted);
-            return true;
-        });
+        await context.Registries.LoginAsync(registry, credentials, http.RequestAborted);
         await Respond.JsonAsync(
             http, new LoginResponseDto { Status = "Login Succeeded" }, WireJson.Default.LoginResponseDto);
     }
 
     /// <summary>Passes on the registry's 4xx status. Any other failure is a 500, as in Docker.</summary>
-    private static async Task<T> CallRegistryAsync<T>(Func<Task<T>> request)
+    private static async Task MapRegistryErrorsAsync(Task handler)
     {
         try
         {
-            return await request();
+            await handler;
         }
         catch (RegistryException e)
         {

@@ -44,12 +44,17 @@ internal static class ImagePolicy
     {
         var ns = Namespaces.FromStored(spec.Namespace);
         Require(state, ns, image);
-        // An engine finds an image by any prefix of its ID, which would bypass the check of the owner above.
-        if (spec.Restrictions.HasFlag(HostRestrictions.NoProcessRuntime) && RepositoryOf(image) is null
-            && ImageCatalog.Copies(state).Any(copy => (PrivateImages.OwnerOf(copy.Image.Reference) ?? ns) != ns))
+        // An engine finds an image by any prefix of its ID, which would bypass the check of the owner above. Only a
+        // restricted author, such as a deployer, is checked. Such an author leaves this restriction in the spec.
+        var hasRestrictedAuthor = spec.Restrictions.HasFlag(HostRestrictions.NoProcessRuntime);
+        var mayBeId = RepositoryOf(image) is null;
+        if (hasRestrictedAuthor && mayBeId && HasPrivateImagesOutside(state, ns))
             throw ApiException.Forbidden(
                 $"image {image} may be the ID of another namespace's image: specify it as NAME:TAG");
     }
+
+    private static bool HasPrivateImagesOutside(StateSnapshot state, string ns) =>
+        ImageCatalog.Copies(state).Any(copy => PrivateImages.OwnerOf(copy.Image.Reference) is { } owner && owner != ns);
 
     /// <param name="ns">the name of the namespace that is to run the image</param>
     public static void Require(StateSnapshot state, string ns, string image)

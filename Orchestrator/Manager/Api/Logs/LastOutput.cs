@@ -21,11 +21,10 @@ internal static class LastOutput
             return output;
         // Twice as many, because blank lines are dropped.
         var options = new LogOptions { Tail = 2 * MaxLines, Container = output.Container ?? "" };
-        using var timeout = new CancellationTokenSource(Timeout, manager.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var deadline = new Deadline(Timeout, manager.Time, ct);
         try
         {
-            await foreach (var line in manager.ReadLogsAsync([task], options, either.Token))
+            await foreach (var line in manager.ReadLogsAsync([task], options, deadline.Token))
                 if (line.Stream == LogStream.System)
                     output.Problem = LinesOf(line).FirstOrDefault();
                 else

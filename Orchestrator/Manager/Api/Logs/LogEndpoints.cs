@@ -70,10 +70,7 @@ internal sealed class LogEndpoints(ApiContext context)
     private static LogResponse Response(HttpContext http, ManagerContext manager, bool tty, LogOptions options)
     {
         tty &= !options.SelectsContainers; // the containers' TTY settings may differ, so their lines are always framed
-        var format = new LogFrameFormat(!tty, http.Flag("timestamps"), http.Flag("details"))
-        {
-            NamesContainers = options.SelectsContainers,
-        };
+        var format = new LogFrameFormat(!tty, http.Flag("timestamps"), http.Flag("details"), options.SelectsContainers);
         var search = LogSearch.Of(http);
         return tty && search is not null
             ? throw ApiException.Bad("cannot search this log: terminal output (--tty) is not split into lines")

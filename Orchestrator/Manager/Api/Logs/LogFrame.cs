@@ -8,10 +8,7 @@ namespace Orchestrator.Manager.Api.Logs;
 
 /// <param name="Framed">false for a TTY, whose bytes are sent raw</param>
 /// <param name="Details">puts node, service and task ids before the text, for the CLI's line prefix</param>
-internal readonly record struct LogFrameFormat(bool Framed, bool Timestamps, bool Details)
-{
-    public bool NamesContainers { get; init; }
-}
+internal readonly record struct LogFrameFormat(bool Framed, bool Timestamps, bool Details, bool NamesContainers);
 
 /// <summary>One line as one frame: stream, three zeros, length in big endian, payload.</summary>
 internal static class LogFrame

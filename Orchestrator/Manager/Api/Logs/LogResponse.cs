@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Http;
@@ -53,31 +54,26 @@ internal sealed class LogResponse(
     /// <summary>An error frame makes the client exit, so errors come last. When following, they go to stderr.</summary>
     private void Write(PooledBuffer buffer, LogLine line)
     {
-        if (format.NamesContainers && line.Container.Length == 0)
-        {
-            var state = store.Current;
-            if (state.Task(line.TaskId) is { } task)
-                line = line with { Container = ContainerChoice.MainName(state, task) };
-        }
+        var state = store.Current;
+        var task = state.Task(line.TaskId);
+        if (format.NamesContainers && line.Container.Length == 0 && task is not null)
+            line = line with { Container = ContainerChoice.MainName(state, task) };
         if (line.Stream != LogStream.System)
-            LogFrame.Write(buffer, line, TaskOf(line), format);
+            LogFrame.Write(buffer, line, task, format);
         else if (follow)
-            LogFrame.Write(buffer, line with { Stream = LogStream.Stderr }, TaskOf(line), format);
+            LogFrame.Write(buffer, line with { Stream = LogStream.Stderr }, task, format);
         else if (_problems.Count < MaxProblems)
-            _problems.Add($"{NameOf(line)}: {System.Text.Encoding.UTF8.GetString(line.Text.Span).TrimEnd('\n')}");
+            _problems.Add($"{NameOf(state, task, line)}: {Encoding.UTF8.GetString(line.Text.Span).TrimEnd('\n')}");
     }
 
-    private string NameOf(LogLine line)
+    private static string NameOf(StateSnapshot state, ServiceTask? task, LogLine line)
     {
-        var state = store.Current;
-        if (TaskOf(line) is not { } task)
+        if (task is null)
             return $"task {line.TaskId}";
         return task.NodeId is { } node && state.Node(node) is { } known
             ? $"{state.NameOf(task)} on {known.Description.Hostname}"
             : state.NameOf(task);
     }
-
-    private ServiceTask? TaskOf(LogLine line) => store.Current.Task(line.TaskId);
 
     private async Task FlushAsync(PooledBuffer buffer, CancellationToken ct)
     {

@@ -17,19 +17,12 @@ internal static class AutoscaleGauges
             (_, last) => last?.Metrics.Count(metric => metric.Problem.Length > 0) ?? 0);
 
         void Add(string name, string help, Func<AutoscalePolicy, ScalingDecision?, long> read) =>
-            meter.CreateObservableGauge(
-                name,
-                () =>
-                {
-                    var state = context.Manager?.Store.Current ?? StateSnapshot.Empty;
-                    return
-                        from service in state.Services.Values
-                        let policy = state.PolicyOf(service)
-                        where policy is not null
-                        select new Measurement<long>(
-                            read(policy, state.AutoscalerOf(service.Id)?.Decisions.LastOrDefault()),
-                            StateGauges.LabelsOf(service.Namespace, service.Spec.Name));
-                },
-                null, help);
+            meter.AddStateGauge(context, name, help, state =>
+                from service in state.Services.Values
+                let policy = state.PolicyOf(service)
+                where policy is not null
+                select new Measurement<long>(
+                    read(policy, state.AutoscalerOf(service.Id)?.Decisions.LastOrDefault()),
+                    StateGauges.LabelsOf(service.Namespace, service.Spec.Name)));
     }
 }

@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Store;
 using static Orchestrator.Core.Primitives.Instruments;
 
 namespace Orchestrator.Manager.Api.Metrics;
@@ -17,17 +16,15 @@ internal static class BackupGauges
         Add("swarmnet_backup_overdue", "1 if a scheduled backup is more than an hour late",
             status => status.Overdue ? 1 : 0);
 
-        void Add(string name, string help, Func<BackupStatus, long> read) => meter.CreateObservableGauge(
-            name,
-            () =>
+        void Add(string name, string help, Func<BackupStatus, long> read) =>
+            meter.AddStateGauge(context, name, help, state =>
             {
-                var catalog = new BackupCatalog(context.Manager?.Store.Current ?? StateSnapshot.Empty);
+                var catalog = new BackupCatalog(state);
                 return
                     from policy in catalog.Policies
                     from status in catalog.StatusOf(policy, context.Time.GetUtcNow())
                     select new Measurement<long>(read(status), LabelsOf(policy, status.Volume));
-            },
-            null, help);
+            });
     }
 
     private static KeyValuePair<string, object?>[] LabelsOf(BackupPolicy policy, string volume) =>

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using Orchestrator.Control.Store;
-using Orchestrator.Manager.Api.Certificates;
+using Orchestrator.Manager.Api.Common;
 using static Orchestrator.Core.Primitives.Instruments;
 
 namespace Orchestrator.Manager.Api.Metrics;
@@ -16,19 +16,17 @@ internal static class CertificateGauges
         Add("swarmnet_certificate_failures", "Consecutive failed attempts to get a certificate for the host",
             row => row.Failure is { } failure ? Math.Max(failure.Count, 1) : 0);
 
-        void Add(string name, string help, Func<DomainCertificate, long?> read) => meter.CreateObservableGauge(
-            name,
-            () =>
-                from row in (context.Manager?.Store.Current ?? StateSnapshot.Empty).All(StoredKinds.Certificates).Values
+        void Add(string name, string help, Func<DomainCertificate, long?> read) =>
+            meter.AddStateGauge(context, name, help, state =>
+                from row in state.All(StoredKinds.Certificates).Values
                 let value = read(row)
                 where row.Source != CertificateSource.None && value is not null
-                select new Measurement<long>(value.Value, LabelsOf(row)),
-            null, help);
+                select new Measurement<long>(value.Value, LabelsOf(row)));
     }
 
     private static KeyValuePair<string, object?>[] LabelsOf(DomainCertificate row)
     {
-        var (host, source) = (Label("host", row.Host), Label("source", CertificateEnums.Of(row.Source)));
+        var (host, source) = (Label("host", row.Host), Label("source", Wire.Name(row.Source)));
         return row.Namespace.Length == 0 ? [host, source] : [Label("namespace", row.Namespace), host, source];
     }
 }

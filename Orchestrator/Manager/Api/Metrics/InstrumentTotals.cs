@@ -24,15 +24,16 @@ internal sealed class InstrumentTotals(Instrument instrument)
     /// <summary>A counter is exported even at zero, so that its first increment is visible.</summary>
     public void Write(MetricText text)
     {
-        if (instrument is not Histogram<double> histogram)
+        if (instrument is not Histogram<double>)
         {
             text.Add(instrument, _unlabelled?.Sum ?? 0, []);
             return;
         }
+        var help = instrument.Description ?? "";
         if (_unlabelled is { } unlabelled)
-            text.Add(histogram, _bounds, unlabelled.Counts, unlabelled.Sum, unlabelled.Labels);
+            text.AddHistogram(Name, help, _bounds, unlabelled.Counts, unlabelled.Sum, unlabelled.Labels);
         foreach (var (_, series) in _labelled.OrderBy(pair => pair.Key, StringComparer.Ordinal))
-            text.Add(histogram, _bounds, series.Counts, series.Sum, series.Labels);
+            text.AddHistogram(Name, help, _bounds, series.Counts, series.Sum, series.Labels);
     }
 
     private Series CreateUnlabelled() =>

@@ -21,40 +21,29 @@ internal sealed class MetricText(PooledBuffer buffer)
     /// <param name="labels">values may contain any characters</param>
     public void Add(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> labels)
     {
-        Begin(instrument);
+        var isCounter = instrument is Counter<long> or ObservableCounter<long> or ObservableCounter<double>;
+        Begin(instrument.Name, instrument.Description ?? "", isCounter ? "counter" : "gauge");
         Sample(instrument.Name, "", labels, "", value);
     }
 
+    /// <summary>Writes one series of a histogram. The series of a histogram must be consecutive.</summary>
     /// <param name="bounds">ascending upper bounds; the last bucket has none</param>
     /// <param name="counts">non-cumulative counts per bucket, one more than there are bounds</param>
-    public void Add(
-        Histogram<double> instrument, IReadOnlyList<double> bounds, long[] counts, double sum,
+    public void AddHistogram(
+        string name, string help, IReadOnlyList<double> bounds, long[] counts, double sum,
         ReadOnlySpan<KeyValuePair<string, object?>> labels)
     {
-        Begin(instrument);
-        AddBuckets(bounds, counts, sum, labels);
-    }
-
-    /// <summary>For a histogram that has no instrument. Repeating it has no effect.</summary>
-    public void BeginHistogram(string name, string help) => Begin(name, help, "histogram");
-
-    /// <summary>Writes one series of the current histogram.</summary>
-    public void AddBuckets(
-        IReadOnlyList<double> bounds, long[] counts, double sum, ReadOnlySpan<KeyValuePair<string, object?>> labels)
-    {
+        Begin(name, help, "histogram");
         var total = 0L;
         for (var index = 0; index < counts.Length; index++)
         {
             total += counts[index];
             var bound = index < bounds.Count ? bounds[index].ToString(CultureInfo.InvariantCulture) : "+Inf";
-            Sample(_current, "_bucket", labels, bound, total);
+            Sample(name, "_bucket", labels, bound, total);
         }
-        Sample(_current, "_sum", labels, "", sum);
-        Sample(_current, "_count", labels, "", total);
+        Sample(name, "_sum", labels, "", sum);
+        Sample(name, "_count", labels, "", total);
     }
-
-    private void Begin(Instrument instrument) =>
-        Begin(instrument.Name, instrument.Description ?? "", TypeOf(instrument));
 
     private void Begin(string name, string help, string type)
     {
@@ -65,13 +54,6 @@ internal sealed class MetricText(PooledBuffer buffer)
         Text(help.Replace("\\", @"\\").Replace("\n", @"\n"));
         Text($"\n# TYPE {name} {type}\n");
     }
-
-    private static string TypeOf(Instrument instrument) => instrument switch
-    {
-        Histogram<double> => "histogram",
-        Counter<long> or ObservableCounter<long> or ObservableCounter<double> => "counter",
-        _ => "gauge",
-    };
 
     /// <param name="bound">a bucket's upper bound; otherwise empty</param>
     private void Sample(

@@ -16,8 +16,6 @@ internal sealed class MetricsEndpoint(ApiContext context)
     {
         using var buffer = new PooledBuffer();
         await context.Metrics.WriteAsync(buffer, http.RequestAborted);
-        http.Response.ContentType = MetricText.ContentType;
-        http.Response.ContentLength = buffer.Written.Length;
-        await http.Response.BodyWriter.WriteAsync(buffer.Written, http.RequestAborted);
+        await Respond.BytesAsync(http, StatusCodes.Status200OK, buffer.Written, MetricText.ContentType);
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Services;
 
@@ -6,24 +7,17 @@ namespace Orchestrator.Manager.Api.Metrics;
 /// <param name="Desired">null for a job, whose completed tasks must not look missing</param>
 /// <param name="Running">null for a job</param>
 /// <param name="Failures">the highest number of consecutive failures of any task</param>
-internal sealed record ServiceCount(ServiceSpec Spec, long? Desired, long? Running, long Failures)
-{
-    public required ImmutableArray<KeyValuePair<TaskState, int>> ByState { get; init; }
-}
+internal sealed record ServiceCount(
+    ServiceSpec Spec, long? Desired, long? Running, long Failures,
+    ImmutableArray<KeyValuePair<TaskState, int>> ByState);
 
-/// <summary>Caches the task counts of all services per state snapshot.</summary>
+/// <summary>Caches the task counts of all services per state snapshot, without keeping the snapshot alive.</summary>
 internal sealed class ServiceCounts
 {
-    private volatile Counted? _last;
+    private readonly ConditionalWeakTable<StateSnapshot, ServiceCount[]> _bySnapshot = [];
 
-    public ImmutableArray<ServiceCount> Of(StateSnapshot state)
-    {
-        if (_last is { } last && last.State.TryGetTarget(out var counted) && ReferenceEquals(counted, state))
-            return last.Services;
-        ImmutableArray<ServiceCount> services = [.. state.Services.Values.Select(service => Count(state, service))];
-        _last = new Counted(new WeakReference<StateSnapshot>(state), services);
-        return services;
-    }
+    public ServiceCount[] Of(StateSnapshot state) =>
+        _bySnapshot.GetValue(state, static key => [.. key.Services.Values.Select(service => Count(key, service))]);
 
     private static ServiceCount Count(StateSnapshot state, Service service)
     {
@@ -36,12 +30,6 @@ internal sealed class ServiceCounts
                 failures = Math.Max(failures, task.Restart?.Failures ?? 0);
         }
         var status = service.Spec.Mode.IsJob ? null : ServiceMapper.Status(state, service);
-        return new ServiceCount(service.Spec, (long?)status?.DesiredTasks, (long?)status?.RunningTasks, failures)
-        {
-            ByState = [.. byState],
-        };
+        return new(service.Spec, (long?)status?.DesiredTasks, (long?)status?.RunningTasks, failures, [.. byState]);
     }
-
-    /// <param name="State">weak, so that the cache does not keep an old snapshot alive</param>
-    private sealed record Counted(WeakReference<StateSnapshot> State, ImmutableArray<ServiceCount> Services);
 }

@@ -51,9 +51,14 @@ internal static class StateGauges
             Add(name, help, state => [new(count(state))]);
 
         void Add(string name, string help, Func<StateSnapshot, IEnumerable<Measurement<long>>> read) =>
-            meter.CreateObservableGauge(name, () => context.Manager is { } manager ? read(manager.Store.Current) : None,
-                null, help);
+            meter.AddStateGauge(context, name, help, read);
     }
+
+    /// <summary>Declares a gauge that is read from the current state. A worker reports no series.</summary>
+    public static void AddStateGauge(
+        this Meter meter, ApiContext context, string name, string help,
+        Func<StateSnapshot, IEnumerable<Measurement<long>>> read) => meter.CreateObservableGauge(
+            name, () => context.Manager is { } manager ? read(manager.Store.Current) : None, null, help);
 
     /// <summary>Reads the problems that the leader has stored, because an evaluation reads every task.</summary>
     private static IEnumerable<Measurement<long>> Problems(ManagerContext manager)
@@ -79,7 +84,7 @@ internal static class StateGauges
             new Measurement<long>(counts.GetValueOrDefault(value), Label("state", value.Name())));
     }
 
-    private static IEnumerable<Measurement<long>> Tasks(StateSnapshot state, ImmutableArray<ServiceCount> services)
+    private static IEnumerable<Measurement<long>> Tasks(StateSnapshot state, ServiceCount[] services)
     {
         var counts = services.SelectMany(service => service.ByState)
             .AggregateBy(count => count.Key, 0, (sum, count) => sum + count.Value).ToDictionary();
@@ -99,8 +104,7 @@ internal static class StateGauges
     private static IEnumerable<Measurement<long>> TasksByState(ServiceCount service) => service.ByState.Select(count =>
         new Measurement<long>(count.Value, [.. LabelsOf(service.Spec), Label("state", count.Key.Name())]));
 
-    private static IEnumerable<Measurement<long>> OfEach(
-        ImmutableArray<ServiceCount> services, Func<ServiceCount, long?> read) =>
+    private static IEnumerable<Measurement<long>> OfEach(ServiceCount[] services, Func<ServiceCount, long?> read) =>
         from service in services
         let count = read(service)
         where count is not null

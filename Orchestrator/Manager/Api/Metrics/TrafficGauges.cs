@@ -49,8 +49,8 @@ internal sealed class TrafficGauges
         {
             var buckets = Enumerable.Range(0, RequestCounters.Bounds.Length + 1);
             long[] counts = [.. buckets.Select(index => counters.Buckets.ElementAtOrDefault(index))];
-            text.BeginHistogram("swarmnet_http_request_duration_seconds", "Time to the response headers, with retries");
-            text.AddBuckets(RequestCounters.Bounds, counts, counters.Seconds, LabelsOf(series));
+            text.AddHistogram("swarmnet_http_request_duration_seconds", "Time to the response headers, with retries",
+                RequestCounters.Bounds, counts, counters.Seconds, LabelsOf(series));
         }
     }
 

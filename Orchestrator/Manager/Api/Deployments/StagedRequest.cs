@@ -5,6 +5,7 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
@@ -20,7 +21,7 @@ namespace Orchestrator.Manager.Api.Deployments;
 /// private copy of the state, and the changes of the whole batch are later committed as one transaction. This class
 /// adds the IDs and versions that a client would learn from earlier responses. A request's action names its route by
 /// verb and object kind, such as <c>update secret</c>.</summary>
-internal sealed class DryRunRequest(
+internal sealed class StagedRequest(
     HttpContext outer, DeploymentRoutes routes, DeploymentRequestDto request, bool withPlacement)
 {
     private readonly Caller _caller = Caller.Of(outer).In(request.Namespace);
@@ -68,28 +69,33 @@ internal sealed class DryRunRequest(
 
     private async Task RunAsync(ManagerContext dryRun, CancellationToken ct)
     {
-        if (IsUnchanged)
-        {
-            RequirePermission(routes.Find(DeploymentRoutes.CompareService));
-            _result.Skipped = true;
-            return;
-        }
         if (request.Action == DeploymentRoutes.UpdateService)
-        {
-            var comparison = await CallAsync(dryRun, DeploymentRoutes.CompareService, ct);
-            // A client would not send an unchanged service, so skip the update's authorization and admission checks.
-            _result.Skipped = !request.Force
-                && JsonSerializer.Deserialize(comparison, WireJson.Default.ServiceChangeDto)!.Changes.Count == 0;
-            if (_result.Skipped)
-                return;
-        }
+            _result.Skipped = await CanSkipUpdateAsync(dryRun, ct);
+        if (_result.Skipped)
+            return;
         if (request.Action == DeploymentRoutes.CreateService && withPlacement)
             _result.Placement = JsonSerializer.Deserialize(
                 await CallAsync(dryRun, DeploymentRoutes.PlaceService, ct), WireJson.Default.PlacementPlanDto);
-        var body = await CallAsync(dryRun, request.Action ?? "", ct);
+        RecordResponse(await CallAsync(dryRun, request.Action ?? "", ct));
+    }
+
+    /// <summary>A client would not send an unchanged service, so its update needs no authorization or review.</summary>
+    private async Task<bool> CanSkipUpdateAsync(ManagerContext dryRun, CancellationToken ct)
+    {
+        if (IsUnchanged)
+        {
+            RequirePermission(routes.Find(DeploymentRoutes.CompareService));
+            return true;
+        }
+        var comparison = await CallAsync(dryRun, DeploymentRoutes.CompareService, ct);
+        return !request.Force
+            && JsonSerializer.Deserialize(comparison, WireJson.Default.ServiceChangeDto)!.Changes.Count == 0;
+    }
+
+    private void RecordResponse(byte[] body)
+    {
         if (WritesService)
-            _result.Warnings =
-                JsonSerializer.Deserialize(body, WireJson.Default.ServiceUpdateResponseDto)!.Warnings;
+            _result.Warnings = JsonSerializer.Deserialize(body, WireJson.Default.ServiceUpdateResponseDto)!.Warnings;
         else if (request.Action == DeploymentRoutes.BindPaths) // pins services to the nodes of their bind mounts
             _result.Paths = JsonSerializer.Deserialize(body, PathJson.Wire.BoundPathsDto);
         else if (request.Action == DeploymentRoutes.CreateNetwork
@@ -110,14 +116,26 @@ internal sealed class DryRunRequest(
     {
         var endpoint = routes.Find(action);
         RequirePermission(endpoint);
+        var http = NewHttpContext(dryRun, endpoint, ct);
+        using var response = new MemoryStream();
+        http.Response.Body = response;
+        await endpoint.RequestDelegate!(http);
+        await http.Response.CompleteAsync();
+        if (http.Response.Headers[WarningHeader.Name] is { Count: > 0 } warnings)
+            _result.Warnings = [.. WarningHeader.Decode(warnings.OfType<string>())];
+        return response.ToArray();
+    }
+
+    /// <summary>The request as the route's handler would get it from a client, after the middleware.</summary>
+    private DefaultHttpContext NewHttpContext(ManagerContext dryRun, RouteEndpoint endpoint, CancellationToken ct)
+    {
         var http = new DefaultHttpContext { User = _caller, RequestAborted = ct };
         http.SetEndpoint(endpoint);
         var state = dryRun.For(http).State;
-        var body = BodyFor(state);
         http.Features.Set(dryRun);
         http.Features.Set(outer.Features.Get<RequestVersion>());
         http.Features.Set(outer.Features.Get<RequestBodyLimiter>());
-        http.Features.Set<IRequestBodyPipeFeature>(new Body(PipeReader.Create(body)));
+        http.Features.Set<IRequestBodyPipeFeature>(new Body(PipeReader.Create(BodyFor(state))));
         http.Request.Method = DeploymentRoutes.MethodOf(endpoint);
         if (request.RegistryAuth is { } credentials)
             http.Request.Headers[RegistryHeader.Name] = credentials;
@@ -128,13 +146,7 @@ internal sealed class DryRunRequest(
             string.Create(CultureInfo.InvariantCulture, $"?skipAdmission=1&version={VersionIn(state)}"));
         foreach (var (key, value) in Wire.Strings(request.Query))
             http.Request.QueryString = http.Request.QueryString.Add(key, value);
-        using var response = new MemoryStream();
-        http.Response.Body = response;
-        await endpoint.RequestDelegate!(http);
-        await http.Response.CompleteAsync();
-        if (http.Response.Headers[WarningHeader.Name] is { Count: > 0 } warnings)
-            _result.Warnings = [.. WarningHeader.Decode(warnings.OfType<string>())];
-        return response.ToArray();
+        return http;
     }
 
     private void RequirePermission(Endpoint endpoint)
