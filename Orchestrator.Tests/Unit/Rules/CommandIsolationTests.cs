@@ -11,7 +11,7 @@ public sealed class CommandIsolationTests
     private const string Adapters = "Browser|CredentialHelper|HttpDownload|LocalDocker|OutputFile|PrivateFolder|SecretFile|SecretPrompt|SshLogins|SshStream";
 
     [TestCase(
-        $@"(ChildProcess|LibC|Posix|Console|Directory|Dns|DurableFile|Environment|File|PosixSignalRegistration|Process|RandomAccess|ScratchFile|{Adapters})\.\w+"
+        $@"(ChildProcess|LibC|Posix|Console|Directory|Dns|DurableFile|Environment|File|PosixSignalRegistration|Process|RandomAccess|RestrictedFile|ScratchFile|SocketCalls|{Adapters})\.\w+"
         + @"|Path\.(Exists|GetTemp\w+)|(Directory|Drive|File|ProcessStart)Info|FileStream|FileSystemWatcher|(Dll|Library)Import|WithHostPaths|new PrivateFolder",
         $"CliContext|{Adapters}", TestName = "Only_adapters_use_files_environment_and_processes")]
     [TestCase("Socket|(Tcp|Udp|Http|Registry)Client|ClientWebSocket|HttpClientHandler|SocketsHttpHandler", "ApiConnection|HttpDownload",

@@ -6,8 +6,6 @@ namespace Orchestrator.Client.Contexts;
 /// <summary>A directory of files that only their owner can read. It is created by the first write.</summary>
 internal sealed class PrivateFolder(string folder)
 {
-    private const UnixFileMode ReadWrite = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-
     public string PathOf(string name) => Path.Combine(folder, name);
 
     public IEnumerable<string> List() => Directory.Exists(folder)
@@ -23,13 +21,13 @@ internal sealed class PrivateFolder(string folder)
     /// <returns>null while another process or thread holds the lock</returns>
     public IDisposable? TryLock()
     {
-        Directory.CreateDirectory(folder, ReadWrite | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(folder, DurableFile.OwnerOnlyDirectory);
         try
         {
             return new FileStream(PathOf(".lock"), new FileStreamOptions
             {
                 Mode = FileMode.OpenOrCreate, Access = FileAccess.Write, Share = FileShare.None,
-                UnixCreateMode = ReadWrite,
+                UnixCreateMode = DurableFile.OwnerOnly,
             });
         }
         catch (IOException e) when (e.HResult == Errno.EAGAIN)

@@ -116,8 +116,7 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
         }
         finally
         {
-            await stop.CancelAsync();
-            await watchdog.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(watchdog);
         }
     }
 

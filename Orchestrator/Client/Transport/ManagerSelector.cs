@@ -77,9 +77,7 @@ internal sealed class ManagerSelector(TlsTarget target, TimeProvider clock)
         }
         finally
         {
-            await race.CancelAsync();
-            await ((Task)Task.WhenAll(running.Select(entry => entry.Probe)))
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await race.CancelAndWaitAsync(running.Select(entry => entry.Probe));
         }
     }
 

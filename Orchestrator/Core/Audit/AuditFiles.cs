@@ -2,13 +2,13 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Audit;
 
 /// <summary>A series of numbered files of JSON lines. The oldest file is deleted when there are too many.</summary>
 internal sealed class AuditFiles(string directory, string series, int maxFiles, long fileBytes)
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const string Suffix = ".jsonl";
 
     /// <summary>The newest file's number; 0 until the directory was listed.</summary>
@@ -24,13 +24,13 @@ internal sealed class AuditFiles(string directory, string series, int maxFiles, 
     /// <exception cref="IOException">the lines may be missing or cut off</exception>
     public void Append(ReadOnlySpan<byte> lines)
     {
-        Directory.CreateDirectory(directory, OwnerOnly | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(directory, DurableFile.OwnerOnlyDirectory);
         if (_number == 0)
             _number = Numbers().DefaultIfEmpty(1).Max();
         using var file = new FileStream(PathOf(_number), new FileStreamOptions
         {
             Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.ReadWrite | FileShare.Delete,
-            UnixCreateMode = OwnerOnly, BufferSize = 0,
+            UnixCreateMode = DurableFile.OwnerOnly, BufferSize = 0,
         });
         // A crash or a full disk may have truncated the last line, so start a new one.
         file.Position = Math.Max(file.Length - 1, 0);

@@ -120,7 +120,7 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             _locals.Add(new PluginRunner(
-                record, options, time, log, $"{name}.{++_localCount}.sock", previousStop: Task.CompletedTask));
+                record, options, time, log, new($"{name}.{++_localCount}.sock", Task.CompletedTask)));
             return new LocalPlugin(this, _locals[^1]);
         }
     }
@@ -157,7 +157,7 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
             if (old.Find(plugin.Name) is { } kept && !outdated.Contains(kept))
                 return kept;
             var previousStop = _previousRunnerStops.GetValueOrDefault(plugin.Name, Task.CompletedTask);
-            return new PluginRunner(plugin, options, time, log, $"{plugin.Name}.sock", previousStop);
+            return new PluginRunner(plugin, options, time, log, new($"{plugin.Name}.sock", previousStop));
         }
     }
 

@@ -24,10 +24,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     private volatile Status _status;
     private int _failures;
 
-    /// <param name="previousStop">the previous runner's stop, so that a plugin's processes never overlap</param>
-    public PluginRunner(
-        PluginRecord record, PluginHostOptions options, TimeProvider time, ILogger log, string socketName,
-        Task previousStop)
+    public PluginRunner(PluginRecord record, PluginHostOptions options, TimeProvider time, ILogger log, Launch launch)
     {
         (Record, _options, _time, _log) = (record, options, time, log);
         _directory = new PluginDirectory(options.PluginDirectory);
@@ -37,7 +34,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
             Name = record.Name, Phase = PluginPhase.Starting, Since = time.GetUtcNow(),
             RecordVersion = record.Meta.Version,
         });
-        _running = RunAsync(socketName, previousStop, _stop.Token);
+        _running = RunAsync(launch, _stop.Token);
     }
 
     public PluginRecord Record { get; }
@@ -79,16 +76,16 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task RunAsync(string socketName, Task previousStop, CancellationToken ct)
+    private async Task RunAsync(Launch launch, CancellationToken ct)
     {
         Activity.Current = null;
-        await previousStop.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await launch.PreviousStopped.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (!ct.IsCancellationRequested)
         {
             var delay = _options.ProbeInterval;
             try
             {
-                delay = await AttemptAsync(socketName, ct);
+                delay = await AttemptAsync(launch.Socket, ct);
             }
             catch (OperationCanceledException) when (ct.IsCancellationRequested)
             {
@@ -276,6 +273,10 @@ internal sealed partial class PluginRunner : IAsyncDisposable
 
     [LoggerMessage(LogLevel.Error, "the supervision of plugin {Plugin} failed")]
     private static partial void LogInternalError(ILogger logger, string plugin, Exception exception);
+
+    /// <param name="Socket">the name of the socket's file</param>
+    /// <param name="PreviousStopped">the previous runner's stop, so that a plugin's processes never overlap</param>
+    internal sealed record Launch(string Socket, Task PreviousStopped);
 
     /// <param name="Session">null unless the plugin is running</param>
     private sealed record Status(PluginReport Report, PluginSession? Session = null)

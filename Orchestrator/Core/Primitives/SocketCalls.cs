@@ -5,17 +5,15 @@ namespace Orchestrator.Core.Primitives;
 
 public static class SocketCalls
 {
-    public static async Task ConnectOrDisposeAsync(this Socket socket, EndPoint target, CancellationToken ct)
+    public static Task ConnectOrDisposeAsync(this Socket socket, EndPoint target, CancellationToken ct) =>
+        DisposeOnFailureAsync(socket, () => socket.ConnectAsync(target, ct));
+
+    /// <summary>Connects to the first of the addresses that accepts.</summary>
+    public static async Task<Socket> ConnectTcpAsync(IPAddress[] addresses, int port, CancellationToken ct)
     {
-        try
-        {
-            await socket.ConnectAsync(target, ct);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        await DisposeOnFailureAsync(socket, () => socket.ConnectAsync(addresses, port, ct));
+        return socket;
     }
 
     public static async ValueTask<Stream> ConnectUnixAsync(string path, CancellationToken ct)
@@ -36,5 +34,18 @@ public static class SocketCalls
         socket.Listen();
         File.Move(temporary, path, overwrite: true);
         return socket;
+    }
+
+    private static async Task DisposeOnFailureAsync(Socket socket, Func<ValueTask> connect)
+    {
+        try
+        {
+            await connect();
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
     }
 }

@@ -6,7 +6,7 @@ namespace Orchestrator.Core.Serialization;
 /// <summary>Buffers consecutive <see cref="FrameStream"/> frames for a single write.</summary>
 public sealed class FrameBatch : IBufferWriter<byte>
 {
-    private const int HeaderBytes = 4;
+    private const int HeaderBytes = FrameStream.HeaderBytes;
     private const int InitialBytes = 256;
 
     /// <summary>The pool would keep larger buffers in memory for rare messages.</summary>

@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Serialization;
 /// <summary>Frames messages on a byte stream: a four-byte big-endian length, then one MessagePack value.</summary>
 public static class FrameStream
 {
-    private const int HeaderBytes = 4;
+    public const int HeaderBytes = 4;
 
     /// <summary>The maximum preallocation. Beyond it, the buffer grows only as bytes arrive.</summary>
     private const int MaxPreallocation = 64 * 1024;

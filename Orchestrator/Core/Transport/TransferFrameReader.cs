@@ -11,7 +11,7 @@ namespace Orchestrator.Core.Transport;
 /// </summary>
 public sealed class TransferFrameReader(Stream stream)
 {
-    private const int HeaderBytes = 4;
+    private const int HeaderBytes = FrameStream.HeaderBytes;
 
     /// <summary>The array's header, the kind, and the type and length of the data.</summary>
     private const int DataPrefixBytes = 5;

@@ -34,15 +34,12 @@ internal static class BinaryPages
         // A JIT runtime changes the protection of its pages at any time.
         if (RuntimeFeature.IsDynamicCodeSupported || Environment.ProcessPath is not { } binary)
             return;
-        try
+        // Without /proc, the pages stay mapped.
+        FileErrors.Try(() =>
         {
             foreach (var (start, end) in Find(File.ReadLines("/proc/self/smaps"), binary))
                 _ = LibC.madvise(start, end - start, DontNeed);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // Without /proc, the pages stay mapped.
-        }
+        });
     }
 
     /// <returns>the read-only mappings of the binary that equal the file</returns>

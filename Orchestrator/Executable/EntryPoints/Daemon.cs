@@ -119,8 +119,7 @@ internal sealed partial class Daemon(HostContext context)
             await PrepareForExitAsync(member.Agent);
         systemd.Stopping();
         node.Api.EndStreams();
-        await watchdog.CancelAsync();
-        await heartbeats.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await watchdog.CancelAndWaitAsync(heartbeats);
     }
 
     private async Task PrepareForExitAsync(Agent agent)

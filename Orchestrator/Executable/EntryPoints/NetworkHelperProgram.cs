@@ -28,8 +28,7 @@ internal static class NetworkHelperProgram
         }
         finally
         {
-            await stop.CancelAsync();
-            await trimming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(trimming);
         }
     }
 }

@@ -107,17 +107,8 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
     private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken ct)
     {
         var addresses = await DnsSource.AddressesOfAsync(context.DnsEndPoint.Host).WaitAsync(ct);
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            await socket.ConnectAsync(addresses, context.DnsEndPoint.Port, ct);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
+        var socket = await SocketCalls.ConnectTcpAsync(addresses, context.DnsEndPoint.Port, ct);
+        return new NetworkStream(socket, ownsSocket: true);
     }
 
     private static string Excerpt(string text, string? secret)

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
@@ -73,12 +72,7 @@ internal sealed class PeerStream : IDisposable
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(ct);
         timeout.CancelAfter(_options.OpenTimeout);
-        using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(PeerHello.Path, UriKind.Relative))
-        {
-            Version = HttpVersion.Version20,
-            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = content,
-        };
+        using var request = ClusterConnector.Request(HttpMethod.Post, PeerHello.Path, content);
         try
         {
             var response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, timeout.Token);

@@ -64,5 +64,5 @@ public readonly record struct HeartbeatTimeouts(TimeSpan Heartbeat, TimeSpan Sus
     private static TimeSpan? Read(ClusterSpec spec, string label) =>
         spec.Labels.TryGetValue(label, out var text) && DurationSyntax.TryParse(text, out var time) ? time : null;
 
-    private static string Text(TimeSpan time) => DurationSyntax.Format(time.Ticks * TimeSpan.NanosecondsPerTick);
+    private static string Text(TimeSpan time) => DurationSyntax.Format(time);
 }

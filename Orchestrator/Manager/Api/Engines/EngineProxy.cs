@@ -144,8 +144,7 @@ internal static class EngineProxy
         }
         finally
         {
-            await stop.CancelAsync();
-            await input.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(input);
             http.Abort();
         }
     }

@@ -51,8 +51,7 @@ internal sealed class EventEndpoints(ApiContext context)
         }
         finally
         {
-            await stopEngines.CancelAsync();
-            await Task.WhenAll(clusterEvents, engineEvents).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stopEngines.CancelAndWaitAsync(clusterEvents, engineEvents);
             await engines.WaitForReadersAsync();
         }
     }

@@ -67,8 +67,7 @@ internal sealed class RawConnection(ConnectionContext inner, ApiSocketKind kind)
             }
             finally
             {
-                await handlerEnded.CancelAsync();
-                await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await handlerEnded.CancelAndWaitAsync(watching);
             }
         };
 

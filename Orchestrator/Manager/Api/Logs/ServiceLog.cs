@@ -42,8 +42,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         }
         finally
         {
-            await stop.CancelAsync();
-            await readers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop.CancelAndWaitAsync(readers);
         }
     }
 

@@ -130,17 +130,7 @@ internal sealed class WebhookSender(Func<IEnumerable<IPAddress>> managers, TimeP
         var addresses = await lookup.WaitAsync(ct);
         if (addresses.Length == 0)
             throw new SocketException((int)SocketError.HostNotFound);
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            await socket.ConnectAsync(addresses, port, ct);
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
+        return await SocketCalls.ConnectTcpAsync(addresses, port, ct);
     }
 
     /// <exception cref="IOException">the name resolves only to restricted addresses</exception>
