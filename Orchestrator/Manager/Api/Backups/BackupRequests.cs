@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
@@ -162,24 +160,13 @@ internal static partial class BackupRequests
             + "credentials. restic's other backends are not supported");
     }
 
-    private static string Certificates(string pem)
+    private static string Certificates(string pem) => pem.Length switch
     {
-        if (pem.Length == 0)
-            return "";
-        var roots = new X509Certificate2Collection();
-        try
-        {
-            if (pem.Length <= MaxCertificatesLength)
-                roots.ImportFromPem(pem);
-        }
-        catch (CryptographicException)
-        {
-            roots.Clear();
-        }
-        // Exporting drops a private key that the file may also contain.
-        return roots.Count > 0 ? roots.ExportCertificatePems() : throw ApiException.Bad(
-            $"invalid CA certificates: expected PEM of up to {MaxCertificatesLength / 1024} KiB");
-    }
+        0 => "",
+        <= MaxCertificatesLength when PemCertificates.Extract(pem) is { } certificates => certificates,
+        _ => throw ApiException.Bad(
+            $"invalid CA certificates: expected PEM of up to {MaxCertificatesLength / 1024} KiB"),
+    };
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9_.-]*\z")]
     private static partial Regex NamePattern();

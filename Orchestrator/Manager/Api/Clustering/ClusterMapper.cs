@@ -6,7 +6,6 @@ using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Autoscaling;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Scheduling;
-using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Clustering;
 
@@ -28,7 +27,7 @@ internal static class ClusterMapper
     public static SwarmDto ToDto(Cluster cluster, ClusterTrust trust, bool withTokens) => new()
     {
         Id = cluster.Id.Value,
-        Version = Meta.Version(cluster.Meta),
+        Version = new() { Index = cluster.Meta.Version },
         CreatedAt = cluster.Meta.CreatedAt,
         UpdatedAt = cluster.Meta.UpdatedAt,
         Spec = ToDto(cluster.Spec),

@@ -74,6 +74,6 @@ internal static class ApiEnums
         Find(value, nameOf) ?? throw ApiException.Bad($"{field}: unknown value '{value}', expected one of "
             + string.Join(", ", Enum.GetValues<T>().Select(nameOf)));
 
-    private static T? Find<T>(string? value, Func<T, string> nameOf) where T : struct, Enum =>
+    public static T? Find<T>(string? value, Func<T, string> nameOf) where T : struct, Enum =>
         Enum.GetValues<T>().Where(member => nameOf(member) == value).Cast<T?>().FirstOrDefault();
 }

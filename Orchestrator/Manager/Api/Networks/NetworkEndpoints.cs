@@ -107,9 +107,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         string[] names = [.. http.Request.Query["namespace"].OfType<string>()];
-        return manager.CommitAsync(
-            state => decide(state.In(manager.Namespace), http.RouteText("id"), names), http.RequestAborted)
-            .ThenEmptyAsync(http);
+        return manager.CommitAndRespondAsync(
+            http, state => decide(state.In(manager.Namespace), http.RouteText("id"), names));
     }
 
     private async Task PruneAsync(HttpContext http)

@@ -4,7 +4,6 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
-using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Tasks;
 
 namespace Orchestrator.Manager.Api.Networks;
@@ -102,7 +101,7 @@ internal static class NetworkMapper
         return new StoredNetworkDto
         {
             Id = network.Id.Value,
-            Version = Meta.Version(network.Meta),
+            Version = new() { Index = network.Meta.Version },
             CreatedAt = network.Meta.CreatedAt,
             UpdatedAt = network.Meta.UpdatedAt,
             Spec = new()

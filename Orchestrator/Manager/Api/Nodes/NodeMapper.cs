@@ -2,7 +2,6 @@ using Orchestrator.Contracts;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Common;
-using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Clustering;
 
@@ -15,7 +14,7 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
     public NodeDto ToDto(Node node) => new()
     {
         Id = node.Id.Value,
-        Version = Meta.Version(node.Meta),
+        Version = new() { Index = node.Meta.Version },
         CreatedAt = node.Meta.CreatedAt,
         UpdatedAt = node.Meta.UpdatedAt,
         Spec = ToDto(node.Spec),

@@ -44,8 +44,7 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
         Decide(manager.State); // before any request to the issuer
         await VerifyAsync(provider, manager.Time);
         await AccessSetup.EnsureAsync(manager, "identity providers", http.RequestAborted);
-        await manager.CommitAsync(Decide, http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status201Created);
+        await manager.CommitAndRespondAsync(http, Decide, StatusCodes.Status201Created);
 
         IEnumerable<Change> Decide(StateSnapshot state)
         {
@@ -67,12 +66,11 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
         // Revoking access must work while the issuer is down, so only a new CA is verified.
         if (request.CaCertificate is not null)
             await VerifyAsync(Updated(manager.State), manager.Time);
-        await manager.CommitAsync(state =>
+        await manager.CommitAndRespondAsync(http, state =>
         {
             var provider = Updated(state);
             return [.. RequireGrantable(http, state, provider), Change.Update(provider)];
-        }, http.RequestAborted);
-        await Respond.EmptyAsync(http);
+        });
 
         IdentityProvider Updated(StateSnapshot state)
         {
@@ -86,12 +84,8 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
         }
     }
 
-    private async Task RemoveAsync(HttpContext http)
-    {
-        await context.RequireManager(http).CommitAsync(
-            state => [Change.Delete(FindEditable(http, state))], http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
-    }
+    private Task RemoveAsync(HttpContext http) => context.RequireManager(http).CommitAndRespondAsync(
+        http, state => [Change.Delete(FindEditable(http, state))], StatusCodes.Status204NoContent);
 
     private static async Task VerifyAsync(IdentityProvider provider, TimeProvider time)
     {

@@ -93,12 +93,11 @@ internal sealed class PluginEndpoints(ApiContext context)
         var (manager, name) = (context.RequireManager(http), NameOf(http));
         if (!manager.State.All(StoredKinds.Plugins).ContainsKey(name))
             RequireKnown(manager.State, name);
-        await manager.CommitAsync(
-            state => RecordOf(state, name) is { Enabled: true } record
+        await manager.CommitAndRespondAsync(
+            http, state => RecordOf(state, name) is { Enabled: true } record
                 ? PluginWrites.Save(state, record with { Enabled = false }, manager.Time.GetUtcNow())
                 : [],
-            http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+            StatusCodes.Status204NoContent);
     }
 
     /// <returns>the plugin's status on this manager</returns>

@@ -2,6 +2,7 @@ using System.Globalization;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Queues;
 using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Queues;
 
@@ -116,11 +117,6 @@ internal static class QueueMapper
             + "removes the guarantee), or a Percent from 0 to 100 with at most two decimals"),
     };
 
-    private static ReclaimPolicy PolicyOf(string name)
-    {
-        foreach (var policy in Enum.GetValues<ReclaimPolicy>())
-            if (policy.Name() == name)
-                return policy;
-        throw ApiException.Bad("Queue.Reclaim must be \"never\", \"guarantee\" or \"fair-share\"");
-    }
+    private static ReclaimPolicy PolicyOf(string name) => ApiEnums.Find<ReclaimPolicy>(name, policy => policy.Name())
+        ?? throw ApiException.Bad("Queue.Reclaim must be \"never\", \"guarantee\" or \"fair-share\"");
 }

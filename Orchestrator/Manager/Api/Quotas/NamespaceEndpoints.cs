@@ -47,15 +47,14 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         if (!Namespaces.IsValid(request.Name))
             throw ApiException.Bad($"Name: a namespace's name has {Namespaces.Rule}");
         var row = Apply(manager, New(manager, request.Name), request);
-        await manager.CommitAsync(state =>
+        await manager.CommitAndRespondAsync(http, state =>
         {
             if (row.Name == Namespaces.Default || state.All(StoredKinds.Namespaces).ContainsKey(row.Name))
                 throw ApiException.Conflict($"namespace {row.Name} already exists");
             if (state.All(StoredKinds.Namespaces).Count >= MaxNamespaces)
                 throw ApiException.Conflict($"the limit of {MaxNamespaces} namespaces is reached");
             return WithPreconditions(state, Change.Create(row), request);
-        }, http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status201Created);
+        }, StatusCodes.Status201Created);
     }
 
     private async Task UpdateAsync(HttpContext http)
@@ -64,12 +63,10 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, AccessJson.Wire.NamespaceDto);
         if (request.Name.Length > 0 && request.Name != name)
             throw ApiException.Bad("Name: a namespace cannot be renamed");
-        await manager.CommitAsync(
+        await manager.CommitAndRespondAsync(http,
             state => name == Namespaces.Default && !state.All(StoredKinds.Namespaces).ContainsKey(name)
                 ? WithPreconditions(state, Change.Create(Apply(manager, New(manager, name), request)), request)
-                : WithPreconditions(state, Change.Update(Apply(manager, Find(state, name), request)), request),
-            http.RequestAborted);
-        await Respond.EmptyAsync(http);
+                : WithPreconditions(state, Change.Update(Apply(manager, Find(state, name), request)), request));
     }
 
     private async Task RemoveAsync(HttpContext http)
@@ -77,7 +74,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         var name = http.RouteText("name");
         if (name == Namespaces.Default)
             throw ApiException.Bad("the namespace default cannot be removed");
-        await context.RequireManager(http).CommitAsync(state =>
+        await context.RequireManager(http).CommitAndRespondAsync(http, state =>
         {
             var history = StackRetention.DeleteAll(state.In(name));
             var withoutHistory = StateStore.After(state, Transaction.Of(history), out _)!;
@@ -86,8 +83,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
             var row = Find(state, name);
             RequireNoLeftovers(state.In(name), name);
             return [.. history, Change.Delete(row)];
-        }, http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+        }, StatusCodes.Status204NoContent);
     }
 
     /// <summary>Leftover revisions and Docker volumes are not in the store's index of references to the namespace, but

@@ -59,15 +59,14 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
     private async Task RemoveAsync(HttpContext http)
     {
         var (manager, name) = (context.RequireManager(http), http.RouteText("name"));
-        await manager.CommitAsync(state =>
+        await manager.CommitAndRespondAsync(http, state =>
         {
             var account = state.AccountsIn(manager.Namespace)
                 .FirstOrDefault(stored => stored.Name == name || stored.Id == name)
                 ?? throw ApiException.Missing($"service account {name} not found");
             RoleBindings.RequireCallerHas(manager.Caller, state, account.Bindings, $"service account {name} has it");
             return [Change.Delete(account)];
-        }, http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+        }, StatusCodes.Status204NoContent);
     }
 
     private static List<Change> Creation(Caller caller, StateSnapshot state, ServiceAccount account)

@@ -1,6 +1,6 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
-using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services;
 
@@ -34,7 +34,7 @@ internal static class PodDifferences
     }
 
     private static string? Order(TaskTemplate template) => template.Pod is null ? null : string.Join(
-        ", ", template.Pod.Containers.Select(item => $"{item.Name} ({PodMapper.KindName(item.Kind)})"));
+        ", ", template.Pod.Containers.Select(item => $"{item.Name} ({Wire.Name(item.Kind)})"));
 
     /// <param name="source">null for a container that is added, so that all its settings are listed</param>
     private static ServiceSpec AsSpec(PodContainer? source) => new()

@@ -17,7 +17,7 @@ internal static class ServiceMapper
         StateSnapshot state, Service service, bool insertDefaults, DateTimeOffset now) => new()
     {
         Id = service.Id.Value,
-        Version = Meta.Version(service.Meta),
+        Version = new() { Index = service.Meta.Version },
         CreatedAt = service.Meta.CreatedAt,
         UpdatedAt = service.Meta.UpdatedAt,
         Spec = ServiceSpecMapper.ToDto(
@@ -118,9 +118,4 @@ internal static class ServiceMapper
         },
         Canary = status is { State: UpdateState.Paused, Canary: > 0 and var tasks, HasFailed: false } ? tasks : null,
     };
-}
-
-internal static class Meta
-{
-    public static ObjectVersionDto Version(ObjectMeta meta) => new() { Index = meta.Version };
 }

@@ -76,12 +76,11 @@ internal sealed class StackEndpoints(ApiContext context)
     private async Task RemoveAsync(HttpContext http)
     {
         var (manager, stack) = ResolveStack(http);
-        await manager.CommitAsync(
-            state => new StackObjects(state, stack).Services.Any()
+        await manager.CommitAndRespondAsync(
+            http, state => new StackObjects(state, stack).Services.Any()
                 ? throw ApiException.Conflict($"stack {stack} still has services", ErrorCodes.InUse)
                 : StackRetention.Delete(state, stack, new StackRevisions(state, stack).All),
-            http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+            StatusCodes.Status204NoContent);
     }
 
     /// <summary>Opens or finishes the revision of a client that sends its changes one by one.</summary>
@@ -108,14 +107,13 @@ internal sealed class StackEndpoints(ApiContext context)
                     ? DeploymentLifecycle.SyncHistory(ContextOf(manager, state), stack)
                     : [],
                 http.RequestAborted);
-        await manager.CommitAsync(state =>
+        await manager.CommitAndRespondAsync(http, state =>
         {
             if (begins && request.RollbackTo is not null)
                 RequireRevision(state, stack, request.RollbackTo); // throws if the revision does not exist
             var history = new StackRevisions(state, stack);
             return begins ? history.Begin(request) : history.Finish(request);
-        }, http.RequestAborted);
-        await Respond.EmptyAsync(http);
+        });
     }
 
     private async Task PlanAsync(HttpContext http)

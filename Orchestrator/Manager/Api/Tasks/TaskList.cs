@@ -68,13 +68,8 @@ internal static class TaskList
             || (task.Desired <= TaskState.Complete && keptTasks.Includes(task));
     }
 
-    private static TaskState ParseState(string text)
-    {
-        foreach (var state in Enum.GetValues<TaskState>())
-            if (state.Name() == text)
-                return state;
-        throw ApiException.Bad($"Invalid filter 'desired-state={text}'");
-    }
+    private static TaskState ParseState(string text) => ApiEnums.Find<TaskState>(text, state => state.Name())
+        ?? throw ApiException.Bad($"Invalid filter 'desired-state={text}'");
 
     private static bool? ParseFlag(ListFilters filters, string name) => filters[name] switch
     {

@@ -27,7 +27,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     public TaskDto ToDto(ServiceTask task) => new()
     {
         Id = task.Id.Value,
-        Version = Meta.Version(task.Meta),
+        Version = new() { Index = task.Meta.Version },
         CreatedAt = task.Meta.CreatedAt,
         UpdatedAt = task.Meta.UpdatedAt,
         Labels = Labels(task),

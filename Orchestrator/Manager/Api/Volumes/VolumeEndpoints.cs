@@ -129,12 +129,11 @@ internal sealed class VolumeEndpoints(ApiContext context)
     private async Task WriteAsync(HttpContext http, Func<VolumeWrites, Node?, IEnumerable<Change>> decide)
     {
         var manager = RequireManager(http);
-        await manager.CommitAsync(
-            state => decide(
+        await manager.CommitAndRespondAsync(
+            http, state => decide(
                 new VolumeWrites(state, EngineNameOf(http, manager), manager.Ids.Next(), manager.Time.GetUtcNow()),
                 NodeOf(http, state)),
-            http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+            StatusCodes.Status204NoContent);
     }
 
     private static string EngineNameOf(HttpContext http, ManagerContext manager)

@@ -75,12 +75,11 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
     private async Task RemoveAsync(HttpContext http)
     {
         var id = http.RouteText("id");
-        await context.RequireManager(http).CommitAsync(
-            state => state.WebUiTokens.TryGetValue(id, out var token)
+        await context.RequireManager(http).CommitAndRespondAsync(
+            http, state => state.WebUiTokens.TryGetValue(id, out var token)
                 ? [Change.Delete(token)]
                 : throw ApiException.Missing($"web UI token {id} not found"),
-            http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+            StatusCodes.Status204NoContent);
     }
 
     private static TimeSpan LifetimeOf(long seconds) => seconds > 0 && seconds <= MaxLifetime.TotalSeconds

@@ -64,12 +64,9 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
         return sending.ThenEmptyAsync(http);
     }
 
-    private async Task RemoveAsync(HttpContext http)
-    {
-        await context.RequireManager(http).CommitAsync(
-            state => [Change.Delete(Lookups.EventWebhook(state, http.RouteText("id")))], http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
-    }
+    private Task RemoveAsync(HttpContext http) => context.RequireManager(http).CommitAndRespondAsync(
+        http, state => [Change.Delete(Lookups.EventWebhook(state, http.RouteText("id")))],
+        StatusCodes.Status204NoContent);
 
     private EventWebhook Find(HttpContext http) =>
         Lookups.EventWebhook(context.RequireManager(http).State, http.RouteText("id"));

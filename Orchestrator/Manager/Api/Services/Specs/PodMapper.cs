@@ -50,7 +50,7 @@ internal static class PodMapper
     private static PodContainerDto ToDto(PodContainer container) => new()
     {
         Name = container.Name,
-        Kind = KindName(container.Kind),
+        Kind = Wire.Name(container.Kind),
         ContainerSpec = ContainerSpecMapper.ToDto(container.Container),
         Resources = container.Resources is { } resources ? ResourceMapper.ToDto(resources) : null,
         Options = Wire.OrNull(container.Options),
@@ -59,22 +59,11 @@ internal static class PodMapper
     private static PodContainerStatusDto Status(PodContainer container, PodContainerStatus status) => new()
     {
         Name = container.Name,
-        Kind = KindName(container.Kind),
-        State = status.State switch
-        {
-            PodContainerState.Waiting => "waiting",
-            PodContainerState.Running => "running",
-            PodContainerState.Exited => "exited",
-        },
+        Kind = Wire.Name(container.Kind),
+        State = Wire.Name(status.State),
         ContainerId = Wire.OrNull(status.ContainerId),
         ExitCode = status.ExitCode,
         Restarts = status.Restarts,
         Ready = status.IsReady,
-    };
-
-    public static string KindName(PodContainerKind kind) => kind switch
-    {
-        PodContainerKind.Init => PodContainerDto.Init,
-        PodContainerKind.Sidecar => PodContainerDto.Sidecar,
     };
 }
