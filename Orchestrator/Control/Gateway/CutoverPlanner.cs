@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Gateway;
 /// <remarks>The new owner lists such a route as pending. The old service lists it in one of two ways:
 /// - as former, if the route itself moves: <c>example.com</c> leaves one service's spec and enters another's.
 /// - as covered, if a new <c>example.com/api</c> takes requests from its broader route <c>example.com</c>.</remarks>
-internal sealed class CutoverPlanner
+public sealed class CutoverPlanner
 {
     private readonly StateSnapshot _before, _after;
     private readonly List<Service> _services; // the stack's services after the deployment
@@ -20,6 +20,8 @@ internal sealed class CutoverPlanner
 
     private readonly ILookup<string, ServiceId> _oldServicesByRoute;
 
+    /// <param name="before">the state of the stack's namespace before the deployment</param>
+    /// <param name="after">that state with the deployment's changes applied</param>
     public CutoverPlanner(StateSnapshot before, StateSnapshot after, string stack)
     {
         (_before, _after) = (before, after);

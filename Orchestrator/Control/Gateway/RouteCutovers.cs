@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Gateway;
 
 /// <summary>Moves an HTTP route from one service of a stack to another without downtime. A deployment changes both
 /// specs at once, but the old service keeps the traffic until the new one is ready. Pure. The steps are:
-/// 1. <see cref="Begin"/> marks the route as pending for its new owner, and as former for the old service.
+/// 1. <see cref="CutoverPlanner"/> marks the route as pending for its new owner, and as former for the old service.
 /// 2. Meanwhile, <see cref="EffectiveSpec"/> shows the gateway that the old service still serves the route.
 /// 3. <see cref="CutoverCompletion"/> clears the marks once the new owner is ready: the cutover.</summary>
 public static class RouteCutovers
@@ -17,13 +17,6 @@ public static class RouteCutovers
         var next = service with { Spec = service.Spec with { Labels = WithoutDomainLabels(service.Spec) } };
         return Revisions.AddNext(state, service, next, UpdateState.Updating, Revisions.InProgress, now);
     }
-
-    /// <param name="before">the state of the stack's namespace before the deployment</param>
-    /// <param name="after">that state with the deployment's changes applied</param>
-    /// <param name="deployed">the names of the services that the deployment describes</param>
-    public static IEnumerable<Change> Begin(
-        StateSnapshot before, StateSnapshot after, string stack, IReadOnlyCollection<string> deployed) =>
-        new CutoverPlanner(before, after, stack).Plan(deployed);
 
     /// <summary>The spec that the gateway enforces: without the pending routes, and with the former routes that the
     /// service still serves.</summary>

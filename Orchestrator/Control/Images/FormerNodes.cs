@@ -18,7 +18,7 @@ internal static class FormerNodes
     public static IEnumerable<Change> Record(StateSnapshot state, Service service, ImmutableArray<Change> changes)
     {
         if (state.Format < Formats.DataSafety
-            || state.TasksOf(service.Id).Values.Any(task => task.IsDesiredToRun())
+            || state.ActiveTasksOf(service.Id).Any()
             || !service.Spec.Template.AllImages().Any(PeerImage.CanBeCopied)
             || state.Revision(service.Id, service.TemplateRevision) is not { } revision)
             return [];

@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Jobs;
 
 /// <summary>Starts a job's scheduled runs and ends its finished ones, as a CronJob does with its Jobs. Pure.</summary>
-public static class JobRuns
+internal static class JobRuns
 {
     /// <summary>A run that is overdue by more than this was missed, because no leader was there to start it.</summary>
     private static readonly TimeSpan MaxLateness = TimeSpan.FromMinutes(1);
@@ -19,7 +19,7 @@ public static class JobRuns
     /// <summary>Ends finished runs, starts a due one, and deletes expired runs or the expired job.</summary>
     /// <param name="history">the number of finished runs to keep; negative for unlimited</param>
     /// <returns>the changes to the service; empty if its runs are unchanged</returns>
-    internal static ImmutableArray<Change> Advance(TaskPlan plan, Service service, int history)
+    public static ImmutableArray<Change> Advance(TaskPlan plan, Service service, int history)
     {
         var (spec, job) = (service.Spec, service.Job ?? new JobStatus());
         var next = job with
@@ -109,7 +109,4 @@ public static class JobRuns
         failed.MaxBy(task => task.Meta.UpdatedAt) is { Status.Error: { Length: > 0 } error }
             ? $"; last error: {error}"
             : "";
-
-    // FWD
-    public static JobRun? BlockingRun(Service old, ServiceSpec spec) => JobUpdates.BlockingRun(old, spec);
 }

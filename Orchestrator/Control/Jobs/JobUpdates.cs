@@ -28,9 +28,8 @@ public static class JobUpdates
             return null;
         var job = (old.Job ?? new JobStatus()) with { ScheduledUpTo = ScheduledUpTo(old, spec, now) };
         var changesWork = !HaveSameWork(old.Spec, spec);
-        var continued = job.Runs.Select(run => run.IsActive ? run with { Revision = templateRevision } : run);
         if (!changesWork)
-            job = job with { Runs = [.. continued] };
+            job = job with { Runs = [.. job.Runs.Select(WithNewRevision)] };
         var isScheduled = JobRuns.IsScheduled(spec);
         if (IsForced(old, spec) || (changesWork && !isScheduled))
         {
@@ -40,6 +39,8 @@ public static class JobUpdates
             return JobRuns.WithNewRun(job, templateRevision, now, dueAt: null);
         }
         return changesWork ? WithWaitingRunsReplaced(state, old, job, templateRevision, now) : job;
+
+        JobRun WithNewRevision(JobRun run) => run.IsActive ? run with { Revision = templateRevision } : run;
     }
 
     /// <returns>the active run that blocks a requested rerun, or null</returns>

@@ -54,9 +54,9 @@ public sealed class BlockedStops(StateSnapshot state)
             return missingNode;
         string? reason = null;
         var upToDate = new UpToDate(state, service);
-        foreach (var task in state.TasksOf(service.Id).Values)
+        foreach (var task in state.ActiveTasksOf(service.Id))
         {
-            if (!task.IsDesiredToRun() || upToDate.Includes(task) || NodeEviction.IsNodeLost(state, task))
+            if (upToDate.Includes(task) || NodeEviction.IsNodeLost(state, task))
                 continue;
             reason = task.Suspension?.Reason ?? ReasonOf(task);
             if (reason is null)

@@ -30,8 +30,7 @@ public static class ServiceReconciler
             : new UpdateFailures(plan, service, progress.Update, progress.Failures).Changes();
         if (!serviceChanges.IsEmpty)
             return new Decision(serviceChanges, null);
-        var updateWaitsForJob = OneShotWaits.DescribeAwaited(context.State, service) is not null;
-        if (updateWaitsForJob)
+        if (OneShotWaits.DescribeAwaited(context.State, service) is not null) // the update waits for a job
             plan.RequeueAt(plan.Now + OneShots.PollInterval);
         ReconcileTasks(plan, service, progress);
         Reaper.Apply(plan, historyLimit); // deletes removed tasks, and history beyond the limit

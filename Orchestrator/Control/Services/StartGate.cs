@@ -77,8 +77,4 @@ public static class StartGate
     /// <summary>False for an update paused after its canaries: it replaces no tasks, and may wait for days.</summary>
     private static bool HasUnfinishedUpdate(Service service) =>
         service.UpdateStatus is { IsInProgress: true } or { HasFailed: true } or { State: UpdateState.RollbackPaused };
-
-    // FWD
-    public static bool HasReached(StateSnapshot state, Service service, StartCondition condition) =>
-        StartConditions.HasReached(state, service, condition);
 }

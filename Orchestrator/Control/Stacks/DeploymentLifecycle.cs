@@ -129,11 +129,4 @@ public static class DeploymentLifecycle
     {
         Deployment = revision.Deployment! with { State = DeploymentState.Superseded, Successor = successor },
     };
-
-    // FWD
-    public static ImmutableArray<Change> SyncHistory(ReconcileContext context, string stack) =>
-        StackHistorySync.Sync(context, stack);
-
-    public static StateSnapshot WithSyncedHistory(ReconcileContext context, string stack) =>
-        StackHistorySync.Simulate(context, stack);
 }

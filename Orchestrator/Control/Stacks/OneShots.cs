@@ -103,16 +103,4 @@ public static class OneShots
     public static ServiceTask? EarlierMigration(StateSnapshot state, StackRevision revision) =>
         RunningIn(state, revision.Stack).Find(task => task.Meta.CreatedAt < revision.Deployment!.StartedAt
             && IsMigration(state, state.Service(task.ServiceId)!));
-
-    // FWD
-    public static IEnumerable<Change> WaitForRunning(StateSnapshot before, StateSnapshot after, string stack) =>
-        OneShotWaits.ForDeployment(before, after, stack);
-
-    public static ImmutableArray<Change> WaitForRunning(StateSnapshot state, Service old, ImmutableArray<Change> all) =>
-        OneShotWaits.AddTo(state, old, all);
-
-    public static string? AwaitedBy(StateSnapshot state, Service service) =>
-        OneShotWaits.DescribeAwaited(state, service);
-
-    public static string Describe(StateSnapshot state, ServiceTask task) => OneShotWaits.Describe(state, task);
 }

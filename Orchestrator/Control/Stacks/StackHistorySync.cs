@@ -31,7 +31,7 @@ public static class StackHistorySync
         var history = new StackRevisions(context.State, stack);
         var revisions = history.HasExternalChanges
             ? WithExternalRevision(context, history)
-            : new StepwiseRevisions(context.State, stack).HistoryUpToNow(context.Now);
+            : new StepwiseRevisions(context.State, stack).HistoryUpToNow(context.Now); // ends an unfinished revision
         return [.. history.ChangesToStore(revisions.ConvertAll(WithOutcome))];
 
         StackRevision WithOutcome(StackRevision revision) => revision.Deployment?.State == DeploymentState.Running

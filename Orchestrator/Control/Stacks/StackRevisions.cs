@@ -114,11 +114,4 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     /// <summary>The snapshot omits the objects that the revision's deployment is about to prune.</summary>
     private StackRevision WithCurrentObjects(StackRevision revision) =>
         new StackObjects(state, stack).RecordIn(revision, revision.Deployment?.Removals);
-
-    // FWD
-    public StackRevision Record(StackRevision revision) => Snapshot(revision);
-
-    public IEnumerable<Change> Begin(StackRevision request) => new StepwiseRevisions(state, stack).Begin(request);
-
-    public IEnumerable<Change> Finish(StackRevision request) => new StepwiseRevisions(state, stack).Finish(request);
 }

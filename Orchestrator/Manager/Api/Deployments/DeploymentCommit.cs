@@ -27,7 +27,7 @@ internal sealed class DeploymentCommit
         (_manager, _stack, _namespaces) = (manager, stack, [.. namespaces.Distinct()]);
         DryRun = new DryRunCluster(manager, isSubmission: true);
         foreach (var ns in _namespaces.Where(RecordsRevisionIn)) // earlier drift gets its own revision first
-            DryRun.Apply(DeploymentLifecycle.SyncHistory(DryRun.ContextIn(ns), stack));
+            DryRun.Apply(StackHistorySync.Sync(DryRun.ContextIn(ns), stack));
     }
 
     public DryRunCluster DryRun { get; }
@@ -56,8 +56,8 @@ internal sealed class DeploymentCommit
             var before = DryRun.Start.In(ns);
             RequireNoRunningJob(before);
             // A route moves to another service only once that service is ready. Updates wait for running one-shot jobs.
-            DryRun.Apply(RouteCutovers.Begin(before, DryRun.State.In(ns), _stack, [.. services[ns]]));
-            DryRun.Apply(OneShots.WaitForRunning(before, DryRun.State.In(ns), _stack));
+            DryRun.Apply(new CutoverPlanner(before, DryRun.State.In(ns), _stack).Plan([.. services[ns]]));
+            DryRun.Apply(OneShotWaits.ForDeployment(before, DryRun.State.In(ns), _stack));
             AddWarnings(before, DryRun.State.In(ns));
             if (RecordsRevisionIn(ns))
                 Record(ns, revision, new() { Services = [.. services[ns]], Removals = [.. removals[ns]] });
@@ -113,7 +113,7 @@ internal sealed class DeploymentCommit
             return;
         if (OneShots.RunningIn(before, _stack) is [var task, ..])
             throw ApiException.Conflict(
-                $"the deployment must remove a service first, and waits for {OneShots.Describe(before, task)}",
+                $"the deployment must remove a service first, and waits for {OneShotWaits.Describe(before, task)}",
                 ErrorCodes.OneShotRunning);
     }
 
@@ -123,8 +123,8 @@ internal sealed class DeploymentCommit
             .Where(service => before.Service(service.Id)?.Revision != service.Revision).ToList();
         Warnings.AddRange(changed.SelectMany(service => BypassedRules.Of(service.Spec, before))); // HTTP access rules
         Warnings.AddRange(changed.SelectMany(service => MaintenanceWarnings.OfMovedRoutes(service, before)));
-        Warnings.AddRange(changed.Select(service => OneShots.AwaitedBy(after, service)).OfType<string>().Distinct()
-            .Select(running => $"the update waits for {running}"));
+        Warnings.AddRange(changed.Select(service => OneShotWaits.DescribeAwaited(after, service)).OfType<string>()
+            .Distinct().Select(running => $"the update waits for {running}"));
     }
 
     private void Record(string ns, StackRevision revision, Deployment deployment)

@@ -17,7 +17,7 @@ internal static class ServiceAllocation
     public static Service ForUpdate(
         StateSnapshot state, Service old, Service next, DateTimeOffset now, out ImmutableArray<Change> extraChanges)
     {
-        if (JobRuns.BlockingRun(old, next.Spec) is { } run)
+        if (JobUpdates.BlockingRun(old, next.Spec) is { } run)
             throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} is still in progress, and the label "
                 + $"{ServiceOptions.ScheduleOverlap.Label} forbids overlapping runs: wait for the run to finish");
         return Allocate(state, next, now, out extraChanges);

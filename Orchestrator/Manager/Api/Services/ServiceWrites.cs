@@ -110,7 +110,7 @@ internal static class ServiceWrites
                 .Select(entry => entry.Value is ServiceRevision revision
                     ? entry with { Value = revision with { Author = author } }
                     : entry);
-            return OneShots.WaitForRunning(state, old, [.. changes]); // the update waits until running migrations end
+            return OneShotWaits.AddTo(state, old, [.. changes]); // the update waits until running migrations end
         }, ct);
         return changed is null ? null : warnings;
     }
@@ -279,7 +279,7 @@ internal static class ServiceWrites
             // Unless forced, the update waits until a running migration ends. A stack deployment adds its own wait.
             var awaitsJob = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
                 && (OneShots.IsMigration(state, old) || OneShots.MigrationsUsing(state, old).Any());
-            return awaitsJob ? OneShots.WaitForRunning(state, old, [.. changes]) : changes;
+            return awaitsJob ? OneShotWaits.AddTo(state, old, [.. changes]) : changes;
         }, ct);
 }
 

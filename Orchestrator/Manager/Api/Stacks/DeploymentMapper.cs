@@ -40,7 +40,7 @@ internal static class DeploymentMapper
         var lastSucceeded = history.LastSucceeded;
         var hasFailedSince = lastSucceeded is not null && history.HasFailed(history.Newest!);
         // Record writes nothing: it returns a revision that is filled with the stack's current objects.
-        var deployed = hasFailedSince ? [] : history.Record(new() { Stack = stack }).Services;
+        var deployed = hasFailedSince ? [] : history.Snapshot(new() { Stack = stack }).Services;
         var built = history.All.SelectMany(revision => revision.BuiltImages).ToHashSet(StringComparer.Ordinal);
         return
         [

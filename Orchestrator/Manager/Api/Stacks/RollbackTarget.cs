@@ -68,7 +68,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         return kept.IsEmpty ? spec.Labels.Remove(label) : spec.Labels.SetItem(label, text);
 
         bool HasCompleted(string name) =>
-            state.ServiceNamed(name) is { } job && StartGate.HasReached(state, job, StartCondition.Completed);
+            state.ServiceNamed(name) is { } job && StartConditions.HasReached(state, job, StartCondition.Completed);
 
         bool IsSkipped(string name) => revision.Services.Any(job => job.Spec.Name == name && Jobs.IsSkipped(job.Spec));
     }

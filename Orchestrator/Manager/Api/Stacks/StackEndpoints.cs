@@ -104,14 +104,14 @@ internal sealed class StackEndpoints(ApiContext context)
         if (begins && manager.State.Format >= Formats.Version05)
             await manager.CommitAsync(
                 state => new StackRevisions(state, stack).Unfinished is null
-                    ? DeploymentLifecycle.SyncHistory(ContextOf(manager, state), stack)
+                    ? StackHistorySync.Sync(ContextOf(manager, state), stack)
                     : [],
                 http.RequestAborted);
         await manager.CommitAndRespondAsync(http, state =>
         {
             if (begins && request.RollbackTo is not null)
                 RequireRevision(state, stack, request.RollbackTo); // throws if the revision does not exist
-            var history = new StackRevisions(state, stack);
+            var history = new StepwiseRevisions(state, stack);
             return begins ? history.Begin(request) : history.Finish(request);
         });
     }
@@ -167,7 +167,7 @@ internal sealed class StackEndpoints(ApiContext context)
         new(state, manager.Time.GetUtcNow(), manager.Ids);
 
     private static StateSnapshot WithSyncedHistory(ManagerContext manager, string stack) =>
-        DeploymentLifecycle.WithSyncedHistory(ContextOf(manager, manager.State), stack);
+        StackHistorySync.Simulate(ContextOf(manager, manager.State), stack);
 
     private static StackRevisions HistoryOf(StateSnapshot state, string stack)
     {
