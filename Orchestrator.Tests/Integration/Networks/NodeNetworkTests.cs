@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Networks.Routing;
 using Orchestrator.Tests.Support.Networks;
@@ -647,7 +648,8 @@ public sealed class NodeNetworkTests
         lab.AddService("web", RouterLab.Network, Web);
         await lab.StartAsync(1, "web", RouterLab.Network);
         var host = lab.Hosts[0];
-        var router = new Router(new(TimeProvider.System), host.Settings, new("", await lab.RouterOfAsync(host)));
+        var router = new Router(
+            new(TimeProvider.System), host.Settings, new("", await lab.RouterOfAsync(host)), NullLogger.Instance);
         await host.StopAsync();
         Assert.That(router.IsIntact());
 
