@@ -79,7 +79,8 @@ internal static class InPlaceStepper
 
     /// <summary>The restart policy must have attempts left. A pod also needs its pause container's network.</summary>
     private static bool MayRestartAfterFailure(TaskRecord task, InspectResult.Present observed) =>
-        task.Assignment.InPlaceRestart is { } policy && (ulong)task.Status.Restarts < policy.MaxAttempts
+        task.Assignment.InPlaceRestart is { } policy
+        && (policy.MaxAttempts is null || (ulong)task.Status.Restarts < policy.MaxAttempts)
         && (!task.IsPod || new PodView(task, observed).Pause?.State == ContainerState.Running);
 
     /// <summary>Replaces a step that would end the task with one that leads to a restart.</summary>
