@@ -28,8 +28,11 @@ internal static class ManualPage
         foreach (var entry in group.Children.Where(entry => !entry.Hidden))
             if (entry.Build is null)
                 WriteEntries(output, entry, written);
-            else if (written.Add(entry.Build) && entry.Build() is var command)
+            else if (written.Add(entry.Build))
+            {
+                var command = entry.Build();
                 WriteCommand(output, command, command.Path);
+            }
     }
 
     private static void WriteCommand(TextWriter output, Command command, string path)

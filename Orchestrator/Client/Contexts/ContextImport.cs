@@ -18,9 +18,7 @@ internal static class ContextImport
                 Text("meta.json") ?? throw new InvalidDataException(), ContextJson.Default.ContextMetaDto) ?? new();
             return new ClusterContext
             {
-                Hosts = meta.Metadata.Hosts is { Count: > 0 } hosts ? hosts
-                    : meta.Endpoints.GetValueOrDefault("docker") is { } endpoint ? [endpoint.Host]
-                    : [],
+                Hosts = meta.Metadata.Hosts is { Count: > 0 } hosts ? hosts : DockerHosts(),
                 Description = meta.Metadata.Description is { } text
                     ? string.Concat(text.Where(c => !char.IsControl(c)))
                     : null,
@@ -30,9 +28,14 @@ internal static class ContextImport
                 Key = Text("tls/docker/key.pem"),
             }.Validated();
 
-            string? Text(string name) => !files.TryGetValue(name, out var bytes) ? null
-                : bytes is [.., 0] ? throw new InvalidDataException() // truncated
-                : TextFile.Decode(bytes);
+            string[] DockerHosts() => meta.Endpoints.GetValueOrDefault("docker") is { } docker ? [docker.Host] : [];
+
+            string? Text(string name) => files.GetValueOrDefault(name) switch
+            {
+                null => null,
+                [.., 0] => throw new InvalidDataException(), // truncated
+                var bytes => TextFile.Decode(bytes),
+            };
         }
         catch (Exception e) when (e is InvalidDataException or IOException or JsonException or OverflowException
             or ArgumentException or InvalidOperationException or NotSupportedException)

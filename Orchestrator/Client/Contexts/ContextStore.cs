@@ -23,10 +23,9 @@ internal sealed class ContextStore(PrivateFolder folder, TimeProvider clock)
     /// <returns>null for a user without a home directory, and in the web UI</returns>
     public static string? ConfigPath(CliContext context, string name)
     {
-        var root = context.Variable("XDG_CONFIG_HOME") is ['/', ..] config ? config
-            : context.Variable("HOME") is ['/', ..] home ? Path.Combine(home, ".config")
-            : null;
-        return root is null ? null : Path.Combine(root, "swarmnet", name);
+        if (context.Variable("XDG_CONFIG_HOME") is ['/', ..] config)
+            return Path.Combine(config, "swarmnet", name);
+        return context.Variable("HOME") is ['/', ..] home ? Path.Combine(home, ".config", "swarmnet", name) : null;
     }
 
     public static ContextStore Of(CliContext context) => Find(context) ?? throw new CliException(
@@ -80,11 +79,13 @@ internal sealed class ContextStore(PrivateFolder folder, TimeProvider clock)
     private static bool IsName(string name) => name.Length is > 0 and <= MaxNameLength
         && char.IsAsciiLetterOrDigit(name[0]) && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-');
 
-    private static string FileOf(string name) =>
-        name == Default ? throw CliException.Usage($"the context {Default} is built in: it is this host's daemon")
-        : IsName(name) ? name + Extension
-        : throw CliException.Usage($"\"{name}\" is not a valid context name: use up to {MaxNameLength} letters, digits "
-            + "and . _ -, beginning with a letter or digit");
+    private static string FileOf(string name) => name switch
+    {
+        Default => throw CliException.Usage($"the context {Default} is built in: it is this host's daemon"),
+        _ when IsName(name) => name + Extension,
+        _ => throw CliException.Usage($"\"{name}\" is not a valid context name: use up to {MaxNameLength} letters, "
+            + "digits and . _ -, beginning with a letter or digit"),
+    };
 
     private void Replace(string file, byte[]? content) => Guard(file, () =>
     {

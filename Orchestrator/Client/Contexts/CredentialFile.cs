@@ -1,3 +1,5 @@
+using Orchestrator.Client.Commands;
+
 namespace Orchestrator.Client.Contexts;
 
 /// <summary>Reads a certificate, key, token or context archive. The path <c>-</c> is standard input.</summary>
@@ -24,7 +26,7 @@ internal static class CredentialFile
     {
         if (path.Contains("-----BEGIN", StringComparison.Ordinal))
             throw CliException.Usage($"{source} takes the path of a file, not its content");
-        try
+        return UserFile.Read(path == "-" ? "standard input" : path, source, () =>
         {
             using var file = path == "-"
                 ? context.OpenInput()
@@ -32,11 +34,6 @@ internal static class CredentialFile
             var bytes = new byte[MaxBytes + 1];
             var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             return length <= MaxBytes ? parse(bytes[..length]) : throw new FormatException("it is larger than 1 MiB");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
-        {
-            throw CliException.Usage(
-                $"cannot read {(path == "-" ? "standard input" : path)}: {e.Message}", $"in {source}");
-        }
+        });
     }
 }

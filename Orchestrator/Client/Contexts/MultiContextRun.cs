@@ -79,7 +79,8 @@ internal static class MultiContextRun
         using var input = context.OpenInput();
         using var bytes = new MemoryStream();
         var buffer = new byte[64 * 1024];
-        while (input.Read(buffer) is var count and > 0)
+        int count;
+        while ((count = input.Read(buffer)) > 0)
         {
             bytes.Write(buffer, 0, count);
             if (bytes.Length > MaxInputBytes)

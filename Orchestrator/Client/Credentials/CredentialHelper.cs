@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Client.Credentials;
@@ -15,24 +14,13 @@ internal static class CredentialHelper
         string name, string action, string input, TimeProvider clock, CancellationToken ct)
     {
         var program = $"docker-credential-{name}";
-        using var process = Start(program, action);
+        using var process = LocalDocker.Start(
+            ChildProcess.Piped(program, [action], inheritsErrors: true),
+            where: "credential helper in docker's config.json",
+            fix: "Install it, or remove credsStore and credHelpers from that file.");
         var result = await process.CaptureAsync(input, HelperTimeout, clock, ct)
             ?? throw new CliException(
                 ExitCode.Failed, $"{program} {action} did not finish within {HelperTimeout.TotalSeconds:0} seconds");
         return result with { Output = result.Output.Trim() };
-    }
-
-    private static ChildProcess Start(string program, string action)
-    {
-        try
-        {
-            return ChildProcess.Start(ChildProcess.Piped(program, [action], inheritsErrors: true));
-        }
-        catch (Win32Exception e)
-        {
-            throw new CliException(
-                ExitCode.Failed, $"cannot run {program}: {e.Message}", "credential helper in docker's config.json",
-                "Install it, or remove credsStore and credHelpers from that file.");
-        }
     }
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Orchestrator.Client.Commands;
 using Orchestrator.Client.Rendering;
 using Orchestrator.Core.Images;
 using static Orchestrator.Core.Images.RegistryLogins;
@@ -21,8 +22,7 @@ internal sealed class DockerConfig(CliContext context, string path, JsonObject c
         var path = System.IO.Path.Combine(DirectoryOf(context), "config.json");
         try
         {
-            using var reader = new StreamReader(new MemoryStream(context.ReadFile(path)));
-            var text = reader.ReadToEnd();
+            var text = UserFile.DecodeLeniently(context.ReadFile(path));
             return new DockerConfig(context, path, text.Trim().Length == 0 ? [] : JsonNode.Parse(text)!.AsObject());
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
@@ -91,17 +91,9 @@ internal sealed class DockerConfig(CliContext context, string path, JsonObject c
 
     /// <summary>Indents with tabs, as docker does.</summary>
     /// <exception cref="CliException">the write failed; the old file is unchanged</exception>
-    public void Save()
-    {
-        try
-        {
-            context.WriteSecretFile(Path, Encoding.UTF8.GetBytes(JsonText.TabIndented(content)));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new CliException(ExitCode.Failed, $"cannot write {Path}: {e.Message}");
-        }
-    }
+    public void Save() => FileErrors.OrThrow(
+        () => context.WriteSecretFile(Path, Encoding.UTF8.GetBytes(JsonText.TabIndented(content))),
+        e => new CliException(ExitCode.Failed, $"cannot write {Path}: {e.Message}"));
 
     private static string DirectoryOf(CliContext context)
     {

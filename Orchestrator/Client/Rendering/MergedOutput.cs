@@ -14,8 +14,6 @@ internal sealed class CollectedOutput() : StringWriter(CultureInfo.InvariantCult
 /// <summary>Joins several contexts' output, adding the context as a column, a JSON field or a line prefix.</summary>
 internal sealed class MergedOutput(TextWriter output)
 {
-    private const string Field = "Context";
-
     private TextTable? _table;
     private JsonArray? _array;
     private bool _isIndented;
@@ -66,7 +64,7 @@ internal sealed class MergedOutput(TextWriter output)
 
     private static JsonObject Labelled(string context, JsonObject json)
     {
-        json[Field] = context;
+        json["Context"] = context;
         return json;
     }
 

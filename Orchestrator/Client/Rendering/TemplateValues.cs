@@ -5,11 +5,9 @@ namespace Orchestrator.Client.Rendering;
 
 internal static class TemplateValues
 {
-    private const string NoValue = "<no value>";
-
     public static string ToText(JsonNode? value) => value switch
     {
-        null => NoValue,
+        null => "<no value>",
         JsonValue leaf when leaf.GetValueKind() == JsonValueKind.String => leaf.GetValue<string>(),
         JsonArray list => $"[{string.Join(' ', list.Select(ToText))}]",
         JsonObject map => $"map[{string.Join(' ', map.Select(pair => $"{pair.Key}:{ToText(pair.Value)}"))}]",

@@ -4,8 +4,6 @@ namespace Orchestrator.Client.Specs;
 
 internal static class HealthFlags
 {
-    private const string None = "NONE";
-
     public static IEnumerable<Option> Options() =>
         [.. Settings(), Flag.Switch("--no-healthcheck", "Disable the image's health check")];
 
@@ -26,13 +24,13 @@ internal static class HealthFlags
         {
             if (given.Count > 0)
                 throw CliException.Usage($"--no-healthcheck and {given[0]} are mutually exclusive");
-            spec.Container().Healthcheck = new HealthcheckDto { Test = [None] };
+            spec.Container().Healthcheck = new HealthcheckDto { Test = ["NONE"] };
             return;
         }
         if (given.Count == 0)
             return;
         var health = spec.Container().Healthcheck ??= new HealthcheckDto();
-        if (health.Test is [None])
+        if (health.Test is ["NONE"])
             health.Test = null;
         if (cli.Text("--health-cmd") is { } command)
             health.Test = command.Length > 0 ? ["CMD-SHELL", command] : null;

@@ -64,19 +64,14 @@ internal static class ListFlags
             Get = AffinityLabel.Read,
             Set = AffinityLabel.Write,
         },
-        new OrderedFlag<string>(ServiceOptions.VolumesFrom.Flag[2..], ServiceOptions.VolumesFrom.Help)
+        OptionListFlags.FlagOf(ServiceOptions.VolumesFrom) with
         {
-            Section = FlagSection.Storage,
-            Value = ServiceOptions.VolumesFrom.Type.Name,
             RemoveHelp = "the shared volumes of a service",
             Parse = text => [text],
             Key = source => source.Split(':')[0],
-            Split = text => OptionTypes.SplitItems(text, allowsCommas: false),
             Matches = (text, source) => text.Split(':')[0] == source.Split(':')[0],
             Get = spec => spec.Labels?.GetValueOrDefault(ServiceOptions.VolumesFrom.Label)
                 ?.Split(',', StringSplitOptions.TrimEntries),
-            Set = (spec, sources) => spec.Labels =
-                OptionFlags.With(spec.Labels, ServiceOptions.VolumesFrom, string.Join(',', sources ?? [])),
         },
         new OrderedFlag<string>("dns", "DNS server")
         {

@@ -34,9 +34,6 @@ internal static class PodFlags
     public static IReadOnlyList<PodContainerDto> PodContainers(this ServiceSpecDto spec) =>
         spec.TaskTemplate?.Pod?.Containers ?? [];
 
-    public static Task CreateAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct) =>
-        AddAsync(cli, "", spec, ct);
-
     public static Task UpdateAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)
     {
         foreach (var (flag, kind) in Kinds)
@@ -79,7 +76,7 @@ internal static class PodFlags
         container.Options = labels[true].ToImmutableSortedDictionary(StringComparer.Ordinal);
     }
 
-    private static async Task AddAsync(Invocation cli, string suffix, ServiceSpecDto spec, CancellationToken ct)
+    public static async Task AddAsync(Invocation cli, string suffix, ServiceSpecDto spec, CancellationToken ct)
     {
         var all = spec.PodContainers().ToList();
         var added = new List<(PodContainerDto Container, string? Before)>();

@@ -31,15 +31,7 @@ internal sealed record SecurityFlag() : ListFlag(
             spec.Labels = OptionFlags.With(spec.Labels, ServiceOptions.AppArmorProfile, options.AppArmorProfile);
     }
 
-    private static string ReadText(Invocation cli, string path)
-    {
-        try
-        {
-            return TextFile.Decode(cli.Context.ReadFile(path));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new FormatException($"cannot read the seccomp profile: {e.Message}", e);
-        }
-    }
+    private static string ReadText(Invocation cli, string path) => FileErrors.OrThrow(
+        () => TextFile.Decode(cli.Context.ReadFile(path)),
+        e => new FormatException($"cannot read the seccomp profile: {e.Message}", e));
 }

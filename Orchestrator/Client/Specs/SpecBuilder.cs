@@ -45,7 +45,7 @@ internal static class SpecBuilder
     {
         var spec = Create(cli);
         await FileFlags.AddAsync(cli, cli, "", spec.Container(), ct);
-        await PodFlags.CreateAsync(cli, spec, ct);
+        await PodFlags.AddAsync(cli, suffix: "", spec, ct);
         return spec;
     }
 

@@ -8,9 +8,9 @@ public sealed class EnvironmentSyntax(Func<string, string?> variable, Func<strin
     {
         var result = new List<string>();
         foreach (var line in files.SelectMany(ReadLines))
-            KeyValues.Put(result, line);
+            KeyValues.Put(result, line, KeyValues.KeyOf);
         foreach (var setting in settings)
-            KeyValues.Put(result, Resolve(setting));
+            KeyValues.Put(result, Resolve(setting), KeyValues.KeyOf);
         return result;
     }
 

@@ -200,7 +200,8 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         using var stream = response.Content.ReadAsStream(ct);
         var buffer = new byte[16 * 1024];
         var length = 0;
-        while (stream.Read(buffer.AsSpan(length)) is var count and > 0)
+        int count;
+        while ((count = stream.Read(buffer.AsSpan(length))) > 0)
         {
             length += count;
             if (length > MaxBody)

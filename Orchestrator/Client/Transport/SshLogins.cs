@@ -59,23 +59,16 @@ internal sealed class SshLogins
     }
 
     /// <returns>a control socket path; empty if there is no usable temporary directory</returns>
-    private string NextSocket()
+    private string NextSocket() => FileErrors.OrElse(() =>
     {
-        try
+        if (_folder is null)
         {
-            if (_folder is null)
-            {
-                _folder = Directory.CreateTempSubdirectory("swarmnet-ssh-").FullName;
-                AppDomain.CurrentDomain.ProcessExit += (_, _) => Close(_folder);
-            }
-            var isUsable = _folder.Length <= MaxFolderLength && !_folder.AsSpan().ContainsAny('%', '$');
-            return isUsable ? Path.Join(_folder, $"{_logins.Count}") : "";
+            _folder = Directory.CreateTempSubdirectory("swarmnet-ssh-").FullName;
+            AppDomain.CurrentDomain.ProcessExit += (_, _) => Close(_folder);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return "";
-        }
-    }
+        var isUsable = _folder.Length <= MaxFolderLength && !_folder.AsSpan().ContainsAny('%', '$');
+        return isUsable ? Path.Join(_folder, $"{_logins.Count}") : "";
+    }, fallback: "");
 
     private static void Close(string folder)
     {

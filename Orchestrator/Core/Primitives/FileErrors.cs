@@ -23,4 +23,24 @@ public static class FileErrors
             return true;
         },
         fallback: false);
+
+    /// <param name="failure">turns the file error into the exception to throw</param>
+    public static T OrThrow<T>(Func<T> operation, Func<Exception, Exception> failure)
+    {
+        try
+        {
+            return operation();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw failure(e);
+        }
+    }
+
+    /// <inheritdoc cref="OrThrow{T}"/>
+    public static void OrThrow(Action operation, Func<Exception, Exception> failure) => OrThrow(() =>
+    {
+        operation();
+        return true;
+    }, failure);
 }

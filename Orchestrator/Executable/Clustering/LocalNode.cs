@@ -146,15 +146,10 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         using var scope = await _commandLock.AcquireAsync(ct);
         if (_runningNode?.Manager?.Replica.Store is not { Current.Cluster: not null } store)
             return;
-        try
-        {
-            _context.Encryption.ApplyKey(() => store.Current.Cluster!.UnlockKey);
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            throw ApiException.Unavailable("the cluster was updated, but this manager cannot store the change yet and "
-                + $"keeps retrying: {exception.Message}. Get the current key now: swarmnet unlock-key");
-        }
+        FileErrors.OrThrow(
+            () => _context.Encryption.ApplyKey(() => store.Current.Cluster!.UnlockKey),
+            e => ApiException.Unavailable("the cluster was updated, but this manager cannot store the change yet and "
+                + $"keeps retrying: {e.Message}. Get the current key now: swarmnet unlock-key"));
     }
 
     public async Task<string> InitAsync(InitCommand command, CancellationToken aborted)

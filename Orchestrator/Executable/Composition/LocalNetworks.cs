@@ -11,8 +11,6 @@ namespace Orchestrator.Executable.Composition;
 
 internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : ILocalNetworks, IDisposable
 {
-    private const string Local = "local";
-
     /// <summary>Short, so that a hung engine does not block network listing.</summary>
     public static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(3);
 
@@ -92,7 +90,7 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
     }
 
     /// <summary>Excludes the engine's predefined networks and those that back a cluster network.</summary>
-    private static bool IsUserDefined(Engine.NetworkResponse network) => network.Scope == Local
+    private static bool IsUserDefined(Engine.NetworkResponse network) => network.Scope == "local"
         && !NodeNetworks.Has(network.Name)
         && network.Labels?.ContainsKey(LabelNames.ClusterId) != true;
 

@@ -26,6 +26,9 @@ public sealed record DaemonOptions
 {
     public const string DefaultConfigurationFile = "/etc/swarmnet/swarmnet.json";
 
+    private const int MetricsPort = 9323; // as for Docker's metrics
+    private const int WebhookPort = 9324;
+
     /// <summary>Every setting's name, as flag, in the environment and in the file.</summary>
     public static ImmutableArray<string> Names { get; } =
     [
@@ -136,13 +139,13 @@ public sealed record DaemonOptions
             SocketPath = Path.GetFullPath(Parse(sources, "socket", OptionValues.UnixPath) ?? defaults.SocketPath),
             TcpHosts = [.. hosts.Where(host => !host.IsTls).Select(host => host.Address)],
             TlsHosts = [.. hosts.Where(host => host.IsTls).Select(host => host.Address)],
-            MetricsAddress = Parse(sources, "metrics-addr", OptionValues.MetricsEndPoint),
+            MetricsAddress = Parse(sources, "metrics-addr", text => OptionValues.EndPoint(text, MetricsPort)),
             ServesWebUi = Scalar(sources, "ui-addr") != OptionValues.Disabled,
             WebUiAddress = Parse(sources, "ui-addr", OptionValues.WebUiEndPoint),
             WebUiUrl = Parse(sources, "ui-url", OptionValues.WebAddress),
             TlsCertificate = Scalar(sources, "tls-cert"),
             TlsKey = Scalar(sources, "tls-key"),
-            WebhookAddress = Parse(sources, "hook-addr", OptionValues.WebhookEndPoint),
+            WebhookAddress = Parse(sources, "hook-addr", text => OptionValues.EndPoint(text, WebhookPort)),
             Listen = Parse(sources, "listen-addr", OptionValues.EndPoint) ?? defaults.Listen,
             Advertise = Scalar(sources, "advertise-addr") ?? defaults.Advertise,
             Discovery = DiscoveryOptions.Read(sources),

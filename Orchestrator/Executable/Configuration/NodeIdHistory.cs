@@ -13,17 +13,14 @@ internal static class NodeIdHistory
     {
         var path = Path.Combine(dataDirectory, "node-ids");
         ImmutableArray<string> former = [];
-        try
+        // The node must start on a full disk too. The next start records the id.
+        FileErrors.Try(() =>
         {
             var stored = File.Exists(path) ? File.ReadAllLines(path) : [];
             former = [.. stored.Where(other => other != id).Take(MaxFormerIds)];
             if (!stored.Contains(id))
                 DurableFile.Replace(path, Encoding.UTF8.GetBytes(string.Join('\n', former.Prepend(id))));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // The node must start on a full disk too. The next start records the id.
-        }
+        });
         return former;
     }
 }

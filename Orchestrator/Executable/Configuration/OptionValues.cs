@@ -9,8 +9,6 @@ internal static class OptionValues
 {
     private const string UnixScheme = "unix://";
     private const int MaxUnixPath = 107;
-    private const int MetricsPort = 9323; // as for Docker's metrics
-    private const int WebhookPort = 9324;
 
     /// <summary>The value that disables a listener.</summary>
     public const string Disabled = "none";
@@ -62,8 +60,6 @@ internal static class OptionValues
     /// <summary><c>IP</c> or <c>IP:PORT</c>; the cluster's port when none is given.</summary>
     public static IPEndPoint EndPoint(string text) => EndPoint(text, Defaults.ClusterPort);
 
-    public static IPEndPoint MetricsEndPoint(string text) => EndPoint(text, MetricsPort);
-
     /// <returns>null for <see cref="Disabled"/></returns>
     public static IPEndPoint? WebUiEndPoint(string text) =>
         text == Disabled ? null : EndPoint(text, Defaults.WebUiPort, $"expected an IP address, IP:PORT, or {Disabled}");
@@ -74,8 +70,6 @@ internal static class OptionValues
             && address.Scheme is "http" or "https" && address is { Query: "", Fragment: "", UserInfo: "" }
             ? address
             : throw new FormatException("expected an HTTP or HTTPS URL, such as https://swarm.example.com");
-
-    public static IPEndPoint WebhookEndPoint(string text) => EndPoint(text, WebhookPort);
 
     public static IPEndPoint EndPoint(
         string text, int defaultPort, string error = "expected an IP address, or IP:PORT")

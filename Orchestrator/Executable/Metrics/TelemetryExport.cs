@@ -106,15 +106,13 @@ internal static partial class TelemetryExport
             return;
         logging.AddOpenTelemetry(log =>
         {
-            var resource = ResourceBuilder.CreateDefault();
-            Describe(resource, options);
-            log.SetResourceBuilder(resource);
+            log.SetResourceBuilder(Describe(ResourceBuilder.CreateDefault(), options));
             log.IncludeFormattedMessage = true;
             log.AddOtlpExporter();
         });
     }
 
-    private static void Describe(ResourceBuilder resource, DaemonOptions options) => resource
+    private static ResourceBuilder Describe(ResourceBuilder resource, DaemonOptions options) => resource
         .AddService("swarmnet", serviceVersion: HostDescription.Version)
         .AddAttributes([new("host.name", options.Hostname)])
         .AddEnvironmentVariableDetector();

@@ -10,33 +10,31 @@ internal sealed class CommandConnection(string socketPath, string token, string 
 {
     private volatile bool _wasDenied;
 
-    public ApiAddress Address =>
-        ApiAddress.Parse($"unix://{socketPath}") with { Decorate = inner => new TokenHandler(inner, this) };
+    public ApiAddress Address => ApiAddress.Parse($"unix://{socketPath}") with
+    {
+        Decorate = inner => new TokenHandler(inner, token, browser, onDenied: () => _wasDenied = true),
+    };
 
     public bool WasDenied => _wasDenied;
 
-    private HttpRequestMessage AddToken(HttpRequestMessage request)
-    {
-        request.Headers.Add(ApiAuthenticator.TokenHeader, token);
-        request.Headers.Add(AuditRecorder.FromHeader, browser);
-        return request;
-    }
-
-    private HttpResponseMessage Observe(HttpResponseMessage response)
-    {
-        if (response.Headers.Contains(ApiAuthenticator.DeniedHeader))
-            _wasDenied = true;
-        return response;
-    }
-
     /// <summary>The base class covers both synchronous and asynchronous requests.</summary>
-    private sealed class TokenHandler(HttpMessageHandler inner, CommandConnection connection)
+    private sealed class TokenHandler(HttpMessageHandler inner, string token, string browser, Action onDenied)
         : MessageProcessingHandler(inner)
     {
         protected override HttpRequestMessage ProcessRequest(
-            HttpRequestMessage request, CancellationToken cancellationToken) => connection.AddToken(request);
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            request.Headers.Add(ApiAuthenticator.TokenHeader, token);
+            request.Headers.Add(AuditRecorder.FromHeader, browser);
+            return request;
+        }
 
         protected override HttpResponseMessage ProcessResponse(
-            HttpResponseMessage response, CancellationToken cancellationToken) => connection.Observe(response);
+            HttpResponseMessage response, CancellationToken cancellationToken)
+        {
+            if (response.Headers.Contains(ApiAuthenticator.DeniedHeader))
+                onDenied();
+            return response;
+        }
     }
 }

@@ -18,7 +18,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
     public async Task<IReadOnlyList<string>> CandidatesAsync(IReadOnlyList<string> words)
     {
         var typed = words.Count == 0 ? "" : words[^1];
-        var all = await CandidatesAsync(words.Take(Math.Max(0, words.Count - 1)).ToList(), typed);
+        var all = await CandidatesAsync(words.SkipLast(1).ToList(), typed);
         return all.Where(candidate => candidate.StartsWith(typed, StringComparison.Ordinal))
             .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal).ToList();
     }

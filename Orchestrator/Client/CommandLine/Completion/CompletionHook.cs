@@ -36,8 +36,11 @@ internal static class CompletionHook
     {
         var typed = GlobalOptions.Read(cli.Arguments); // the global flags in the line that is being completed
         foreach (var (word, next) in typed.Args.Zip(typed.Args.Skip(1))) // some may also follow the command
-            if (word.Split('=', 2) is var parts && GlobalOptions.MayFollowCommand(parts[0]))
+        {
+            var parts = word.Split('=', 2);
+            if (GlobalOptions.MayFollowCommand(parts[0]))
                 typed = typed.With(parts[0], parts.Length > 1 ? parts[1] : next);
+        }
         var address = new AddressSelection(cli.Globals with
         {
             Host = typed.Host ?? cli.Globals.Host, Namespace = typed.Namespace ?? cli.Globals.Namespace,

@@ -10,8 +10,10 @@ internal static class ContainerSecurity
     public static void Apply(Field context, Field pod, ContainerSpecDto spec, OptionSet options)
     {
         var (user, group) = (Inherited("runAsUser").Number, Inherited("runAsGroup").Number);
-        if ((user ?? group) is not null)
-            spec.User = group is null ? $"{user}" : user is null ? $"-:{group}" : $"{user}:{group}";
+        if (group is not null)
+            spec.User = user is null ? $"-:{group}" : $"{user}:{group}";
+        else if (user is not null)
+            spec.User = $"{user}";
         options.SetFlag(ContainerOptions.RunAsNonRoot, Inherited("runAsNonRoot"));
         if (user == 0 && Inherited("runAsNonRoot").IsTrue)
             Inherited("runAsUser").Error("0 contradicts runAsNonRoot");

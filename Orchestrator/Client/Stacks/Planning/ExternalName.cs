@@ -5,25 +5,22 @@ namespace Orchestrator.Client.Stacks.Planning;
 /// <summary>Reads the name of an external network, volume, secret or config.</summary>
 internal static class ExternalName
 {
-    private const string External = "external";
-    private const string Name = "name";
-
     /// <returns>null if the object is not external</returns>
     public static string? Of(Section section, string key)
     {
-        var name = section.Text(Name);
-        if (section.Find(External) is YamlMap)
+        var name = section.Text("name");
+        if (section.Find("external") is YamlMap)
         {
-            var part = section.Child(External)!;
-            name = part.Text(Name) ?? name;
+            var part = section.Child("external")!;
+            name = part.Text("name") ?? name;
             part.ReportUnknownKeys();
         }
-        else if (section.Flag(External) != true)
+        else if (section.Flag("external") != true)
         {
             return null;
         }
         foreach (var entry in section.Entries)
-            if (entry.Key is not (External or Name) && !entry.Value.IsNull && !Interpolation.IsExtension(entry.Key))
+            if (entry.Key is not ("external" or "name") && !entry.Value.IsNull && !Interpolation.IsExtension(entry.Key))
                 section.Error(entry.Key, "an external object is used as it is and cannot be configured here: remove "
                     + "either this key or external");
         section.WarnAboutExtensions();

@@ -6,8 +6,6 @@ namespace Orchestrator.Client.Stacks.Planning;
 
 internal static class ServiceContainer
 {
-    private const string Latest = "latest";
-
     public static ContainerSpecDto Of(string key, Section service, Stack stack)
     {
         // As in Docker, a capability that is both added and dropped is added.
@@ -47,7 +45,7 @@ internal static class ServiceContainer
     private static string? BuiltName(string key, Section service, Stack stack)
     {
         var name = stack.Naming.NameOf(key).ToLowerInvariant();
-        return service.Has("build") && (stack.Builds || stack.IsBuildDeployed($"{name}:{Latest}")) ? name : null;
+        return service.Has("build") && (stack.Builds || stack.IsBuildDeployed($"{name}:latest")) ? name : null;
     }
 
     public static string? Image(string key, Section service, Stack stack)
@@ -71,7 +69,7 @@ internal static class ServiceContainer
         {
             { Digest.Length: > 0 } => text,
             { Tag.Length: > 0 } => ImageName.AsListedByEngine(text),
-            _ => $"{ImageName.AsListedByEngine(text)}:{Latest}",
+            _ => $"{ImageName.AsListedByEngine(text)}:latest",
         };
     }
 

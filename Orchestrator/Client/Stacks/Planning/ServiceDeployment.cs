@@ -7,21 +7,19 @@ namespace Orchestrator.Client.Stacks.Planning;
 /// <summary>Reads a Compose service's <c>deploy</c> section, and the equivalent service-level keys.</summary>
 internal sealed class ServiceDeployment(Section service)
 {
-    private readonly Section _deploy = service.Child("deploy")
+    public Section Deploy { get; } = service.Child("deploy")
         ?? new Section(new YamlMap([], service.Location), service.PathOf("deploy"), service.Problems);
 
-    public Section Section => _deploy;
+    public IReadOnlyDictionary<string, string>? Labels => Deploy.Map("labels");
 
-    public IReadOnlyDictionary<string, string>? Labels => _deploy.Map("labels");
-
-    public string? EndpointMode => _deploy.Choice("endpoint_mode", "vip", "dnsrr");
+    public string? EndpointMode => Deploy.Choice("endpoint_mode", "vip", "dnsrr");
 
     public ServiceModeDto Mode()
     {
-        var mode = _deploy.Choice("mode", ModeNames.All) ?? ModeNames.Replicated;
-        var replicas = Either(_deploy.Count("replicas"), "replicas", service.Count, "scale");
+        var mode = Deploy.Choice("mode", ModeNames.All) ?? ModeNames.Replicated;
+        var replicas = Either(Deploy.Count("replicas"), "replicas", service.Count, "scale");
         if (replicas is not null && mode is ModeNames.Global or ModeNames.GlobalJob)
-            _deploy.Error("replicas", $"mode {mode} runs one task on every node: remove replicas");
+            Deploy.Error("replicas", $"mode {mode} runs one task on every node: remove replicas");
         return mode switch
         {
             ModeNames.Global => new ServiceModeDto { Global = new EmptyDto() },
@@ -35,7 +33,7 @@ internal sealed class ServiceDeployment(Section service)
     }
 
     public UpdateConfigDto? Update(string key, params string[] onFailure) =>
-        _deploy.ReadChild(key, update => new UpdateConfigDto
+        Deploy.ReadChild(key, update => new UpdateConfigDto
         {
             Parallelism = update.Count("parallelism") ?? 1,
             Delay = update.Duration("delay") ?? 0,
@@ -48,7 +46,7 @@ internal sealed class ServiceDeployment(Section service)
     public RestartPolicyDto? Restart()
     {
         var shortForm = service.Read("restart", ParseRestart);
-        var longForm = _deploy.ReadChild("restart_policy", policy => new RestartPolicyDto
+        var longForm = Deploy.ReadChild("restart_policy", policy => new RestartPolicyDto
         {
             Condition = policy.Choice("condition", "none", "on-failure", "any"),
             Delay = policy.Duration("delay"),
@@ -69,14 +67,14 @@ internal sealed class ServiceDeployment(Section service)
         if (policy is null)
             return new RestartPolicyDto { Condition = "none" };
         if (policy.Condition == "any")
-            service.Warning(_deploy.Has("restart_policy") ? "deploy" : "restart", "another service waits for this one "
+            service.Warning(Deploy.Has("restart_policy") ? "deploy" : "restart", "another service waits for this one "
                 + "to complete, but it is restarted after every run: use the restart condition on-failure");
         return policy with { Condition = policy.Condition ?? "on-failure" };
     }
 
     public PlacementDto? Placement()
     {
-        var block = _deploy.Child("placement");
+        var block = Deploy.Child("placement");
         var placement = new PlacementDto
         {
             Constraints = block?.List("constraints"),
@@ -90,7 +88,7 @@ internal sealed class ServiceDeployment(Section service)
 
     public ResourcesDto? Resources()
     {
-        var resources = _deploy.Child("resources");
+        var resources = Deploy.Child("resources");
         var (max, reserved) = (resources?.Child("limits"), resources?.Child("reservations"));
         var limits = new ResourceLimitsDto
         {
@@ -121,7 +119,7 @@ internal sealed class ServiceDeployment(Section service)
     }
 
     /// <summary>Call last, because every key that was not read counts as unknown.</summary>
-    public void ReportUnknownKeys() => _deploy.ReportUnknownKeys();
+    public void ReportUnknownKeys() => Deploy.ReportUnknownKeys();
 
     private static List<PlacementPreferenceDto>? Preferences(Section placement)
     {

@@ -182,10 +182,9 @@ internal sealed class ServiceMounts(Section service, Stack stack)
     /// <summary><c>/run:size=64m,mode=1777</c></summary>
     private MountDto ParseTmpfs(YamlText text)
     {
-        var colon = text.Text.IndexOf(':', StringComparison.Ordinal);
-        var target = colon < 0 ? text.Text : text.Text[..colon];
+        var parts = text.Text.Split(':', 2);
         var options = new TmpfsOptionsDto();
-        foreach (var option in colon < 0 ? [] : text.Text[(colon + 1)..].Split(','))
+        foreach (var option in parts is [_, var list] ? list.Split(',') : [])
             try
             {
                 if (option.StartsWith("size=", StringComparison.Ordinal))
@@ -200,7 +199,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             {
                 service.Error(Tmpfs, e.Message, text.Location);
             }
-        return TmpfsOf(target, options);
+        return TmpfsOf(target: parts[0], options);
     }
 
     private static MountDto TmpfsOf(string target, TmpfsOptionsDto options) => new()

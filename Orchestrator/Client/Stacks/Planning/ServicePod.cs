@@ -50,11 +50,11 @@ internal static class ServicePod
     private static PodContainerDto Plan(ComposePodContainer container, string? builtImage, Stack stack)
     {
         var (service, deployment) = (container.Service, new ServiceDeployment(container.Service));
-        RejectTaskKeys(container, deployment.Section);
+        RejectTaskKeys(container, deployment.Deploy);
         var (spec, options) = ServicePlanner.Container(container.Key, service, stack);
         var labels = deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty;
         foreach (var label in labels.Keys.Where(label => !PerContainerOptions.Contains(label)))
-            deployment.Section.Error("labels", $"{Excerpt.Of(label)} {Misplaced(container)}");
+            deployment.Deploy.Error("labels", $"{Excerpt.Of(label)} {Misplaced(container)}");
         if (ServiceBuild.Of(service, spec.Image, stack) is { } build && build.Image != builtImage)
             service.Error(ServiceBuild.Key,
                 $"only the image of {container.Owner} can be built: use that image, or build "

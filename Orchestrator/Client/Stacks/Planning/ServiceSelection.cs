@@ -5,7 +5,6 @@ namespace Orchestrator.Client.Stacks.Planning;
 /// <summary>Selects the services to deploy: those with an enabled profile, and those without a profile.</summary>
 internal sealed class ServiceSelection
 {
-    private const string Profiles = "profiles";
     private const string AllProfiles = "*";
 
     private readonly Dictionary<string, ImmutableArray<string>> _profiles = new(StringComparer.Ordinal);
@@ -19,7 +18,7 @@ internal sealed class ServiceSelection
             root.Problems.Error(root.Location, "no services are defined: add a top-level \"services\" section");
         foreach (var (key, service) in root.Children("services"))
         {
-            _profiles[key] = [.. service.Texts(Profiles).Select(text => text.Text)];
+            _profiles[key] = [.. service.Texts("profiles").Select(text => text.Text)];
             if (!_profiles[key].IsEmpty && !profiles.Contains(AllProfiles) && !_profiles[key].Intersect(profiles).Any())
                 _disabled[key] = service;
             else if (ComposePodContainer.Read(key, service) is { } container)

@@ -8,7 +8,6 @@ internal sealed class StackNetworks
     public const string Default = "default";
 
     private const string Overlay = "overlay";
-    private const string Bridge = "bridge";
 
     private readonly SortedDictionary<string, PlannedNetwork> _known = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, PlannedNetwork> _used = new(StringComparer.Ordinal);
@@ -51,7 +50,7 @@ internal sealed class StackNetworks
         StackNaming.CheckName(name, network);
         var driver = network.Text("driver") ?? Overlay;
         var options = network.Map("driver_opts");
-        if (driver == Bridge)
+        if (driver == "bridge")
         {
             network.Warning("driver", "bridge connects containers on one host only, so overlay is used instead. "
                 + "Remove this key");

@@ -67,7 +67,7 @@ internal static class FileMerge
 
     /// <summary>The path of a value: <c>services.*.image</c>.</summary>
     public static string ChildPath(string path, string key) =>
-        path.Length == 0 ? key : NamedSections.Contains(path) ? $"{path}.*" : $"{path}.{key}";
+        path.Length == 0 ? key : $"{path}.{(NamedSections.Contains(path) ? "*" : key)}";
 
     private static YamlValue Merge(YamlValue prior, YamlValue later, string path) => (prior, later) switch
     {
