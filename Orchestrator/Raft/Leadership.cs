@@ -23,7 +23,11 @@ public sealed class Leadership : IDisposable
     public string EndReason { get; internal set; } = "it is stopping";
 
     /// <summary>Cancels the token immediately. The task completes when all its callbacks have run.</summary>
-    internal Task EndAsync() => _lost.CancelAsync();
+    internal async Task EndAsync()
+    {
+        await _lost.CancelAsync();
+        Dispose();
+    }
 
     public void Dispose() => _lost.Dispose();
 }

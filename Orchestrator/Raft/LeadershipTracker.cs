@@ -39,15 +39,9 @@ internal sealed class LeadershipTracker
             return;
         Current = null;
         _endings.RemoveAll(ending => ending.IsCompleted);
-        _endings.Add(EndAsync(current));
+        _endings.Add(current.EndAsync());
     }
 
     /// <summary>Completes when the cancellation callbacks of all ended leaderships have run.</summary>
     public Task EndedAsync() => Task.WhenAll(_endings);
-
-    private static async Task EndAsync(Leadership current)
-    {
-        await current.EndAsync();
-        current.Dispose();
-    }
 }

@@ -1,4 +1,3 @@
-using Orchestrator.Core.Primitives;
 using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
@@ -22,12 +21,12 @@ public sealed class MembershipChanges(RaftNode node)
         var learner = RequireMember(core, id);
         var match = core.Progress.FirstOrDefault(peer => peer.Id == id).Match;
         var behind = core.LastPosition.Index - Math.Min(match, core.LastPosition.Index);
-        return Submit(core, core.Membership.Promote(id), result =>
-            result == ProposeResult.NotAllowed && !learner.IsVoter
-                ? new MembershipException(MembershipFailure.NotCaughtUp, $"manager {learner.Node} is {behind} entries "
-                    + "behind and would delay the other managers: check that it is reachable, and wait until it "
-                    + "has caught up")
-                : null);
+        var result = core.ChangeMembership(core.Membership.Promote(id));
+        if (result == ProposeResult.NotAllowed && !learner.IsVoter)
+            throw new MembershipException(MembershipFailure.NotCaughtUp, $"manager {learner.Node} is {behind} entries "
+                + "behind and would delay the other managers: check that it is reachable, and wait until it "
+                + "has caught up");
+        return RequireAccepted(core, result);
     }, ct);
 
     /// <summary>Removal is permanent: the host can rejoin only as a new member.</summary>
@@ -60,38 +59,26 @@ public sealed class MembershipChanges(RaftNode node)
     public async Task TransferLeadershipAsync(MemberId to, CancellationToken ct)
     {
         var before = node.Status;
-        await node.CallAsync(core =>
-        {
-            if (core.TransferLeadership(to) is var result and not ProposeResult.Accepted)
-                throw ErrorFor(core, result);
-        }, ct);
-        using var deadline = new Deadline(node.TransferTimeout, node.Time, ct);
-        try
-        {
-            await foreach (var status in node.WatchAsync(deadline.Token))
-                if (status.Term > before.Term && !status.Leader.IsNone && status.Leader != before.Self)
-                    return;
-        }
-        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
-        {
+        await node.CallAsync(core => RequireAccepted(core, core.TransferLeadership(to)), ct);
+        if (await node.WaitAsync(HasNewLeader, node.TransferTimeout, ct) == WaitResult.TimedOut)
             throw new MembershipException(MembershipFailure.NotAllowed, "no other manager took over leadership in "
                 + "time: check that the other managers are running, reachable and up to date with the Raft log, "
                 + "then try again");
-        }
+
+        bool HasNewLeader(MemberStatus status) =>
+            status.Term > before.Term && !status.Leader.IsNone && status.Leader != before.Self;
     }
 
     private static Member RequireMember(RaftCore core, MemberId id) =>
         core.Membership.Find(id)
         ?? throw new MembershipException(MembershipFailure.NotAllowed, $"there is no manager with the member id {id}");
 
-    private static LogPosition Submit(
-        RaftCore core, Membership next, Func<ProposeResult, MembershipException?>? specificError = null)
-    {
-        var result = core.ChangeMembership(next);
-        return result == ProposeResult.Accepted
-            ? core.LastPosition
-            : throw specificError?.Invoke(result) ?? ErrorFor(core, result);
-    }
+    private static LogPosition Submit(RaftCore core, Membership next) =>
+        RequireAccepted(core, core.ChangeMembership(next));
+
+    /// <returns>the end of the log, where an accepted membership change now is</returns>
+    private static LogPosition RequireAccepted(RaftCore core, ProposeResult result) =>
+        result == ProposeResult.Accepted ? core.LastPosition : throw ErrorFor(core, result);
 
     private static MembershipException ErrorFor(RaftCore core, ProposeResult result) => result switch
     {

@@ -26,14 +26,8 @@ internal sealed partial class NodeDisk(
     private readonly List<Task> _inFlight = [];
     private bool _isReadingChunk;
 
-    /// <summary>Files encrypted with an old key remain. Further snapshots remove them.</summary>
-    public bool HasOldKeys => storage.HasOldKeys;
-
-    /// <summary>Id of the key that new files get.</summary>
-    public ulong KeyId => storage.KeyId;
-
-    /// <summary>When a key was last created or deleted.</summary>
-    public DateTimeOffset KeysChangedAt => storage.KeysChangedAt;
+    /// <summary>For reading only. An old key remains until further snapshots have removed its files.</summary>
+    public LogKeys Keys => storage.Keys;
 
     public bool IsWriting { get; private set; }
 

@@ -115,18 +115,12 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
 
     private void OnRejected(Proposal proposal, ProposeResult reason)
     {
-        switch (reason)
-        {
-            case ProposeResult.TooLarge:
-                Fail(proposal.Sequence, ProposalFailure.TooLarge, "the change exceeds the leader's size limit");
-                break;
-            case ProposeResult.Overloaded when proposal.PendingSends == 0:
-                Fail(proposal.Sequence, ProposalFailure.Overloaded, "too many changes are waiting for a quorum");
-                break;
-            default:
-                Requeue(proposal);
-                break;
-        }
+        if (reason == ProposeResult.TooLarge)
+            Fail(proposal.Sequence, ProposalFailure.TooLarge, "the change exceeds the leader's size limit");
+        else if (reason == ProposeResult.Overloaded && proposal.PendingSends == 0)
+            Fail(proposal.Sequence, ProposalFailure.Overloaded, "too many changes are waiting for a quorum");
+        else
+            Requeue(proposal);
     }
 
     private void Requeue(Proposal proposal)

@@ -16,7 +16,6 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
 
     private readonly NodeLoopContext _context;
     private readonly NodeLoop _loop;
-    private readonly ILogger _logger;
     private readonly CancellationTokenSource _disposing = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile Exception? _failure;
@@ -26,7 +25,6 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
     private RaftNode(NodeLoopContext context)
     {
         _context = context;
-        _logger = context.Dependencies.Logger;
         _loop = new NodeLoop(context);
     }
 
@@ -48,7 +46,7 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
         var directory = Path.TrimEndingDirectorySeparator(Path.GetFullPath(options.Directory));
         var opened = NodeOpener.Open(options with { Directory = directory }, context);
         var node = new RaftNode(opened);
-        node.LogOpened(directory, opened.Self, opened.Start.Position.Index, opened.Core.LastPosition.Index);
+        LogOpened(context.Logger, directory, opened.Self, opened.Start.Position.Index, opened.Core.LastPosition.Index);
         return node;
     }
 
@@ -98,7 +96,7 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
             copy.Apply(entry);
     }
 
-    public DateTimeOffset KeysChangedAt => _context.Disk.KeysChangedAt;
+    public DateTimeOffset KeysChangedAt => _context.Disk.Keys.ChangedAt;
 
     /// <summary>Rotates the log's key, or finishes a rotation in progress. Waits until the old key is unused.</summary>
     /// <exception cref="ProposalException">no leader, or a timeout. The new key may be in use, and the old one is
@@ -109,7 +107,7 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
         _context.Inbox.ThrowIfClosed();
         await _context.Disk.RotateKeyAsync().WaitAsync(ct);
         var start = Time.GetTimestamp();
-        while (_context.Disk.HasOldKeys)
+        while (_context.Disk.Keys.HasOld)
         {
             if (Time.GetElapsedTime(start) > RotationTimeout)
                 throw new ProposalException(ProposalFailure.Overloaded, "the new key is in use, but files encrypted "
@@ -127,6 +125,23 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
 
     /// <summary>The status now, and after each change of leader or members. A slow reader skips some.</summary>
     public IAsyncEnumerable<MemberStatus> WatchAsync(CancellationToken ct) => _context.StatusPublisher.WatchAsync(ct);
+
+    /// <summary>Waits until a status of <see cref="WatchAsync"/> meets the condition.</summary>
+    public async Task<WaitResult> WaitAsync(Func<MemberStatus, bool> condition, TimeSpan limit, CancellationToken ct)
+    {
+        using var deadline = new Deadline(limit, Time, ct);
+        try
+        {
+            await foreach (var status in WatchAsync(deadline.Token))
+                if (condition(status))
+                    return WaitResult.Met;
+            return WaitResult.NodeStopped;
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return WaitResult.TimedOut;
+        }
+    }
 
     /// <summary>Call only within <see cref="ChangeAsync"/> and <see cref="CallAsync"/>.</summary>
     internal bool IsReachable(MemberId member) => _context.IsReachable(member);
@@ -156,7 +171,7 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
         catch (Exception e)
         {
             _failure = e;
-            LogFatal(e);
+            LogFatal(_context.Dependencies.Logger, e);
             await CloseAsync($"the manager is stopping: {e.Message}");
             throw;
         }
@@ -191,8 +206,15 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
 
     [LoggerMessage(LogLevel.Information,
         "Raft log opened in {Directory} as member {Member}: snapshot at index {Snapshot}, last index {Last}")]
-    private partial void LogOpened(string directory, MemberId member, ulong snapshot, ulong last);
+    private static partial void LogOpened(ILogger log, string directory, MemberId member, ulong snapshot, ulong last);
 
     [LoggerMessage(LogLevel.Critical, "the Raft log failed: the manager is stopping")]
-    private partial void LogFatal(Exception e);
+    private static partial void LogFatal(ILogger log, Exception e);
+}
+
+public enum WaitResult
+{
+    Met,
+    TimedOut,
+    NodeStopped,
 }

@@ -32,7 +32,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk, Raft
 
     private bool IsLogLong => ((ulong)_newEntries >= Interval || _newBytes >= options.SnapshotBytes) && IsWorthTheCost;
 
-    private bool IsKeyRotationPending => _newEntries > 0 && disk.HasOldKeys && _snapshotsForKey < MaxPerKey;
+    private bool IsKeyRotationPending => _newEntries > 0 && disk.Keys.HasOld && _snapshotsForKey < MaxPerKey;
 
     private ulong Interval => options.SnapshotEntriesOverride() ?? (ulong)options.SnapshotEntries;
 
@@ -61,12 +61,12 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk, Raft
     /// <summary>Captures the state if a snapshot is due. It is serialized and written in the background.</summary>
     public void TakeIfDue(AppliedState applied, ReplicatedState state)
     {
-        if (disk.KeyId != _keyId)
-            (_keyId, _snapshotsForKey) = (disk.KeyId, 0);
+        if (disk.Keys.Active.Id != _keyId)
+            (_keyId, _snapshotsForKey) = (disk.Keys.Active.Id, 0);
         if (!IsDue)
             return;
         (_inProgress, _isRequested) = (true, false);
-        if (disk.HasOldKeys)
+        if (disk.Keys.HasOld)
             _snapshotsForKey++;
         var keepFrom = _recent.TryPeek(out var oldest) ? oldest.Index : applied.Position.Index + 1;
         (_newEntries, _newBytes) = (0, 0);
@@ -75,7 +75,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk, Raft
             _stateBytes = bytes;
             core.SnapshotTaken(applied.Position, applied.Membership, keepFrom);
             disk.RemoveThrough(
-                disk.HasOldKeys ? applied.Position.Index : keepFrom - 1, () => _inProgress = false);
+                disk.Keys.HasOld ? applied.Position.Index : keepFrom - 1, () => _inProgress = false);
         });
     }
 

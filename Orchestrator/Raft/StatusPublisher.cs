@@ -8,7 +8,6 @@ internal sealed partial class StatusPublisher(NodeLoopContext context)
     private const string Unresponsive =
         "the manager is connected but does not respond: it is hung, cannot connect back, or has lost data";
 
-    private readonly ILogger _logger = context.Dependencies.Logger;
     private ImmutableArray<PeerStatus> _peers = [];
     private bool _hasLoggedLoss;
 
@@ -50,10 +49,10 @@ internal sealed partial class StatusPublisher(NodeLoopContext context)
         };
         context.StatusPublisher.Publish(status, leadership);
         if (status.LostData.Length > 0 && !_hasLoggedLoss)
-            LogLostData(status.LostData);
+            LogLostData(context.Dependencies.Logger, status.LostData);
         _hasLoggedLoss |= status.LostData.Length > 0;
     }
 
     [LoggerMessage(LogLevel.Critical, "this manager no longer participates in the Raft group: {Why}")]
-    private partial void LogLostData(string why);
+    private static partial void LogLostData(ILogger logger, string why);
 }

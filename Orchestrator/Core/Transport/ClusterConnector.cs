@@ -58,13 +58,19 @@ public sealed class ClusterConnector
     };
 
     /// <summary>A client for short calls over HTTP/2; the caller disposes it.</summary>
-    public HttpClient CreateClient(TimeSpan timeout, int maxResponseBytes = int.MaxValue) => new(CreateHandler())
+    public HttpClient CreateClient(
+        TimeSpan timeout, int maxResponseBytes = int.MaxValue, TimeSpan? connectionLifetime = null)
     {
-        DefaultRequestVersion = HttpVersion.Version20,
-        DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
-        Timeout = timeout,
-        MaxResponseContentBufferSize = maxResponseBytes,
-    };
+        var handler = CreateHandler();
+        handler.PooledConnectionLifetime = connectionLifetime ?? Timeout.InfiniteTimeSpan;
+        return new HttpClient(handler)
+        {
+            DefaultRequestVersion = HttpVersion.Version20,
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Timeout = timeout,
+            MaxResponseContentBufferSize = maxResponseBytes,
+        };
+    }
 
     /// <summary>A client for long-lived calls over one HTTP/2 connection; the caller disposes it.</summary>
     /// <param name="address"><c>ip:port</c></param>

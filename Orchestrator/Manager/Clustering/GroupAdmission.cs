@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
+using Orchestrator.Manager.Sessions;
 using Orchestrator.Raft;
 using Orchestrator.Raft.Algorithm;
 
@@ -106,8 +107,7 @@ internal sealed partial class GroupAdmission(
 
     private void CheckRole(string id)
     {
-        var role = store.Current.Node(new NodeId(id))?.Spec.Role ?? throw new RejectedException(403,
-            $"node {id} was removed from the cluster: leave, then join again");
+        var role = store.Current.Node(new NodeId(id))?.Spec.Role ?? throw Admission.Removed(new NodeId(id));
         if (role != NodeRole.Manager)
             throw new RejectedException(403,
                 $"node {id} has the worker role: run `swarmnet node promote {id}` on a manager to promote it");

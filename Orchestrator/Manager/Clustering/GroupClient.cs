@@ -26,21 +26,17 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
     /// <param name="managers">the last known manager addresses, <c>ip:port</c></param>
     /// <exception cref="GroupException">no leader responds, or the leader rejects the request</exception>
     public Task<RaftGroup> RequestGroupAsync(IEnumerable<string> managers, CancellationToken ct) =>
-        TryAllAsync(() => new HttpRequestMessage(HttpMethod.Get, new Uri(GroupPaths.Group, UriKind.Relative)),
-            [.. managers], ct);
+        TryAllAsync(() => ClusterConnector.Request(HttpMethod.Get, GroupPaths.Group), [.. managers], ct);
 
     /// <summary>Completes when the leader has admitted the member at its address. Idempotent.</summary>
     /// <inheritdoc cref="RequestGroupAsync"/>
     public Task<RaftGroup> JoinAsync(IEnumerable<string> managers, RaftJoinRequest request, CancellationToken ct)
     {
         var body = RecordSerializer.Serialize(request);
-        return TryAllAsync(() => new HttpRequestMessage(HttpMethod.Post, new Uri(GroupPaths.Join, UriKind.Relative))
+        return TryAllAsync(() => ClusterConnector.Request(HttpMethod.Post, GroupPaths.Join, new ByteArrayContent(body)
         {
-            Content = new ByteArrayContent(body)
-            {
-                Headers = { ContentType = new MediaTypeHeaderValue(ClusterPaths.BodyType) },
-            },
-        }, [.. managers], ct);
+            Headers = { ContentType = new MediaTypeHeaderValue(ClusterPaths.BodyType) },
+        }), [.. managers], ct);
     }
 
     private async Task<RaftGroup> TryAllAsync(
@@ -72,7 +68,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
     {
         var waiting = new Stack<string>(managers.Reverse());
         var contacted = new HashSet<string>(StringComparer.Ordinal);
-        var last = new Reply(null, "no manager responded", "");
+        var last = new Reply(null, "no manager responded");
         while (contacted.Count < MaxContacted && waiting.TryPop(out var manager))
         {
             if (!contacted.Add(manager))
@@ -94,27 +90,23 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         {
             using var client = connector.CreateClient(Timeout.InfiniteTimeSpan, MaxResponseBytes);
             client.BaseAddress = new Uri($"https://{manager}");
-            (request.Version, request.VersionPolicy) =
-                (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
             using var response = await client.SendAsync(request, deadline.Token);
             return await ReadAsync(response, manager, deadline.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return new Reply(
-                null, $"the manager at {manager} did not respond within {CallTimeout.TotalSeconds:0} s", "");
+            return new Reply(null, $"the manager at {manager} did not respond within {CallTimeout.TotalSeconds:0} s");
         }
         catch (Exception e) when (e is HttpRequestException or IOException or FormatException or InvalidDataException)
         {
-            return new Reply(null, PeerException.FindIn(e)?.Message ?? $"the manager at {manager}: {e.Message}", "");
+            return new Reply(null, PeerException.FindIn(e)?.Message ?? $"the manager at {manager}: {e.Message}");
         }
     }
 
     private static async Task<Reply> ReadAsync(HttpResponseMessage response, string manager, CancellationToken ct)
     {
         if (response.IsSuccessStatusCode)
-            return new Reply(
-                RecordSerializer.Deserialize<RaftGroup>(await response.Content.ReadAsByteArrayAsync(ct)), "", "");
+            return new Reply(RecordSerializer.Deserialize<RaftGroup>(await response.Content.ReadAsByteArrayAsync(ct)));
         var reason = (await response.Content.ReadAsStringAsync(ct)).Trim();
         var problem = $"the manager at {manager} refused the request: "
             + (reason.Length > 0 ? reason : $"status {(int)response.StatusCode}");
@@ -129,5 +121,5 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
 
     /// <param name="Group">null if this manager failed; another one may succeed</param>
     /// <param name="Leader">the leader hint; empty if there is none</param>
-    private readonly record struct Reply(RaftGroup? Group, string Problem, string Leader);
+    private readonly record struct Reply(RaftGroup? Group, string Problem = "", string Leader = "");
 }

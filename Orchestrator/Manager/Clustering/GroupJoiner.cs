@@ -26,19 +26,12 @@ internal sealed partial class GroupJoiner(
     private readonly Randomness _random = new();
     private string _lastError = "";
 
-    private enum WaitResult
-    {
-        Met,
-        TimedOut,
-        NodeStopped,
-    }
-
     /// <summary>For a new manager: completes when it is in the group and the leader has contacted it.</summary>
     /// <exception cref="GroupException">the member was not admitted; retrying is safe</exception>
     public async Task JoinAsync(CancellationToken ct)
     {
         await RequestJoinAsync(node.Status, ct);
-        if (await WaitAsync(HasContact, ContactTimeout, ct) != WaitResult.Met)
+        if (await node.WaitAsync(HasContact, ContactTimeout, ct) != WaitResult.Met)
             throw new GroupException(GroupFailure.NoLeader, "the leader admitted this manager, but sent nothing "
                 + $"within {ContactTimeout.TotalSeconds:0} s: check that all managers can reach {_address}");
         if (node.Status.IsRemoved)
@@ -52,7 +45,8 @@ internal sealed partial class GroupJoiner(
     {
         for (var failures = 0; ;)
         {
-            if (await WaitAsync(status => !IsJoined(status), Timeout.InfiniteTimeSpan, ct) == WaitResult.NodeStopped)
+            var wait = await node.WaitAsync(status => !IsJoined(status), Timeout.InfiniteTimeSpan, ct);
+            if (wait == WaitResult.NodeStopped)
                 return false;
             if (await RegainsLeaderAsync(ct))
                 continue;
@@ -70,7 +64,7 @@ internal sealed partial class GroupJoiner(
     }
 
     /// <summary>Ends early if a retry is no longer needed, or can go to a new leader.</summary>
-    private Task<WaitResult> BackOffAsync(int failures, Member? leader, CancellationToken ct) => WaitAsync(
+    private Task<WaitResult> BackOffAsync(int failures, Member? leader, CancellationToken ct) => node.WaitAsync(
         status => IsJoined(status) || status.IsRemoved || HasOtherLeader(status, leader),
         Retry.Delay(failures, _random.Next()), ct);
 
@@ -79,7 +73,7 @@ internal sealed partial class GroupJoiner(
     {
         if (!IsListedAtOwnAddress(node.Status))
             return false;
-        var wait = await WaitAsync(
+        var wait = await node.WaitAsync(
             status => IsJoined(status) || status.IsRemoved || !IsListedAtOwnAddress(status), NoLeaderTimeout, ct);
         return wait == WaitResult.Met && IsJoined(node.Status);
     }
@@ -132,7 +126,7 @@ internal sealed partial class GroupJoiner(
 
         async Task WatchAsync()
         {
-            await WaitAsync(status => HasOtherLeader(status, leader), Timeout.InfiniteTimeSpan, outdated.Token);
+            await node.WaitAsync(status => HasOtherLeader(status, leader), Timeout.InfiniteTimeSpan, outdated.Token);
             await outdated.CancelAsync();
         }
     }
@@ -154,22 +148,6 @@ internal sealed partial class GroupJoiner(
         .Concat(managers())
         .Where(other => other.Length > 0 && other != _address)
         .Distinct(StringComparer.Ordinal);
-
-    private async Task<WaitResult> WaitAsync(Func<MemberStatus, bool> condition, TimeSpan limit, CancellationToken ct)
-    {
-        using var deadline = new Deadline(limit, node.Time, ct);
-        try
-        {
-            await foreach (var status in node.WatchAsync(deadline.Token))
-                if (condition(status))
-                    return WaitResult.Met;
-            return WaitResult.NodeStopped;
-        }
-        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
-        {
-            return WaitResult.TimedOut;
-        }
-    }
 
     [LoggerMessage(LogLevel.Warning, "This manager (member {Member}) was permanently removed from the Raft group")]
     private partial void LogRemoved(MemberId member);

@@ -27,8 +27,8 @@ internal static class ManagerDecider
             return new ManagerStep.Promote(learner);
         if (FirstRemovable(view, undesired.Where(member => member.Id != view.Self)) is { } voter)
             return new ManagerStep.Remove(voter, NoLongerManager);
-        if (FirstRemovable(view, undesired) is { } self)
-            return new ManagerStep.TransferLeadership(self);
+        if (FirstRemovable(view, undesired) is not null) // only the leader is left
+            return new ManagerStep.TransferLeadership();
         // A new cluster has a leader before it has its first node.
         if (undesired is [var blocked, ..] && !view.Nodes.IsEmpty)
             return new ManagerStep.Wait(BlockReason(view, blocked));
@@ -111,7 +111,7 @@ internal abstract record ManagerStep
     internal sealed record Remove(Member Member, string Reason) : ManagerStep;
 
     /// <summary>The leader is to be removed: it transfers leadership, and the new leader removes it.</summary>
-    internal sealed record TransferLeadership(Member Self) : ManagerStep;
+    internal sealed record TransferLeadership : ManagerStep;
 
     /// <param name="Reason">for the operator: the pending change, why it is blocked, and the remedy</param>
     internal sealed record Wait(string Reason) : ManagerStep;

@@ -42,8 +42,7 @@ internal static class JobProblems
     {
         if (job.Newest is not { IsActive: true } run)
             return null;
-        var tasks = state.TasksOf(service.Id).Values
-            .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal()).ToList();
+        var tasks = state.ActiveTasksOf(service.Id).Where(task => !task.Status.State.IsTerminal()).ToList();
         var waiting = tasks.Find(task => now - task.Meta.CreatedAt >= ServiceProblems.StartLimit);
         if (waiting is null || tasks.Exists(task => task.Status.State == TaskState.Running))
             return null;

@@ -21,7 +21,7 @@ internal static class PlacementProblems
         if (state.Nodes.Count < 2 || service.Spec.Mode.Kind != ModeKind.Replicated || state.ReplicasOf(service) < 2)
             return null;
         NodeId? only = null;
-        foreach (var task in state.TasksOf(service.Id).Values.Where(ServiceProblems.IsWanted))
+        foreach (var task in state.ActiveTasksOf(service.Id))
         {
             only ??= task.NodeId;
             if (task.NodeId is null || task.NodeId != only)
@@ -33,7 +33,7 @@ internal static class PlacementProblems
     /// <summary>Reported only if a rebalance would move a task.</summary>
     private static Problem? Of(StateSnapshot state, Service service, NodeId only, DateTimeOffset now)
     {
-        var active = state.TasksOf(service.Id).Values.Where(ServiceProblems.IsWanted);
+        var active = state.ActiveTasksOf(service.Id);
         // The suggested "rebalance SERVICE" would move tasks away from their local data, so skip such services.
         var hasLocalData = active.SelectMany(task => SharedTasks.AllDependentsOf(task, state).Append(task))
             .Any(task => LocalData.Has(state, task));

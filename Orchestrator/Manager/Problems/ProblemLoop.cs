@@ -27,7 +27,7 @@ internal sealed class ProblemLoop(
     private async Task<Requeue> StepAsync(CancellationToken ct)
     {
         if (_lastDuration * PauseFactor > Debounce)
-            await Task.Delay(_lastDuration * PauseFactor < Interval ? _lastDuration * PauseFactor : Interval, time, ct);
+            await Task.Delay(TimeSpans.Min(_lastDuration * PauseFactor, Interval), time, ct);
         var (state, now, start) = (store.Current, time.GetUtcNow(), time.GetTimestamp());
         if (state.Format < Formats.Version05)
             return new(Interval);

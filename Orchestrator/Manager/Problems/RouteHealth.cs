@@ -24,31 +24,21 @@ internal sealed record RouteProblem(string Status, string Cause, string Remedy, 
 /// <remarks>A route without a port of its own uses an inferred one (<see cref="TargetPorts"/>): the port that the spec
 /// declares, or else the one that nodes detect, from the image's EXPOSE or from the ports that tasks listen on.
 /// </remarks>
-internal sealed class RouteHealth
+internal sealed class RouteHealth(StateSnapshot state, Service service, DateTimeOffset now)
 {
     /// <summary>A cache per node table: the hostnames of the nodes that report each route as failing.</summary>
     private static readonly ConditionalWeakTable<SortedMap<Node>, ILookup<string, string>> FailingNodes = [];
 
-    private readonly StateSnapshot _state;
-    private readonly Service _service;
-    private readonly DateTimeOffset _now;
-    private readonly ServiceTask[] _ready;
+    private readonly ServiceTask[] _ready =
+    [
+        .. state.ActiveTasksOf(service.Id)
+            .Where(task => task.Status.IsServing && !task.Addresses.IsEmpty && !NodeEviction.IsNodeLost(state, task)),
+    ];
 
-    private readonly int[] _inferredPorts;
+    private int[] InferredPorts =>
+        field ??= [.. _ready.Select(task => TargetPorts.Of(state, task)).Where(port => port > 0)];
 
-    public RouteHealth(StateSnapshot state, Service service, DateTimeOffset now)
-    {
-        (_state, _service, _now) = (state, service, now);
-        _ready =
-        [
-            .. state.TasksOf(service.Id).Values
-                .Where(task => task is { Status.IsServing: true, Desired: <= TaskState.Complete })
-                .Where(task => !task.Addresses.IsEmpty && !NodeEviction.IsNodeLost(state, task)),
-        ];
-        _inferredPorts = [.. _ready.Select(task => TargetPorts.Of(state, task)).Where(port => port > 0)];
-    }
-
-    private string Name => ServiceProblems.ArgumentsOf(_service);
+    private string Name => ServiceProblems.ArgumentsOf(service);
 
     private string SetPortRemedy => $"set the port with swarmnet service update --domain-port PORT {Name}";
 
@@ -58,9 +48,9 @@ internal sealed class RouteHealth
             return [];
         if (route.Port > 0)
             return [route.Port];
-        if (_inferredPorts.Length > 0)
-            return [.. _inferredPorts.Distinct().Order()];
-        var declared = TargetPorts.Declared(_service.Spec);
+        if (InferredPorts.Length > 0)
+            return [.. InferredPorts.Distinct().Order()];
+        var declared = TargetPorts.Declared(service.Spec);
         return declared > 0 ? [declared] : [];
     }
 
@@ -68,7 +58,7 @@ internal sealed class RouteHealth
     {
         if (route.RedirectTo.Length > 0)
             return 0;
-        return route.Port > 0 ? _ready.Length : _inferredPorts.Length;
+        return route.Port > 0 ? _ready.Length : InferredPorts.Length;
     }
 
     /// <summary>The first problem that a request would meet: routing, maintenance page, login, tasks, port.</summary>
@@ -76,21 +66,21 @@ internal sealed class RouteHealth
     {
         if (route.RedirectTo.Length > 0)
             return null;
-        if (_service.PendingRoutes.Contains(GatewayOptions.NameOf(route)))
+        if (service.PendingRoutes.Contains(GatewayOptions.NameOf(route)))
             return new(RouteDto.NoReadyTask, "the route's previous service gets its requests until this one is ready",
                 $"see swarmnet service ps {Name}");
-        var labels = RouteOverrides.LabelsAt(_service.Spec, route.Host, route.Path);
+        var labels = RouteOverrides.LabelsAt(service.Spec, route.Host, route.Path);
         if (labels.ContainsKey(RouteOptions.MaintenancePage.Label))
             return new(RouteDto.Maintenance, "visitors get the maintenance page",
                 $"remove the option {RouteOptions.MaintenancePage.Flag} to end the maintenance");
-        if (AuthServers.Problem(_state, _service) is { } problem)
+        if (AuthServers.Problem(state, service) is { } problem)
             return new(RouteDto.AuthenticationUnavailable, "requests that need a login get 503", problem);
-        if (_state.IsIdle(_service))
+        if (state.IsIdle(service))
             return null; // scaled to zero, so it needs no ready task
         if (ReadyTasksOf(route) == 0)
             return OfNoReadyTask(route);
         // From here on, there is a ready task.
-        var isDetected = route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec);
+        var isDetected = route.Port == 0 && TargetPorts.NeedsDetection(service.Spec);
         return (isDetected ? OfExposedPort() : OfDeclaredPort(route)) ?? OfFailingRequests(route);
     }
 
@@ -100,14 +90,14 @@ internal sealed class RouteHealth
             return new(RouteDto.NoReadyTask, "the tasks were started by an older version of swarmnet, and are not on "
                 + "the ingress network", $"replace them with swarmnet service update --force {Name}");
         // During an update, a task does not become ready until its port is known.
-        var listening = route.Port > 0 || !TargetPorts.NeedsDetection(_service.Spec) ? [] : ListeningPorts();
+        var listening = route.Port > 0 || !TargetPorts.NeedsDetection(service.Spec) ? [] : ListeningPorts();
         if (listening.Length > 1)
             return new(
                 RouteDto.PortAmbiguous, $"the tasks listen on ports {string.Join(", ", listening)}", SetPortRemedy);
         if (_ready.Length > 0)
             return new(RouteDto.PortUnknown, "the image determines no port, and no task was seen listening on an "
                 + "address other than loopback", $"let the program listen on 0.0.0.0, or {SetPortRemedy}");
-        return _state.ScaledSpecOf(_service).Mode is { Kind: ModeKind.Replicated, Replicas: 0 }
+        return state.ScaledSpecOf(service).Mode is { Kind: ModeKind.Replicated, Replicas: 0 }
             ? new(RouteDto.NoReadyTask, "the service has 0 replicas", $"swarmnet service update --replicas 1 {Name}")
             : new(RouteDto.NoReadyTask, "no task is running and ready", $"see swarmnet service ps {Name}");
     }
@@ -116,14 +106,14 @@ internal sealed class RouteHealth
     {
         if (route.Tls == CertificateSource.None)
             return null;
-        var status = CertificateStatuses.Of(_state, route.Host, _now);
-        var isServed = status.ExpiresAt > _now;
+        var status = CertificateStatuses.Of(state, route.Host, now);
+        var isServed = status.ExpiresAt > now;
         var error = status.Error.Length > 0 ? $": {status.Error}" : "";
         var host = DomainName.IsWildcard(route.Host) ? $"'{route.Host}'" : route.Host;
         var remedy = route.Tls == CertificateSource.Secret
             ? "store a valid certificate in the secret of --domain-certificate"
-            : $"remove the cause, then run swarmnet certificate renew {host}{Namespaces.Flag(_service.Namespace)}"
-                + (status.NextAttempt > _now ? $", or wait for the attempt at {Text(status.NextAttempt)}" : "");
+            : $"remove the cause, then run swarmnet certificate renew {host}{Namespaces.Flag(service.Namespace)}"
+                + (status.NextAttempt > now ? $", or wait for the attempt at {Text(status.NextAttempt)}" : "");
         return status.State switch
         {
             CertificateState.Valid => null,
@@ -134,7 +124,7 @@ internal sealed class RouteHealth
             },
             CertificateState.Pending or CertificateState.Unused => new(RouteDto.CertificatePending,
                 "the certificate has not been issued yet",
-                $"wait, or see swarmnet certificate ls{Namespaces.Flag(_service.Namespace)}", isServed),
+                $"wait, or see swarmnet certificate ls{Namespaces.Flag(service.Namespace)}", isServed),
             CertificateState.Expired => new(
                 RouteDto.CertificateFailed, $"the certificate expired at {Text(status.ExpiresAt)}{error}", remedy),
             CertificateState.Expiring or CertificateState.Failing when isServed => new(RouteDto.CertificateFailed,
@@ -147,26 +137,25 @@ internal sealed class RouteHealth
 
     private RouteProblem? OfFailingRequests(HttpRoute route)
     {
-        var reports = FailingNodes.GetValue(_state.Nodes, static nodes => nodes.Values.Where(node => node.IsReady)
+        var reports = FailingNodes.GetValue(state.Nodes, static nodes => nodes.Values.Where(node => node.IsReady)
             .SelectMany(node => node.Description.Networking?.FailingRoutes ?? [], (node, name) => (node, name))
             .ToLookup(pair => pair.name, pair => pair.node.Description.Hostname));
         string[] hosts = [.. reports[GatewayOptions.NameOf(route)]];
         return hosts.Length == 0 ? null : new(
             RouteDto.Failing, $"the latest requests through {RouteProblems.Names(hosts)} have all failed or timed out",
-            $"see swarmnet service logs {Name}" + (_service.PreviousRevision is null
+            $"see swarmnet service logs {Name}" + (service.PreviousRevision is null
                 ? ""
                 : $"; to undo the last update, run swarmnet service rollback {Name}"));
     }
 
     /// <summary>Version 0.2 stored the domain label without moving the tasks to the ingress network.</summary>
-    private bool HasTasksWithoutNetwork() => GatewayOptions.JoinsIngressOnlyForDomain(_service.Spec)
-        && _state.TasksOf(_service.Id).Values.Any(task => task.Revision == _service.TemplateRevision
+    private bool HasTasksWithoutNetwork() => GatewayOptions.JoinsIngressOnlyForDomain(service.Spec)
+        && state.TasksOf(service.Id).Values.Any(task => task.Revision == service.TemplateRevision
             && task is { Desired: TaskState.Running, Status.State: TaskState.Running, Addresses.IsEmpty: true });
 
     private int[] ListeningPorts() =>
     [
-        .. _state.TasksOf(_service.Id).Values
-            .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
+        .. state.ActiveTasksOf(service.Id).Where(task => !task.Status.State.IsTerminal())
             .SelectMany(task => task.Status.Detected is { Exposed: 0 } detected ? detected.Listening : [])
             .Distinct().Order(),
     ];
@@ -182,7 +171,7 @@ internal sealed class RouteHealth
     /// <summary>A port list of the maximum length may be truncated, so a port missing from it proves nothing.</summary>
     private bool ListensElsewhere(ServiceTask task, HttpRoute route) =>
         task.Status.Detected is { Listening.Length: > 0 and < DetectedPorts.MaxListening } detected
-        && !detected.Listening.Contains(route.Port > 0 ? route.Port : TargetPorts.Of(_state, task));
+        && !detected.Listening.Contains(route.Port > 0 ? route.Port : TargetPorts.Of(state, task));
 
     private RouteProblem? OfExposedPort() => _ready.All(IgnoresExposedPort) && _ready[0].Status.Detected is { } first
         ? new(RouteDto.WrongPort, $"the image exposes port {first.Exposed}, but the tasks listen on "

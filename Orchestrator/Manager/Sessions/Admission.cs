@@ -188,9 +188,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
 
     private string Issue(CertificateAuthority ca, PeerIdentity peer, string request, Cluster cluster)
     {
-        var lifetime = cluster.Spec.CertificateLifetime;
-        if (lifetime < CertificateAuthority.MinLifetime)
-            lifetime = CertificateAuthority.MinLifetime;
+        var lifetime = TimeSpans.Max(cluster.Spec.CertificateLifetime, CertificateAuthority.MinLifetime);
         try
         {
             return ca.Issue(peer, request, context.Now, lifetime);

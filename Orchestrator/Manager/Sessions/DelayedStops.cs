@@ -94,7 +94,7 @@ internal sealed class DelayedStops(SessionTable sessions, TimeProvider clock)
         var nodeLeft = sessions.Find(node) is { } session
             ? NodeTimeout - clock.GetElapsedTime(Math.Max(stop.Since, session.Since))
             : NodeTimeout;
-        return totalLeft < nodeLeft ? totalLeft : nodeLeft;
+        return TimeSpans.Min(totalLeft, nodeLeft);
     }
 
     private TimeSpan? NextCheck()

@@ -53,14 +53,9 @@ internal static class NodeChanges
     {
         if (!node.IsReady)
             return null;
-        var status = node.Status with
-        {
-            State = NodeState.Unknown,
-            Message = hasClosed ? LegacyMessages.NodeWithoutDaemon : "missed heartbeats",
-            StoredConditions = hasClosed ? NodeConditions.NoDaemon : NodeConditions.None,
-            Since = now,
-        };
-        return node with { Status = status, Meta = node.Meta.Touched(now) };
+        return hasClosed
+            ? WithState(node, NodeState.Unknown, LegacyMessages.NodeWithoutDaemon, NodeConditions.NoDaemon, now)
+            : WithState(node, NodeState.Unknown, "missed heartbeats", NodeConditions.None, now);
     }
 
     /// <summary>The node's heartbeat timeout has expired.</summary>
@@ -77,14 +72,13 @@ internal static class NodeChanges
     }
 
     public static Node? Down(
-        Node node, string message, DateTimeOffset now, NodeConditions conditions = NodeConditions.None)
+        Node node, string message, DateTimeOffset now, NodeConditions conditions = NodeConditions.None) =>
+        node.IsDown ? null : WithState(node, NodeState.Down, message, conditions, now);
+
+    private static Node WithState(
+        Node node, NodeState state, string message, NodeConditions conditions, DateTimeOffset now)
     {
-        if (node.IsDown)
-            return null;
-        var status = node.Status with
-        {
-            State = NodeState.Down, Message = message, StoredConditions = conditions, Since = now,
-        };
+        var status = node.Status with { State = state, Message = message, StoredConditions = conditions, Since = now };
         return node with { Status = status, Meta = node.Meta.Touched(now) };
     }
 

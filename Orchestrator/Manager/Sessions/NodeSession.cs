@@ -14,9 +14,6 @@ internal sealed class NodeSession(NodeId node, long since)
     private readonly Channel<bool> _wakeUps = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
-    private volatile bool _isStarted;
-    private volatile AgentHello? _hello;
-
     public NodeId Node { get; } = node;
 
     public long Since { get; } = since;
@@ -29,15 +26,15 @@ internal sealed class NodeSession(NodeId node, long since)
     /// <summary>Null until the agent has sent it.</summary>
     public AgentHello? Hello
     {
-        get => _hello;
-        set => _hello = value;
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
     }
 
     /// <inheritdoc cref="SessionTable.MarkStarted"/>
     public bool IsStarted
     {
-        get => _isStarted;
-        set => _isStarted = value;
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
     }
 
     /// <summary>Completes with the reason when the session is to end, or has ended.</summary>

@@ -1,14 +1,14 @@
-using System.Threading.Channels;
+using System.Diagnostics.CodeAnalysis;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions;
 
+[SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds no resource.")]
 internal sealed class NodeWriter(DispatchingContext context)
 {
     private const int MaxAttempts = 20;
 
-    /// <summary>An async lock: holds one item during a serialized write.</summary>
-    private readonly Channel<bool> _writeLock = Channel.CreateBounded<bool>(1);
+    private readonly SemaphoreSlim _writeLock = new(1);
 
     /// <param name="change">a pure function; returns null if there is nothing to change</param>
     /// <returns>false if the node does not exist</returns>
@@ -34,14 +34,7 @@ internal sealed class NodeWriter(DispatchingContext context)
     /// <inheritdoc cref="ChangeAsync"/>
     public async Task<bool> ChangeSerialAsync(NodeId id, Func<Node, Node?> change, CancellationToken ct)
     {
-        await _writeLock.Writer.WriteAsync(true, ct);
-        try
-        {
-            return await ChangeAsync(id, change, ct);
-        }
-        finally
-        {
-            _writeLock.Reader.TryRead(out _);
-        }
+        using var permit = await _writeLock.AcquireAsync(ct);
+        return await ChangeAsync(id, change, ct);
     }
 }

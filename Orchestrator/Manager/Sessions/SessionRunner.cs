@@ -54,7 +54,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
                 case AgentHello hello:
                     watcher.OnHello(hello);
                     break;
-                case var _ when !watcher.HasHello:
+                case AgentMessage when !watcher.HasHello:
                     throw new InvalidDataException("the first message of the session is not a hello message");
                 case AgentDescription described:
                     watcher.OnDescription(described.Description);

@@ -45,8 +45,7 @@ internal sealed class SessionTokens(NodeId node, Func<StateSnapshot, ImmutableAr
 
         var tokens = StringMap.Empty.ToBuilder();
         foreach (var task in tasks.Values)
-            if (AssignmentDiff.IsAssigned(task) && !task.Status.State.IsTerminal()
-                && state.AccountOf(state.SpecOf(task)) is { } account)
+            if (task.Status.State.HoldsResources() && state.AccountOf(state.SpecOf(task)) is { } account)
                 tokens[task.Key] = new TaskToken(task.Id, account.Id, issuedAt + Lifetime).Sign(access.SigningKey.Span);
         var set = tokens.Count == 0 ? new TaskTokenSet() : new TaskTokenSet
         {

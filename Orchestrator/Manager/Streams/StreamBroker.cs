@@ -105,10 +105,8 @@ internal sealed class StreamBroker(
             throw new NodeStreamException($"its node refused the request: {response?.Error}");
     }
 
-    private sealed class PendingStream(NodeId node)
+    private sealed record PendingStream(NodeId Node)
     {
-        public NodeId Node => node;
-
         public TaskCompletionSource<NodeStream> Connected { get; } =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -44,7 +44,7 @@ internal sealed class UsageCollector
         while (true)
         {
             var period = _current.Period;
-            var interval = period / SnapshotsPerPeriod > MinInterval ? period / SnapshotsPerPeriod : MinInterval;
+            var interval = TimeSpans.Max(period / SnapshotsPerPeriod, MinInterval);
             await _received.WaitAsync(period + interval, ct);
             var delay = nextSnapshotAt - Elapsed;
             if (delay > TimeSpan.Zero)

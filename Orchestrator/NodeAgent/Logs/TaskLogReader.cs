@@ -1,4 +1,3 @@
-using System.Text;
 using System.Threading.Channels;
 using Orchestrator.Core.Serialization;
 using Orchestrator.NodeAgent.Runtime;
@@ -134,11 +133,6 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         };
     }
 
-    public static LogLine Notice(TaskId task, string reason, DateTimeOffset now) => new()
-    {
-        TaskId = task,
-        Stream = LogStream.System,
-        Timestamp = now,
-        Text = Encoding.UTF8.GetBytes($"no logs for task {task}: {reason}\n"),
-    };
+    public static LogLine Notice(TaskId task, string reason, DateTimeOffset now) =>
+        LogLine.Notice(task, $"no logs for task {task}: {reason}", now);
 }

@@ -3,6 +3,7 @@ using Orchestrator.Core.Options;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Secrets;
 using Orchestrator.NodeAgent.Tasks;
+using static Orchestrator.Core.Primitives.TimeSpans;
 
 namespace Orchestrator.NodeAgent.Probes;
 
@@ -199,10 +200,8 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
         if (age < activationWindow)
             return Min(isCommand ? CommandInterval : ActivationInterval, probe.Timing.Interval);
         var minimum = isCommand ? CommandInterval : FastInterval;
-        return Min(age / 10 < minimum ? minimum : age / 10, probe.Timing.Interval); // backs off during a slow start
+        return Min(Max(age / 10, minimum), probe.Timing.Interval); // backs off during a slow start
     }
-
-    private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 
     private static IPAddress AddressOf(TaskRecord task) =>
         task.Assignment.Networks.FirstOrDefault(joined => joined.Address.Length > 0) is { } joined

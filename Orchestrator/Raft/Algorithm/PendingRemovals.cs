@@ -49,12 +49,9 @@ internal sealed class PendingRemovals(RaftState state, ProgressTable table)
         }
     }
 
-    /// <param name="index">the index of the entry that removes the member</param>
-    private sealed class Removal(ReplicationProgress progress, ulong index)
+    /// <param name="Index">the index of the entry that removes the member</param>
+    private sealed record Removal(ReplicationProgress Progress, ulong Index)
     {
-        public ReplicationProgress Progress => progress;
-        public ulong Index => index;
-
         /// <summary>0 until the removal is committed.</summary>
         public ulong Round { get; set; }
 

@@ -31,7 +31,6 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
 
     public bool ProbeSent { get; private set; }
 
-    /// <summary>Ticks since the peer's last reply.</summary>
     public int TicksSinceReply { get; set; }
 
     /// <summary>The latest heartbeat round that the peer acknowledged, which confirms reads (ReadIndex).</summary>

@@ -29,11 +29,7 @@ public interface ILogDisk
     void Delete(string path);
 }
 
-public sealed class DiskFile(string path, SafeFileHandle handle) : IDisposable
+public sealed record DiskFile(string Path, SafeFileHandle Handle) : IDisposable
 {
-    public string Path { get; } = path;
-
-    public SafeFileHandle Handle { get; } = handle;
-
     public void Dispose() => Handle.Dispose();
 }

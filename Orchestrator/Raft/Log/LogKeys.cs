@@ -34,6 +34,7 @@ public sealed class LogKeys
     /// <summary>Whether a rotated key is still kept to decrypt older files.</summary>
     public bool HasOld => _keys.Length > 1;
 
+    /// <summary>When a key was last created or deleted.</summary>
     public DateTimeOffset ChangedAt => File.GetLastWriteTimeUtc(_path);
 
     /// <summary>A cryptographically secure source for keys, salts and nonces.</summary>
@@ -126,11 +127,9 @@ public sealed class LogKeys
 /// <summary>One key. It has no text form, so that no message can show it.</summary>
 internal sealed class LogKey(byte[] bytes)
 {
-    private readonly byte[] _bytes = bytes;
-
     public ulong Id { get; } = AtRestCipher.Fingerprint(bytes);
 
-    public ReadOnlySpan<byte> Bytes => _bytes;
+    public ReadOnlySpan<byte> Bytes => bytes;
 
     public static LogKey Create(Action<Span<byte>> random)
     {

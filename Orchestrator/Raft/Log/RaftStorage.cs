@@ -24,11 +24,9 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
 
     /// <summary>Whether a file may still be encrypted with a key from before the last key rotation.</summary>
     /// <remarks>Two more snapshots with <see cref="RemoveThrough"/> and one new entry remove all such files.</remarks>
-    public bool HasOldKeys => context.Env.Keys.HasOld;
+    public bool HasOldKeys => Keys.HasOld;
 
-    public ulong KeyId => context.Env.Keys.Active.Id;
-
-    public DateTimeOffset KeysChangedAt => context.Env.Keys.ChangedAt;
+    public LogKeys Keys => context.Env.Keys;
 
     /// <summary>Whether the directory contains member state, which then determines the member's identity.</summary>
     public static bool HasMemberState(string directory) =>
@@ -94,7 +92,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     public void Rotate()
     {
         BeginWrite();
-        context.Env.Keys.Rotate();
+        Keys.Rotate();
         _failed = false;
     }
 
@@ -181,7 +179,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
             received.Delete(); // a newer snapshot has superseded it, and it would keep its key in use
             _received = null;
         }
-        context.Snapshots.WithKeyIds(snapshotKeyIds => context.Env.Keys.Retain(
+        context.Snapshots.WithKeyIds(snapshotKeyIds => Keys.Retain(
             snapshotKeyIds.Concat(context.Log.KeyIds).Append(_received?.KeyId ?? 0).ToHashSet()));
     }
 }

@@ -1,13 +1,7 @@
 namespace Orchestrator.Raft.Log;
 
-internal sealed class SegmentFile(FileWindow window, EncryptedHeader header, RecordCipher cipher) : IDisposable
+internal sealed record SegmentFile(FileWindow Window, EncryptedHeader Header, RecordCipher Cipher) : IDisposable
 {
-    public FileWindow Window { get; } = window;
-
-    public EncryptedHeader Header { get; } = header;
-
-    public RecordCipher Cipher { get; } = cipher;
-
     public Segment Segment => new(Header.Number, Header.KeyId);
 
     public int RecordsOffset => Header.Bytes.Length;

@@ -5,8 +5,6 @@ namespace Orchestrator.Raft.Log;
 /// <summary>The segment at the end of the log, opened for appending.</summary>
 internal sealed class SegmentWriter(LogEnv env, DiskFile file, EncryptedHeader header) : IDisposable
 {
-    private readonly ILogDisk _disk = env.Disk;
-    private readonly long _reserve = env.ReserveBytes;
     private readonly DiskFile _file = file;
     private readonly RecordCipher _cipher = header.KeyId == 0
         ? new RecordCipher(null)
@@ -46,16 +44,16 @@ internal sealed class SegmentWriter(LogEnv env, DiskFile file, EncryptedHeader h
     public void Append(ReadOnlySpan<byte> records)
     {
         if (End + records.Length > _length)
-            SetLength(End + records.Length + _reserve);
-        _disk.Write(_file, End, records);
-        _disk.Flush(_file);
+            SetLength(End + records.Length + env.ReserveBytes);
+        env.Disk.Write(_file, End, records);
+        env.Disk.Flush(_file);
         End += records.Length;
     }
 
     /// <summary>Writes existing bytes again, so that the next flush includes them.</summary>
-    public void Rewrite(long offset, ReadOnlySpan<byte> bytes) => _disk.Write(_file, offset, bytes);
+    public void Rewrite(long offset, ReadOnlySpan<byte> bytes) => env.Disk.Write(_file, offset, bytes);
 
-    public void Flush() => _disk.Flush(_file);
+    public void Flush() => env.Disk.Flush(_file);
 
     public void Trim() => SetLength(End);
 
@@ -67,7 +65,7 @@ internal sealed class SegmentWriter(LogEnv env, DiskFile file, EncryptedHeader h
 
     private void SetLength(long length)
     {
-        _disk.SetLength(_file, length);
+        env.Disk.SetLength(_file, length);
         _length = length;
     }
 }

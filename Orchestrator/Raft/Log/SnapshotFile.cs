@@ -11,9 +11,11 @@ internal static class SnapshotFile
     public static StoredSnapshot? Load(LogEnv env, ulong index, Membership initial)
     {
         var path = DataFiles.Snapshot(env.Directory, index);
-        var snapshot = IsFirstFormat(path)
-            ? SnapshotContent.ParseFirstFormat(AtomicFile.Read(path), initial)
-            : Content(env, path) is { } content ? SnapshotContent.Parse(content, path) : null;
+        StoredSnapshot? snapshot = null;
+        if (IsFirstFormat(path))
+            snapshot = SnapshotContent.ParseFirstFormat(AtomicFile.Read(path), initial);
+        else if (Content(env, path) is { } content)
+            snapshot = SnapshotContent.Parse(content, path);
         return snapshot?.Position.Index == index ? snapshot : null;
     }
 

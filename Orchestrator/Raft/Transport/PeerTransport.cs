@@ -167,14 +167,8 @@ public sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyncD
     }
 }
 
-public sealed class PeerContext(ClusterConnector connector, TimeProvider time, ILogger logger)
+public sealed record PeerContext(ClusterConnector Connector, TimeProvider Time, ILogger Logger)
 {
-    public ClusterConnector Connector { get; } = connector;
-
-    public TimeProvider Time { get; } = time;
-
-    public ILogger Logger { get; } = logger;
-
     public PeerOptions Options { get; init; } = new();
 
     public Randomness Randomness { get; init; } = new();

@@ -1,3 +1,4 @@
+using System.Text;
 using MessagePack;
 
 namespace Orchestrator.Core.Model;
@@ -315,6 +316,10 @@ public sealed record LogLine : LogMessage
 
     /// <summary>The init container or sidecar that wrote it; empty for the main container.</summary>
     [Key(4)] public string Container { get; init; } = "";
+
+    /// <summary>A line that reports a gap in the log.</summary>
+    public static LogLine Notice(TaskId task, string text, DateTimeOffset now) =>
+        new() { TaskId = task, Stream = LogStream.System, Timestamp = now, Text = Encoding.UTF8.GetBytes(text + "\n") };
 }
 
 /// <summary>Marks the end of the requested logs. A stream that ends without it was interrupted.</summary>

@@ -61,8 +61,10 @@ internal sealed class PrometheusClient(TimeProvider time) : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    private static AuthenticationHeaderValue? AuthorizationOf(string credentials) =>
-        credentials.Length == 0 ? null
-        : credentials.Contains(':') ? new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(credentials)))
-        : new("Bearer", credentials);
+    private static AuthenticationHeaderValue? AuthorizationOf(string credentials)
+    {
+        if (credentials.Contains(':'))
+            return new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(credentials)));
+        return credentials.Length == 0 ? null : new("Bearer", credentials);
+    }
 }

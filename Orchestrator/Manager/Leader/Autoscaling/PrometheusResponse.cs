@@ -49,10 +49,12 @@ internal static class PrometheusResponse
         };
     }
 
-    private static QueryResult NumberOf(JsonElement pair) =>
-        pair.GetArrayLength() == 2
-        && double.TryParse(pair[1].GetString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var value)
-        && double.IsFinite(value)
-            ? value >= 0 ? new(value) : QueryResult.Failed("the query returned a negative number")
-            : QueryResult.Failed("the query returned NaN or an infinite value");
+    private static QueryResult NumberOf(JsonElement pair)
+    {
+        if (pair.GetArrayLength() != 2
+            || !double.TryParse(pair[1].GetString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var value)
+            || !double.IsFinite(value))
+            return QueryResult.Failed("the query returned NaN or an infinite value");
+        return value >= 0 ? new(value) : QueryResult.Failed("the query returned a negative number");
+    }
 }

@@ -66,7 +66,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     {
         var limit = phase == BackupPhase.Pruning || run.StoppedAt is not null ? ShortLockTimeout : LockTimeout;
         var start = context.Time.GetTimestamp();
-        for (var delay = TimeSpan.FromSeconds(1); ; delay = delay * 2 < MaxLockDelay ? delay * 2 : MaxLockDelay)
+        for (var delay = TimeSpan.FromSeconds(1); ; delay = TimeSpans.Min(delay * 2, MaxLockDelay))
         {
             var result = await ExecuteAsync(run, ct);
             if (!result.IsLocked || context.Time.GetElapsedTime(start) + delay > limit)

@@ -221,10 +221,8 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
 
     private Task WaitAsync(TimeSpan? retryAfter, CancellationToken ct)
     {
-        var wait = retryAfter > _poll ? retryAfter.Value : _poll;
-        if (wait > MaxRetryAfter)
-            wait = MaxRetryAfter;
-        _poll = _poll * 2 < MaxPoll ? _poll * 2 : MaxPoll;
+        var wait = TimeSpans.Min(TimeSpans.Max(retryAfter ?? _poll, _poll), MaxRetryAfter);
+        _poll = TimeSpans.Min(_poll * 2, MaxPoll);
         return Task.Delay(wait, time, ct);
     }
 

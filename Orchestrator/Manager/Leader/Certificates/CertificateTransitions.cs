@@ -1,4 +1,5 @@
 using Orchestrator.Control.Certificates;
+using static Orchestrator.Core.Primitives.TimeSpans;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
@@ -164,8 +165,4 @@ internal static class CertificateTransitions
         record.Current is { Source: CertificateSource.Acme, Origin: not AcmeSettings.LetsEncryptStaging }
             ? record.Current
             : record.Standby;
-
-    private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
-
-    private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 }

@@ -38,7 +38,7 @@ internal static class RenewalWindows
             return current;
         var lifetime = current.NotAfter - current.NotBefore;
         var latest = current.NotAfter - lifetime / 10; // leaves time for retries
-        var minAge = MinAge < lifetime / 3 ? MinAge : lifetime / 3; // less for a short-lived certificate
+        var minAge = TimeSpans.Min(MinAge, lifetime / 3); // less for a short-lived certificate
         var earliest = record.Attempts.IsEmpty ? now : record.Attempts[^1] + minAge; // counted from the last order
         var chosen = start + (end - start) * random;
         chosen = chosen > latest ? latest : chosen;

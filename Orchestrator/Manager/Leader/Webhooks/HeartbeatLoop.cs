@@ -50,7 +50,7 @@ internal sealed partial class HeartbeatLoop(WebhookContext context, ILogger logg
             await RecordAsync(webhook.Key, error, ct);
             var pause = error.Length > 0 && RetryDelay < interval ? RetryDelay : interval;
             var left = pause - context.Time.GetElapsedTime(start);
-            await Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, context.Time, ct);
+            await Task.Delay(TimeSpans.Max(left, TimeSpan.Zero), context.Time, ct);
         }
     }
 

@@ -21,9 +21,7 @@ internal static class WebhookDeliveries
         var isLast = send.Reason == DeliveryReason.Redelivery || (!IsGap(send.Event) && now - first >= retryPeriod);
         var onFailure = isLast ? WebhookOutcome.GivenUp : WebhookOutcome.Waiting;
         var outcome = result.IsAccepted ? WebhookOutcome.Delivered : onFailure;
-        var backoff = Delays.Delay(attempts, random);
-        var retryAfter = result.RetryAfter < MaxRetryAfter ? result.RetryAfter : MaxRetryAfter;
-        var delay = retryAfter > backoff ? retryAfter : backoff;
+        var delay = TimeSpans.Max(Delays.Delay(attempts, random), TimeSpans.Min(result.RetryAfter, MaxRetryAfter));
         return New(send.Event) with
         {
             Outcome = outcome,

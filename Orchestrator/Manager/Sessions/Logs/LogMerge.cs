@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using System.Threading.Channels;
 using Orchestrator.Core.Serialization;
 
@@ -43,18 +42,9 @@ internal static class LogMerge
         async Task FillAsync(NodeLog log, CancellationToken until)
         {
             if (await read(log, until) is { Length: > 0 } missing)
-                await log.Lines.Writer.WriteAsync(Notice(log.Tasks[0], missing, time.GetUtcNow()), until);
+                await log.Lines.Writer.WriteAsync(LogLine.Notice(log.Tasks[0], missing, time.GetUtcNow()), until);
         }
     }
-
-    /// <summary>A line that reports a gap in the log.</summary>
-    public static LogLine Notice(TaskId task, string text, DateTimeOffset now) => new()
-    {
-        TaskId = task,
-        Stream = LogStream.System,
-        Timestamp = now,
-        Text = Encoding.UTF8.GetBytes(text + "\n"),
-    };
 }
 
 /// <param name="Lines">received, and not yet merged</param>

@@ -27,7 +27,7 @@ public sealed class LogRelay(LiveIdentity identity, TimeProvider time, Func<stri
             gapReason = call.GapReason;
         }
         if (gapReason.Length > 0)
-            yield return LogMerge.Notice(tasks.First().First(), gapReason, time.GetUtcNow());
+            yield return LogLine.Notice(tasks.First().First(), gapReason, time.GetUtcNow());
     }
 }
 

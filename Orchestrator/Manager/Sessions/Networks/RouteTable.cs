@@ -32,7 +32,9 @@ internal sealed record RouteTable
     public ImmutableArray<NetworkId> NetworksFor(NodeId node)
     {
         var joined = NetworksByNode.GetValueOrDefault(node.Value, []);
-        return joined.IsEmpty ? Attachable : Attachable.IsEmpty ? joined : [.. Attachable.Union(joined)];
+        if (joined.IsEmpty)
+            return Attachable;
+        return Attachable.IsEmpty ? joined : [.. Attachable.Union(joined)];
     }
 
     /// <summary>Whether a removed service's task still serves its hostnames, until another service has them.</summary>

@@ -79,8 +79,8 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
     internal static ImmutableArray<Change> DeletionsOfLost(StateSnapshot state, DateTimeOffset now) =>
     [
         .. state.Containers.Values
-            .Where(container => state.Node(container.NodeId) is not { Status: var status }
-                || (status.State == NodeState.Down && status.Since + Defaults.OrphanAfter <= now))
+            .Where(container => state.Node(container.NodeId) is not { } node
+                || (node.Status.State == NodeState.Down && node.Status.Since + Defaults.OrphanAfter <= now))
             .Select(Change.Delete),
     ];
 

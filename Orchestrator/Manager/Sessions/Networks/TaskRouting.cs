@@ -6,7 +6,7 @@ namespace Orchestrator.Manager.Sessions.Networks;
 /// <summary>The conditions of a task that decide whether it gets traffic. Pure.</summary>
 internal static class TaskRouting
 {
-    public static bool IsReady(ServiceTask task) => task.Status.IsServing && task.Desired <= TaskState.Complete
+    public static bool IsReady(ServiceTask task) => task.Status.IsServing && task.IsDesiredToRun()
         && !task.IsIsolated && (task.Suspension is null || Suspensions.HasResumed(task));
 
     /// <summary>The task is suspended, for example for a backup. Its node may resume it at a time when no manager is

@@ -25,7 +25,8 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
         if (ReferenceEquals(tasks, _tasks) || (_known.IsEmpty && state.Secrets.IsEmpty && state.Configs.IsEmpty))
             return [];
         _tasks = tasks;
-        var needed = tasks.Values.Where(NeedsFiles).Select(state.SpecOf).Where(spec => spec.Template.UsesFiles())
+        var needed = tasks.Values.Where(task => task.Status.State.HoldsResources())
+            .Select(state.SpecOf).Where(spec => spec.Template.UsesFiles())
             .SelectMany(spec => ServiceFiles.Of(state, spec))
             .Where(file => hasDrivers || file.Driver is null).DistinctBy(file => file.Id).ToList();
         var removed = _known.Except(needed.Select(file => file.Id));
@@ -39,9 +40,6 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
             frames.Add(new SecretOrConfigSet { Put = [.. chunk.Select(ContentOf)] });
         return frames.ToImmutable();
     }
-
-    private static bool NeedsFiles(ServiceTask task) =>
-        AssignmentDiff.IsAssigned(task) && !task.Status.State.IsTerminal();
 
     private static SecretOrConfigContent ContentOf(SecretOrConfig file) =>
         new() { Id = file.Id, Data = file.Data, IsTemplate = file.IsTemplate, Driver = file.Driver?.Name ?? "" };

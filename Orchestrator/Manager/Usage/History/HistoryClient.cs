@@ -1,4 +1,3 @@
-using System.Net;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
 
@@ -35,16 +34,6 @@ internal sealed class HistoryClient(ClusterConnector connector, TimeProvider tim
 
     public void Dispose() => _client?.Dispose();
 
-    private HttpClient Connect()
-    {
-        var handler = connector.CreateHandler();
-        handler.PooledConnectionLifetime = ConnectionLifetime;
-        return new HttpClient(handler)
-        {
-            Timeout = Timeout.InfiniteTimeSpan,
-            MaxResponseContentBufferSize = HistoryExchange.MaxResponseBytes,
-            DefaultRequestVersion = HttpVersion.Version20,
-            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
-        };
-    }
+    private HttpClient Connect() =>
+        connector.CreateClient(Timeout.InfiniteTimeSpan, HistoryExchange.MaxResponseBytes, ConnectionLifetime);
 }

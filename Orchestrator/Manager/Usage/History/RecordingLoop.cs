@@ -20,8 +20,8 @@ internal sealed class RecordingLoop(
         {
             await Task.Delay(UntilNextSample(usage().Period, time.GetUtcNow()), time, ct);
             var at = time.GetUtcNow();
-            if (recorder.TakeFrame(at) is var (start, dataPoints))
-                history.Append(resolution, start, CollectionsMarshal.AsSpan(dataPoints));
+            if (recorder.TakeFrame(at) is { } frame)
+                history.Append(resolution, frame.Start, CollectionsMarshal.AsSpan(frame.Rows));
             recorder.Sample(store.Current, usage(), at);
         }
     }
