@@ -86,7 +86,8 @@ public sealed class HostSettingsTests
             ip addr flush dev lo; echo 1 >/proc/sys/net/ipv4/conf/all/route_localnet
             ip route add 127.0.0.1 via {Host.Address}; ip route add 169.254.77.0/24 via {Host.Address}
             """);
-        var entry = NodeAgent.Networks.Firewall.LocalPortPlan.Empty.Next([new(web.Row.Id, [], [port])]).Ports[0].RouterIp4;
+        var entry = NodeAgent.Networks.Firewall.LocalPortPlan.Empty.Next([new(web.Row.Id, [], [port])])
+            .Ports[0].RouterIps[0];
         var neighbour = new NetworkSpace(_lab.Fabric);
 
         Assert.That(await RouterLab.AskAsync(Host.Space, "127.0.0.1", 9000), Does.StartWith("web.11"));

@@ -18,8 +18,8 @@ public sealed class LocalPortPlanTests
         var more = full.Next([Task(0, "10.1.1.1"), .. tasks, Task(99, "")]);
 
         Assert.That(more.Unmapped.Select(port => $"{port}"), Is.EqualTo(new[] { "tcp/10.1.1.1:9000" }));
-        Assert.That(more.Ports.Select(port => $"{port.Key} {port.RouterIp4}"),
-            Is.EqualTo(full.Ports.Select(port => $"{port.Key} {port.RouterIp4}").Append("tcp/9000 169.254.77.2")));
+        Assert.That(more.Ports.Select(port => $"{port.Key} {port.RouterIps[0]}"),
+            Is.EqualTo(full.Ports.Select(port => $"{port.Key} {port.RouterIps[0]}").Append("tcp/9000 169.254.77.2")));
         Assert.That(more.Next([Task(0, "10.1.1.1"), .. tasks.Skip(1)]).Unmapped, Is.Empty);
     }
 

@@ -5,7 +5,7 @@ namespace Orchestrator.Core.Primitives;
 public static class SizeSyntax
 {
     private const string Units = "kmgtp";
-    private const long NanoCpusPerCpu = 1_000_000_000;
+    public const long NanoCpusPerCpu = 1_000_000_000;
 
     /// <summary>Memory with binary units: <c>64m</c>, <c>1.5g</c>, <c>512MiB</c>, <c>4096</c>.</summary>
     public static long ParseBytes(string text)

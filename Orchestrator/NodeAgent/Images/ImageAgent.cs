@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
 using Orchestrator.Core.Serialization;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.NodeAgent.Streams;
 using Orchestrator.NodeAgent.Tasks;
 
@@ -27,7 +28,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
     public void Dispose() => _export.Dispose();
 
     private async Task ServeAsync(
-        IImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
+        ImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
     {
         using var deadline = new Deadline(OperationTimeout, agent.Clock, ct);
         if (request.Operation == ImageOperation.Export)
@@ -55,7 +56,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
     }
 
     private async Task<ImageReply> RunAsync(
-        IImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
+        ImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
     {
         switch (request.Operation)
         {
@@ -85,7 +86,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
     }
 
     private async Task<ImageReply> PruneAsync(
-        IImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
+        ImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
     {
         var needed = await FrameStream.ReadFrameAsync<NeededImages>(stream, FrameLimits.FromManager, ct)
             ?? throw new EndOfStreamException();
@@ -104,7 +105,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
     }
 
     private async Task ExportAsync(
-        IImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
+        ImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
     {
         var directory = agent.Options.DataDirectory;
         FileStream? tempFile = null;

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
 
 namespace Orchestrator.NodeAgent.Images;
 
@@ -47,13 +48,13 @@ internal sealed partial class ImageGuard(
     public Task ReleaseAsync(CancellationToken ct) =>
         storage.Images is { Pushed.IsEmpty: false } images ? ProtectAsync(images, new(), ct) : Task.CompletedTask;
 
-    private async Task ProtectAsync(IImageStore store, EngineUse use, CancellationToken ct)
+    private async Task ProtectAsync(ImageStore store, EngineUse use, CancellationToken ct)
     {
         await store.ProtectAsync(use.Images.Select(used => used.Image), ct);
         await store.ArchiveAsync(use.IdleImages, storage.Disks.HasSpace, ct);
     }
 
-    private async Task<bool> TryProtectAsync(IImageStore store, CancellationToken ct)
+    private async Task<bool> TryProtectAsync(ImageStore store, CancellationToken ct)
     {
         try
         {

@@ -1,6 +1,6 @@
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
-using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.NodeAgent.Runtime.Processes;
 using Orchestrator.NodeAgent.Tasks;
 
@@ -13,7 +13,7 @@ internal sealed class NodeStorage
 
     public NodeStorage(AgentContext agent, Func<IEnumerable<TaskRecord>> tasks)
     {
-        Images = (agent.Runtime as IImageRuntime)?.Images;
+        Images = (agent.Runtime as DockerRuntime)?.Images;
         Disks = new DiskMonitor(agent.Options, () => [.. Images?.Directories ?? [], agent.Options.DataDirectory])
         {
             Volumes = () => _volumeDisks = MountedDisks.WithEarlier(
@@ -22,7 +22,7 @@ internal sealed class NodeStorage
     }
 
     /// <summary>Null for a runtime without images.</summary>
-    public IImageStore? Images { get; }
+    public ImageStore? Images { get; }
 
     public DiskMonitor Disks { get; }
 

@@ -165,7 +165,7 @@ internal sealed class NetworkReconciler : IDisposable
             return;
         Directory.CreateDirectory(_settings.MemoryDirectory);
         File.WriteAllText(path + ".new", text);
-        File.SetUnixFileMode(path + ".new", UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        File.SetUnixFileMode(path + ".new", DurableFile.OwnerOnly);
         File.Move(path + ".new", path, overwrite: true);
         _dnsTable = text;
     }

@@ -261,23 +261,13 @@ public sealed class NodeNetwork : INodeNetwork, IDisposable
             File.WriteAllText(path, text);
 
             // Every user of the container reads it.
-            File.SetUnixFileMode(
-                path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+            File.SetUnixFileMode(path, DurableFile.OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
         });
         return path;
     }
 
-    private static void WrapDiskErrors(Action action)
-    {
-        try
-        {
-            action();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new NetworkException(e.Message, e);
-        }
-    }
+    private static void WrapDiskErrors(Action action) =>
+        FileErrors.OrThrow(action, e => new NetworkException(e.Message, e));
 
     private string ResolvConfPath(TaskId task) => Path.Combine(_settings.Directory, "resolv", task.Value);
 }

@@ -279,15 +279,6 @@ public sealed class RuntimeException(RuntimeFailure failure, string message, Exc
         Pending($"waiting for {dependency.Service} to run on this node: this task shares its {dependency.Description}");
 
     /// <param name="prefix">precedes the message of the file system's error</param>
-    internal static void RejectOnIoError(string prefix, Action work)
-    {
-        try
-        {
-            work();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw Rejected(prefix + e.Message, e);
-        }
-    }
+    internal static void RejectOnIoError(string prefix, Action work) =>
+        FileErrors.OrThrow(work, e => Rejected(prefix + e.Message, e));
 }

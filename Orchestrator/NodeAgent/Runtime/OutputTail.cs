@@ -32,7 +32,8 @@ internal sealed class OutputTail
     public async Task AddAllAsync(Stream output, CancellationToken ct)
     {
         var buffer = new byte[4096];
-        while (await output.ReadAsync(buffer, ct) is var count and > 0)
+        int count;
+        while ((count = await output.ReadAsync(buffer, ct)) > 0)
             Add(buffer.AsSpan(0, count));
     }
 }

@@ -150,7 +150,8 @@ internal sealed class VolumeEntry : IDisposable
             throw ErrnoException();
         try
         {
-            while (LibC.readdir(directory) is var entry and not 0)
+            nint entry;
+            while ((entry = LibC.readdir(directory)) != 0)
             {
                 byte[] name = [.. LibC.NameOf(entry), 0];
                 if (name is not ([(byte)'.', 0] or [(byte)'.', (byte)'.', 0]))

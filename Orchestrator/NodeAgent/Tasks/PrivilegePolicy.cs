@@ -26,7 +26,7 @@ internal static class PrivilegePolicy
                 $"this node does not allow {denied}: start its daemon with {HostAccessSetting.Flag} {denied}");
         var isNonRoot = ContainerOptions.RunAsNonRoot.Read(labels);
         // On Docker only the runtime knows the image's user.
-        if (isNonRoot && RunsProcesses(agent) && new HostAccounts().Find(task.Template.Container.User, []).User == 0)
+        if (isNonRoot && RunsProcesses(agent) && HostAccounts.Find(task.Template.Container.User, []).User == 0)
             throw new RuntimeException(RuntimeFailure.Rejected,
                 $"{ContainerOptions.RunAsNonRoot.Label}: the process would run as root: choose a user with --user");
         return new TaskPrivileges

@@ -123,7 +123,6 @@ public sealed class ProcessPlannerTests
 
     private static ProcessPlan Plan(ContainerSpec spec) => new ProcessPlanner(
         new ProcessRuntimeOptions("/nowhere", ProcessHost.Cluster, "/bin/true"),
-        CgroupHost.Detect("/nowhere", _ => null),
-        new HostAccounts())
+        CgroupHost.Detect("/nowhere", _ => null))
         .Plan(ProcessHost.Container(spec), SandboxPlan.Host, []);
 }

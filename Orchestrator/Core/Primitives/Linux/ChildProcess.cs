@@ -106,6 +106,13 @@ public sealed class ChildProcess : IDisposable
             texts = await Task.WhenAll(Output.ReadToEndAsync(token), Errors.ReadToEndAsync(token));
     }
 
+    /// <summary>Reads stderr until the child closes it, but at most 4096 characters.</summary>
+    public async Task<string> ReadErrorsAsync(CancellationToken ct)
+    {
+        var text = new char[4096];
+        return new string(text, 0, await Errors.ReadBlockAsync(text, ct)).Trim();
+    }
+
     public Task WaitForExitAsync(CancellationToken ct) => _process.WaitForExitAsync(ct);
 
     /// <summary>Does not kill the child's descendants.</summary>

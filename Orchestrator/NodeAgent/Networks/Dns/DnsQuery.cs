@@ -8,6 +8,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 internal sealed record DnsQuery
 {
     internal const int HeaderBytes = 12;
+    internal const int MaxLabelLength = 63;
 
     /// <summary>The UDP reply size limit for clients without EDNS.</summary>
     private const int MinUdpSize = 512;
@@ -16,7 +17,6 @@ internal sealed record DnsQuery
     private const int MaxUdpSize = 1232;
 
     private const int MaxNameLength = 255;
-    private const int MaxLabelLength = 63;
     private const int OptRecordType = 41;
 
     internal required ReadOnlyMemory<byte> Message { get; init; }

@@ -32,7 +32,6 @@ internal static class DnsReply
     private const int OpcodeMask = 0x7800;
     private const int RecursionDesired = 0x0100;
     private const int RecursionAvailable = 0x0080;
-    private const int MaxLabelLength = 63;
 
     /// <summary>A compression pointer to the question's name, which follows the header.</summary>
     private const int NamePointer = 0xc000 | DnsQuery.HeaderBytes;
@@ -75,7 +74,7 @@ internal static class DnsReply
         var data = new List<byte>();
         foreach (var label in name.Split('.').Select(Encoding.UTF8.GetBytes))
         {
-            if (label.Length is 0 or > MaxLabelLength)
+            if (label.Length is 0 or > DnsQuery.MaxLabelLength)
                 return null;
             data.Add((byte)label.Length);
             data.AddRange(label);

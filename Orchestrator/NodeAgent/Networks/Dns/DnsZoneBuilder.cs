@@ -35,7 +35,12 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
     }
 
     /// <summary>Among tasks with the same name, such as a task and its replacement, the lowest rank wins.</summary>
-    public static int Rank(RoutedTask task) => task.IsReady ? 0 : task.IsDesired ? 1 : 2;
+    public static int Rank(RoutedTask task) => task switch
+    {
+        { IsReady: true } => 0,
+        { IsDesired: true } => 1,
+        _ => 2,
+    };
 
     private void AddTaskRecords(TaskOnNetwork[] tasks)
     {

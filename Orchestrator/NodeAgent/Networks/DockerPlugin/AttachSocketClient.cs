@@ -73,11 +73,9 @@ internal sealed class AttachSocketClient(string socketPath, HelperWork work, Tim
     private async Task<AttachSocketResponse> RequestAsync(AttachSocketRequest request, CancellationToken ct)
     {
         using var deadline = new Deadline(RequestTimeout, time, ct);
-        using var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            await connection.ConnectAsync(new UnixDomainSocketEndPoint(socketPath), deadline.Token);
-            await using var stream = new NetworkStream(connection);
+            await using var stream = await SocketCalls.ConnectUnixAsync(socketPath, deadline.Token);
             var payload = JsonSerializer.SerializeToUtf8Bytes(request, AttachSocketJson.Default.Request);
             await stream.WriteAsync((byte[])[.. payload, (byte)'\n'], deadline.Token);
             using var reader = new StreamReader(stream);

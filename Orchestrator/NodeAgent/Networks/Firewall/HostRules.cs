@@ -29,7 +29,7 @@ internal static class HostRules
         var onAllAddresses = forwarded.Where(port => port.Address is null);
         AddElements("ports", onAllAddresses.Select(port => $"{ProtocolName.Of(port.Protocol)} . {port.Number}"));
         var onOneAddress = hostPorts.Where(port => port.Key.Address is not null && forwarded.Contains(port.Key));
-        foreach (var ports in onOneAddress.GroupBy(port => port.RouterIp4 is null ? 6 : 4))
+        foreach (var ports in onOneAddress.GroupBy(port => port.RouterIps[0].Version()))
         {
             AddElements($"at{ports.Key}", ports.Select(port => $"{ElementOf(port.Key)} : {DnatTarget(port, uplink)}"));
             AddElements($"single{ports.Key}", ports.Select(port => ElementOf(port.Key)));
@@ -50,7 +50,7 @@ internal static class HostRules
         $"{port.Address} . {ProtocolName.Of(port.Protocol)} . {port.Number}";
 
     private static IPAddress DnatTarget(LocalPort port, Uplink uplink) =>
-        port.RouterIp4 is null ? uplink.Range6.Translate(port.RouterIp6!) : uplink.Range4.Translate(port.RouterIp4);
+        (port.RouterIps[0].Version() == 4 ? uplink.Range4 : uplink.Range6).Translate(port.RouterIps[0]);
 
     /// <summary>Rules for the start of the SNAT chain, "leave". They rewrite the source of trusted proxies' connections
     /// to the trusted SNAT address, by which the gateway recognizes them.</summary>

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall;
@@ -14,9 +13,9 @@ internal readonly record struct LocalPortKey(PortProtocol Protocol, IPAddress? A
 
 /// <summary>A host-mode published port of a local task. The host forwards it (DNAT) to an address of the router, which
 /// is the network namespace of the overlay networks. The router then forwards it to the task.</summary>
-/// <param name="RouterIp4">the DNAT target in the router; null if IPv4 is not used</param>
-/// <param name="RouterIp6">null if IPv6 is not used</param>
-internal sealed record LocalPort(LocalPortKey Key, IPAddress? RouterIp4, IPAddress? RouterIp6, uint Target)
+/// <param name="RouterIps">the DNAT targets in the router: one for a port on one host address, and otherwise one for
+/// IPv4 and one for IPv6</param>
+internal sealed record LocalPort(LocalPortKey Key, ImmutableArray<IPAddress> RouterIps, uint Target)
 {
     /// <summary>The task's addresses. The first of each family is used.</summary>
     internal required ImmutableArray<IPAddress> Addresses { get; init; }
@@ -24,7 +23,7 @@ internal sealed record LocalPort(LocalPortKey Key, IPAddress? RouterIp4, IPAddre
     /// <returns>each router address as <c>Entry</c>, with the task address that it forwards to</returns>
     internal IEnumerable<(IPAddress Entry, IPAddress Target)> Mappings()
     {
-        foreach (var routerIp in new[] { RouterIp4, RouterIp6 }.OfType<IPAddress>())
+        foreach (var routerIp in RouterIps)
             if (Addresses.FirstOrDefault(address => address.AddressFamily == routerIp.AddressFamily) is { } target)
                 yield return (routerIp, target);
     }
@@ -58,15 +57,10 @@ internal sealed record LocalPortPlan(
         PublishedTask task, PortConfig port, ImmutableDictionary<IPAddress, IPAddress> routerIpByHostIp)
     {
         var key = KeyOf(port);
-        IPAddress[] routerIps = key.Address is { } address
+        ImmutableArray<IPAddress> routerIps = key.Address is { } address
             ? [routerIpByHostIp[address]]
             : [IPAddress.Parse(OverlayAddresses.Router4), IPAddress.Parse(OverlayAddresses.Router6)];
-        return new LocalPort(key, Of(AddressFamily.InterNetwork), Of(AddressFamily.InterNetworkV6), port.Target)
-        {
-            Addresses = [.. task.Addresses.Ips()],
-        };
-
-        IPAddress? Of(AddressFamily family) => routerIps.FirstOrDefault(routerIp => routerIp.AddressFamily == family);
+        return new LocalPort(key, routerIps, port.Target) { Addresses = [.. task.Addresses.Ips()] };
     }
 
     /// <summary>Assigns each host address a router address from a pool. Assignments are kept, as connections may use

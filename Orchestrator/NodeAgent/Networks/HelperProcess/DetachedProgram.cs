@@ -8,8 +8,6 @@ namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 internal sealed record DetachedProgram(
     string Binary, ImmutableArray<string> Arguments, IReadOnlyList<(string Name, string Value)> Settings)
 {
-    private const int MaxErrorLength = 4096;
-
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Completes when the process is ready or has exited. Cancelling would leave it untracked.</summary>
@@ -23,10 +21,9 @@ internal sealed record DetachedProgram(
         process.Input.Close();
         try
         {
-            var error = new char[MaxErrorLength];
-            var length = await process.Errors.ReadBlockAsync(error, timeout.Token);
+            var error = await process.ReadErrorsAsync(timeout.Token);
             await process.Output.ReadToEndAsync(timeout.Token);
-            return (process.Id, new string(error, 0, length).Trim());
+            return (process.Id, error);
         }
         catch (OperationCanceledException)
         {

@@ -12,15 +12,12 @@ internal sealed record HelperPidFile(int Pid, long StartTicks, string ConfigHash
     internal static HelperPidFile Current(string hash) =>
         new(Environment.ProcessId, ProcFiles.Read(Environment.ProcessId)?.StartTicks ?? 0, hash);
 
-    internal static HelperPidFile? Load(string path)
-    {
-        var text = FileErrors.OrElse(() => File.ReadAllText(path), "");
-        return text.Split('\n') is [var pid, var ticks, var hash, ..]
+    internal static HelperPidFile? Load(string path) =>
+        ProcFiles.TryRead(path).Split('\n') is [var pid, var ticks, var hash, ..]
             && int.TryParse(pid, CultureInfo.InvariantCulture, out var number)
             && long.TryParse(ticks, CultureInfo.InvariantCulture, out var start)
             ? new HelperPidFile(number, start, hash)
             : null;
-    }
 
     internal void Save(string path) => DurableFile.Replace(path, Encoding.UTF8.GetBytes(
         string.Create(CultureInfo.InvariantCulture, $"{Pid}\n{StartTicks}\n{ConfigHash}\n")));

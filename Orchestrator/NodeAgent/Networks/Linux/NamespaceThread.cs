@@ -14,7 +14,6 @@ internal static class NamespaceThread
     private const int StackBytes = 256 * 1024;
 
     private const int NetlinkFamily = 16;
-    private const int Ipv6Family = 10;
     private const int Icmp = 1;
 
     /// <param name="netns">the path of the network namespace; empty for the current one</param>
@@ -61,7 +60,7 @@ internal static class NamespaceThread
     /// <summary>A socket in that namespace that sends packets with their IP header, and receives nothing.</summary>
     internal static Socket OpenRawIp(string netns, AddressFamily family)
     {
-        var domain = family == AddressFamily.InterNetwork ? LibC.AF_INET : Ipv6Family;
+        var domain = family == AddressFamily.InterNetwork ? LibC.AF_INET : LibC.AF_INET6;
         return new(new SafeSocketHandle(Open(netns, domain, SocketType.Raw, (int)ProtocolType.Raw), ownsHandle: true));
     }
 

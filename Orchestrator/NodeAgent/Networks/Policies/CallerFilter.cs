@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Orchestrator.NodeAgent.Networks.Linux;
 using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Policies;
@@ -11,7 +12,6 @@ namespace Orchestrator.NodeAgent.Networks.Policies;
 internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleElement> Elements)
 {
     private const string Table = "inet sn_policy";
-    private const string RemoveTable = $"add table {Table}\ndelete table {Table}\n";
 
     /// <summary>The "guarded" maps send the packets of each task with an allow-list to its service's chain. Two sources
     /// are always accepted: clients of published ports, which have a conntrack mark (see <see cref="RouterRules"/>),
@@ -85,9 +85,9 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
     internal string ChangesSince(CallerFilter? before)
     {
         if (Services.Count == 0) // no table is needed
-            return before is { Services.Count: 0 } ? "" : RemoveTable;
+            return before is { Services.Count: 0 } ? "" : Nftables.DeleteTable(Table);
         var hasTable = before is { Services.Count: > 0 };
-        var text = new StringBuilder(hasTable ? "" : RemoveTable + BaseRules);
+        var text = new StringBuilder(hasTable ? "" : Nftables.DeleteTable(Table) + BaseRules);
         var (oldServices, oldElements) = (before?.Services ?? [], before?.Elements ?? new(RuleElement.Order));
         foreach (var id in Services.Except(oldServices))
             text.Append(ChainOf(id));

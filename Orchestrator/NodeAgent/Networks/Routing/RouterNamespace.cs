@@ -33,15 +33,6 @@ public sealed record RouterNamespace(string Name, string Path)
             };
     }
 
-    private static string LinkOf(string path)
-    {
-        try
-        {
-            return new FileInfo(path).LinkTarget ?? "";
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new NetworkException($"cannot read {path}: {e.Message}", e);
-        }
-    }
+    private static string LinkOf(string path) => FileErrors.OrThrow(
+        () => new FileInfo(path).LinkTarget ?? "", e => new NetworkException($"cannot read {path}: {e.Message}", e));
 }

@@ -65,11 +65,12 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
     /// network's chain) and the sets <c>own</c> (anti-spoofing) and <c>hairpin</c> (NAT for calls to itself).</summary>
     internal string NftCommands()
     {
+        var addresses = new[] { Attachment.Address, Attachment.Address6 }.OfType<IPAddress>();
         var text = new StringBuilder();
         text.AppendLine($"add element inet sn from {{ \"{Outer}\" : jump net_{Attachment.Network} }}");
-        foreach (var address in AllowedSources())
+        foreach (var address in addresses.Concat(Attachment.OtherAddresses))
             text.AppendLine($"add element inet sn own{address.Version()} {{ \"{Outer}\" . {address} }}");
-        foreach (var address in new[] { Attachment.Address, Attachment.Address6 }.OfType<IPAddress>())
+        foreach (var address in addresses)
             text.AppendLine($"add element inet sn hairpin{address.Version()} {{ {address} . {address} }}");
         return text.ToString();
     }
@@ -95,9 +96,6 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
             text.AppendLine($"route replace default via {a.Gateway6} dev {Inner}");
         return text.ToString();
     }
-
-    private IEnumerable<IPAddress> AllowedSources() =>
-        new[] { Attachment.Address, Attachment.Address6 }.OfType<IPAddress>().Concat(Attachment.OtherAddresses);
 
     /// <summary>Omits the optional fields if they do not fit, as for a task on many networks.</summary>
     private string Alias()

@@ -96,7 +96,8 @@ internal sealed partial class AttachSocketServer(AgentContext agent, StandaloneA
             if (read == 0)
                 return null;
             length += read;
-            if (buffer.AsSpan(0, length).IndexOf((byte)'\n') is >= 0 and var end)
+            var end = buffer.AsSpan(0, length).IndexOf((byte)'\n');
+            if (end >= 0)
                 return JsonSerializer.Deserialize(buffer.AsSpan(0, end), AttachSocketJson.Default.Request);
         }
         return null;

@@ -46,8 +46,8 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
         while (true)
         {
             failures = await RepairAsync(engine, ct) ? 0 : failures + 1;
-            await _wake.WaitAsync(
-                failures > 0 ? Retry.Delay(failures, 0) : _orphans.Count > 0 ? Recheck : Interval, ct);
+            var interval = _orphans.Count > 0 ? Recheck : Interval;
+            await _wake.WaitAsync(failures > 0 ? Retry.Delay(failures, 0) : interval, ct);
         }
     }
 

@@ -1,5 +1,3 @@
-using System.Threading.Channels;
-
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>A deduplicated queue of changed containers. If there are too many, it requests a full resync.</summary>
@@ -7,11 +5,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 internal sealed class ChangeHints(int maxContainers = 1000)
 {
     private readonly Lock _lock = new();
-
-    /// <summary>Holds at most one item, which signals pending changes.</summary>
-    private readonly Channel<bool> _signal = Channel.CreateBounded<bool>(
-        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
-
+    private readonly Signal _signal = new(TimeProvider.System);
     private readonly HashSet<string> _changed = new(StringComparer.Ordinal);
     private bool _all;
 
@@ -30,11 +24,11 @@ internal sealed class ChangeHints(int maxContainers = 1000)
     public void AddAll() => Add(null);
 
     /// <summary>Makes <see cref="TakeAsync"/> return, even without a change.</summary>
-    public void Wake() => _signal.Writer.TryWrite(true);
+    public void Wake() => _signal.Set();
 
     public async Task<IReadOnlyCollection<RuntimeEvent>> TakeAsync(CancellationToken ct)
     {
-        await _signal.Reader.ReadAsync(ct);
+        await _signal.WaitAsync(ct);
         lock (_lock)
         {
             RuntimeEvent[] hints = _all ? [new RuntimeEvent(null)] : [.. _changed.Select(id => new RuntimeEvent(id))];

@@ -30,7 +30,8 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         await using var archive = await engine.OpenAsync(Route(path), ct);
         await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Ready), ct);
         var (buffer, end) = (new byte[TaskFrame.MaxPayloadBytes], new ArchiveEnd());
-        while (await archive.ReadAtLeastAsync(buffer, buffer.Length, false, ct) is var count and > 0)
+        int count;
+        while ((count = await archive.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, ct)) > 0)
         {
             end.Add(buffer.AsSpan(0, count));
             await channel.SendAsync(new(TaskFrameKind.Data, buffer.AsMemory(0, count)), ct);
@@ -131,10 +132,13 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
             var encoded = exchange.Header("X-Docker-Container-Path-Stat") ?? "";
             using var stat = JsonDocument.Parse(Convert.FromBase64String(encoded));
             var mode = stat.RootElement.GetProperty("mode").GetUInt32();
-            var kind = (mode & LinkBit) != 0 ? PathKind.Link
-                : (mode & DirectoryBit) != 0 ? PathKind.Directory
-                : (mode & SpecialBits) != 0 ? PathKind.Special
-                : PathKind.File;
+            var kind = mode switch
+            {
+                _ when (mode & LinkBit) != 0 => PathKind.Link,
+                _ when (mode & DirectoryBit) != 0 => PathKind.Directory,
+                _ when (mode & SpecialBits) != 0 => PathKind.Special,
+                _ => PathKind.File,
+            };
             return (kind, stat.RootElement.GetProperty("linkTarget").GetString() ?? "");
         }
         catch (Exception e) when (e is FormatException or JsonException or KeyNotFoundException

@@ -15,7 +15,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <param name="images">null: images are neither tracked nor pushed</param>
 public sealed class DockerRuntime(
     EngineClient client, ClusterId cluster, TimeProvider time, ILogger log, ImageStore? images = null)
-    : IContainerRuntime, IEngineRuntime, IVolumeRuntime, IImageRuntime
+    : IContainerRuntime, IEngineRuntime, IVolumeRuntime
 {
     internal const string KindName = "docker";
 
@@ -41,7 +41,7 @@ public sealed class DockerRuntime(
 
     public EngineClient Client => client;
 
-    public IImageStore? Images => images;
+    public ImageStore? Images => images;
 
     public IEngineAttachments Attachments { get; } = new EngineAttachments(client, cluster, log);
 
@@ -153,11 +153,8 @@ public sealed class DockerRuntime(
 
     public async Task<IReadOnlyList<ContainerObservation>> InspectTaskAsync(TaskId task, CancellationToken ct)
     {
-        var query = new Engine.ContainersListParameters
-        {
-            All = true, Filters = Filters.Of(("label", [Filters.Label(cluster), $"{LabelNames.TaskId}={task}"])),
-        };
-        var listed = await client.QueryContainersAsync(query, ct);
+        var filters = Filters.Of(("label", [Filters.Label(cluster), $"{LabelNames.TaskId}={task}"]));
+        var listed = await client.QueryContainersAsync(new() { All = true, Filters = filters }, ct);
         // Oldest first, so that a task's original container precedes any copy of it.
         var found = await Task.WhenAll(listed.Reverse().Select(container => InspectAsync(container.ID, ct)));
         return [.. found.OfType<ContainerObservation>().Where(container => container.TaskId == task)];

@@ -88,11 +88,8 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
     private static IEnumerable<string> EndpointsOf(ContainerListResponse container) =>
         container.NetworkSettings?.Networks?.Values.Select(endpoint => endpoint.EndpointID ?? "") ?? [];
 
-    private Task<IList<NetworkResponse>> NetworksAsync(CancellationToken ct)
-    {
-        var query = new NetworksListParameters { Filters = Filters.Of(("driver", [EngineNetworks.Driver])) };
-        return client.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct);
-    }
+    private Task<IList<NetworkResponse>> NetworksAsync(CancellationToken ct) =>
+        client.QueryNetworksAsync(new() { Filters = Filters.Of(("driver", [EngineNetworks.Driver])) }, ct);
 
     private async Task<IList<ContainerListResponse>> ContainersAsync(
         IList<NetworkResponse> networks, bool all, CancellationToken ct)

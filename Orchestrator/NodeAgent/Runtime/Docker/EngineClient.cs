@@ -78,6 +78,11 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         Engine.ContainersListParameters query, CancellationToken ct) =>
         RequestAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
 
+    /// <param name="query">null for all networks</param>
+    internal Task<IList<Engine.NetworkResponse>> QueryNetworksAsync(
+        Engine.NetworksListParameters? query, CancellationToken ct) =>
+        RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct);
+
     internal Task<Engine.SystemInfoResponse> GetInfoAsync(CancellationToken ct) =>
         RequestAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
 

@@ -69,7 +69,8 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
                 {
                     await using var archive = await docker.Images.SaveImageAsync(name, token);
                     var buffer = new byte[SaveBufferBytes];
-                    while (await archive.ReadAsync(buffer, token) is > 0 and var count)
+                    int count;
+                    while ((count = await archive.ReadAsync(buffer, token)) > 0)
                     {
                         stall.Restart(StallTimeout);
                         await target.WriteAsync(buffer.AsMemory(0, count), token);

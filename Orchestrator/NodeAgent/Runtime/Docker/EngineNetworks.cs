@@ -35,8 +35,6 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     public async Task<ImmutableArray<string>> CreateAsync(
         ImmutableArray<RuntimeNetwork> networks, CancellationToken ct)
     {
-        if (networks.IsEmpty)
-            return [];
         var existing = await ListAsync(ct);
         var names = ImmutableArray.CreateBuilder<string>(networks.Length);
         foreach (var network in networks)
@@ -49,7 +47,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     /// <exception cref="RuntimeException">Pending: this node has not received a network's definition yet</exception>
     public async Task<bool> RestoreAsync(IEnumerable<string> names, CancellationToken ct)
     {
-        var existing = (await ListAllAsync(ct)).Select(network => network.Name).ToHashSet();
+        var existing = (await client.QueryNetworksAsync(query: null, ct)).Select(network => network.Name).ToHashSet();
         var missing = names.Where(name => !existing.Contains(name)).ToArray();
         foreach (var name in missing)
         {
@@ -146,12 +144,8 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     private async Task<Dictionary<NetworkId, NetworkResponse>> ListAsync(CancellationToken ct)
     {
         var query = new NetworksListParameters { Filters = Filters.Of(("label", [Filters.Label(cluster)])) };
-        return IndexClusterNetworks(
-            await client.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct));
+        return IndexClusterNetworks(await client.QueryNetworksAsync(query, ct));
     }
-
-    private Task<IList<NetworkResponse>> ListAllAsync(CancellationToken ct) =>
-        client.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(null, token), ct);
 
     private Dictionary<NetworkId, NetworkResponse> IndexClusterNetworks(IEnumerable<NetworkResponse> listed)
     {
@@ -178,7 +172,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     private async Task<string> CreateOnceAsync(RuntimeNetwork network, CancellationToken ct)
     {
         using var nameLock = await _creating.EnterAsync(network.Name, ct);
-        var existing = await ListAllAsync(ct);
+        var existing = await client.QueryNetworksAsync(query: null, ct);
         if (IndexClusterNetworks(existing).TryGetValue(network.Id, out var created))
             return created.Name;
         var request = network.IsOverlay ? OverlayRequest(network) : OtherDriverRequest(network, existing);

@@ -160,8 +160,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         return new EngineVolume
         {
             Name = volume.Name,
-            Id = volume.Labels is { } labels && labels.TryGetValue(LabelNames.VolumeId, out var id)
-                && id.Length <= MaxIdLength ? id : "",
+            Id = ContainerLabels.Find(volume.Labels, LabelNames.VolumeId) is { Length: <= MaxIdLength } id ? id : "",
             IsLocal = VolumeDrivers.IsLocal(driver),
             Fingerprint = VolumeDrivers.Fingerprint(driver),
             Identity = volume.Driver == "local" ? VolumeIdentityFile.Read(volume.Mountpoint) : null,

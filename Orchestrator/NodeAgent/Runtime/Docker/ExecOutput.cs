@@ -54,13 +54,12 @@ internal sealed class ExecOutput(NetworkStream connection, bool isTerminal)
     {
         if (_restOfChunk.IsEmpty && _readAheadChunks.TryDequeue(out var next))
             (_restOfChunk, _bytesAhead) = (next, _bytesAhead - next.Length);
-        if (Math.Min(target.Length, _restOfChunk.Length) is var count and > 0)
-        {
-            _restOfChunk[..count].CopyTo(target);
-            _restOfChunk = _restOfChunk[count..];
-            return count;
-        }
-        return await ReceiveAsync(target, ct);
+        var count = Math.Min(target.Length, _restOfChunk.Length);
+        if (count == 0)
+            return await ReceiveAsync(target, ct);
+        _restOfChunk[..count].CopyTo(target);
+        _restOfChunk = _restOfChunk[count..];
+        return count;
     }
 
     private async ValueTask<int> ReceiveAsync(Memory<byte> target, CancellationToken ct)

@@ -14,17 +14,11 @@ internal sealed class ImageLoader(EngineImages engine, ImageRecords records)
     /// <summary>Finding shared layers takes one call for each image, so only the newest are examined.</summary>
     private const int MaxInspected = 500;
 
-    private volatile bool _usesContainerd;
-
     /// <summary>The engine uses the containerd image store, which needs the blob (digest and size) of each omitted
     /// layer. Only the records have those, so only the layers of recorded images can be reused.</summary>
-    public bool UsesContainerd
-    {
-        get => _usesContainerd;
-        set => _usesContainerd = value;
-    }
+    public bool UsesContainerd { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <inheritdoc cref="IImageStore.CountPresentLayersAsync"/>
+    /// <inheritdoc cref="ImageStore.CountPresentLayersAsync"/>
     public async Task<int> CountPresentLayersAsync(string image, ImmutableArray<string> layers, CancellationToken ct)
     {
         if (PushedReference.TryParse(image, out var pushed) && await FindByDigestAsync(pushed, ct) is not null)

@@ -7,8 +7,9 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>The entry point for the images that swarmnet added to the Docker engine; it changes no others. Each has an
 /// <see cref="ImageRecord"/>, and was pulled from a registry, pushed by a client without a registry, or copied from
-/// another node (a peer) after a failed pull. <see cref="IImageStore"/> documents the public members.</summary>
-public sealed class ImageStore : IImageStore
+/// another node (a peer) after a failed pull.</summary>
+/// <remarks>A transfer is an image's byte stream. Failures throw <see cref="RuntimeException"/>.</remarks>
+public sealed class ImageStore
 {
     private const string SystemContainerd = "/var/lib/containerd";
 
@@ -42,6 +43,7 @@ public sealed class ImageStore : IImageStore
         _pruner = new ImagePruner(_engine, _records, _pins, time);
     }
 
+    /// <summary>Newest first.</summary>
     public ImmutableArray<PushedImage> Pushed =>
     [
         .. _records.Entries.Where(record => record.IsPushed).OrderByDescending(record => record.ArrivedAt)
@@ -53,6 +55,7 @@ public sealed class ImageStore : IImageStore
             }),
     ];
 
+    /// <summary>Where the engine stores images and containers; empty until it has responded.</summary>
     public ImmutableArray<string> Directories { get; private set; } = [];
 
     public Action Changed
@@ -61,13 +64,18 @@ public sealed class ImageStore : IImageStore
         set => Requests.Changed = _records.Changed = value;
     }
 
+    /// <summary>The images that this node cannot pull, and has therefore requested from other nodes.</summary>
     public IEnumerable<PeerImage> Requested => Requests.Images;
 
     internal PeerRequests Requests { get; } = new();
 
+    /// <summary>Counts the image's base layers that this node already has, so that a transfer may omit them.</summary>
     public Task<int> CountPresentLayersAsync(string image, ImmutableArray<string> layers, CancellationToken ct) =>
         _loader.CountPresentLayersAsync(image, layers, ct);
 
+    /// <summary>Stores the whole image or nothing.</summary>
+    /// <param name="hasSpace">called before each layer, with the bytes that the engine is still going to write</param>
+    /// <returns>false if layers were omitted and the engine rejected the transfer</returns>
     public async Task<bool> ImportAsync(
         ImageStreamRequest request, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
     {
@@ -84,6 +92,8 @@ public sealed class ImageStore : IImageStore
         return true;
     }
 
+    /// <param name="scratch">an empty, seekable file, which must stay open while the result is in use</param>
+    /// <param name="reserve">called with the size of the image before it is written</param>
     public async Task<ImageExport> ExportAsync(
         ImageStreamRequest request, Stream scratch, Action<long> reserve, CancellationToken ct)
     {
@@ -116,10 +126,13 @@ public sealed class ImageStore : IImageStore
 
     public Task UntagAsync(string tag, CancellationToken ct) => _importer.UntagAsync(tag, ct);
 
+    /// <summary>Removes unneeded images, oldest first.</summary>
+    /// <param name="shouldRemove">called before each removal, with whether the image was pushed</param>
     public async Task<ImageReply> PruneAsync(
         IEnumerable<string> needed, TimeSpan minAge, Func<bool, bool> shouldRemove, CancellationToken ct) =>
         await _pruner.PruneAsync(await ReconcileAsync(_engine.ListAsync, ct), needed, minAge, shouldRemove, ct);
 
+    /// <summary>Restores externally removed images from their archives, and forgets those without one.</summary>
     public async Task RefreshAsync(CancellationToken ct)
     {
         await ReconcileAsync(_engine.ListAsync, ct);
@@ -127,12 +140,15 @@ public sealed class ImageStore : IImageStore
             await _recovery.FindOrRecoverAsync(archived.Name, ct);
     }
 
+    /// <summary>Archives these pushed images outside the engine, and deletes the archives of all others.</summary>
+    /// <param name="hasSpace">whether a directory has this many free bytes</param>
     public Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasSpace, CancellationToken ct)
     {
         var names = images.Select(PushedReference.EngineNameOf).ToHashSet(StringComparer.Ordinal);
         return _archives.ReconcileAsync(_records.Entries.Where(record => names.Contains(record.Name)), hasSpace, ct);
     }
 
+    /// <summary>Protects the needed pushed images from <c>docker image prune</c>, and releases all others.</summary>
     public Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct)
     {
         var names = needed.Where(PushedReference.IsPushed).Select(PushedReference.EngineNameOf)
@@ -186,3 +202,6 @@ public sealed class ImageStore : IImageStore
 
     private static bool IsPeerCopy(ImageStreamRequest request) => request.PeerTag.Length > 0;
 }
+
+/// <param name="Encode">returns the transfer that omits the given number of lowest layers</param>
+public sealed record ImageExport(ImmutableArray<string> Layers, Func<int, IEnumerable<ReadOnlyMemory<byte>>> Encode);

@@ -4,7 +4,6 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 internal static class InfoReader
 {
-    private const long NanoCpusPerCpu = 1_000_000_000;
     private const int MaxLabels = 256;
     private const int MaxLabelLength = 256;
     private const int MaxResources = 256;
@@ -16,7 +15,7 @@ internal static class InfoReader
         Platform = new Platform { Architecture = info.Architecture ?? "", Os = info.OSType ?? "" },
         Resources = new NodeResources
         {
-            NanoCpus = info.NCPU * NanoCpusPerCpu,
+            NanoCpus = info.NCPU * SizeSyntax.NanoCpusPerCpu,
             MemoryBytes = info.MemTotal,
             Generic = [.. (info.GenericResources ?? []).Select(Generic).OfType<GenericResource>().Take(MaxResources)],
         },

@@ -90,11 +90,13 @@ internal static class ObservationReader
     }
 
     /// <summary>A list entry reports health only in its human-readable status.</summary>
-    private static ContainerHealth HealthOfStatus(string status) =>
-        status.EndsWith("(healthy)", StringComparison.Ordinal) ? ContainerHealth.Healthy
-        : status.EndsWith("(unhealthy)", StringComparison.Ordinal) ? ContainerHealth.Unhealthy
-        : status.EndsWith("(health: starting)", StringComparison.Ordinal) ? ContainerHealth.Starting
-        : ContainerHealth.None;
+    private static ContainerHealth HealthOfStatus(string status) => status switch
+    {
+        _ when status.EndsWith("(healthy)", StringComparison.Ordinal) => ContainerHealth.Healthy,
+        _ when status.EndsWith("(unhealthy)", StringComparison.Ordinal) => ContainerHealth.Unhealthy,
+        _ when status.EndsWith("(health: starting)", StringComparison.Ordinal) => ContainerHealth.Starting,
+        _ => ContainerHealth.None,
+    };
 
     public static ImmutableArray<PortConfig> Ports(IDictionary<string, IList<Engine.PortBinding>>? ports) => Distinct(
         from port in ports ?? ImmutableDictionary<string, IList<Engine.PortBinding>>.Empty

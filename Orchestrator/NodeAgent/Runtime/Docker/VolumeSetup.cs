@@ -47,7 +47,7 @@ internal sealed class VolumeSetup(EngineClient client)
     public static async Task ApplyAsync(RuntimeTask task, ImmutableArray<HostVolume> volumes, CancellationToken ct)
     {
         foreach (var (mount, directory, _, _) in volumes.Where(volume => volume.NeedsMode))
-            RejectOnIoError(mount, () => VolumeOwnership.MakeWorldWritable(directory));
+            FileErrors.OrThrow(() => VolumeOwnership.MakeWorldWritable(directory), e => CannotSetMode(mount, e));
         foreach (var (mount, directory, _, _) in volumes.Where(volume => volume.NeedsGroup))
             await VolumeOwnership.ApplyGroupAsync(
                 directory, EngineNames.DisplayName(mount.Source), task.Privileges.FsGroup!.Value, ct);
@@ -62,26 +62,18 @@ internal sealed class VolumeSetup(EngineClient client)
         task.Privileges.FsGroup is not null && !mount.ReadOnly;
 
     /// <summary>Docker gives an empty volume the image's owner and group, even if it is mounted read-only.</summary>
-    private static bool MustReapplyGroup(RuntimeTask task, Mount mount, string directory)
-    {
-        var hasGroup = false;
-        if (task is { Pod: not null, Privileges.FsGroup: { } group })
-            RejectOnIoError(mount, () => hasGroup = VolumeOwnership.IsEmptyWithGroup(directory, group));
-        return hasGroup;
-    }
+    private static bool MustReapplyGroup(RuntimeTask task, Mount mount, string directory) =>
+        task is { Pod: not null, Privileges.FsGroup: { } group }
+        && FileErrors.OrThrow(() => VolumeOwnership.IsEmptyWithGroup(directory, group), e => CannotSetMode(mount, e));
 
     /// <summary>Checks the volume's own label, because the engine adds no label to an existing volume.</summary>
-    private static bool NeedsMode(Mount mount, Engine.VolumeResponse volume)
-    {
-        var isNew = false;
-        if (ContainerOptions.IsWorldWritable(mount)
-            && ContainerLabels.Find(volume.Labels, ContainerOptions.WorldWritableLabel) == "true")
-            RejectOnIoError(mount, () => isNew = VolumeOwnership.IsNew(volume.Mountpoint));
-        return isNew;
-    }
+    private static bool NeedsMode(Mount mount, Engine.VolumeResponse volume) =>
+        ContainerOptions.IsWorldWritable(mount)
+        && ContainerLabels.Find(volume.Labels, ContainerOptions.WorldWritableLabel) == "true"
+        && FileErrors.OrThrow(() => VolumeOwnership.IsNew(volume.Mountpoint), e => CannotSetMode(mount, e));
 
-    private static void RejectOnIoError(Mount mount, Action action) => RuntimeException.RejectOnIoError(
-        $"cannot set the mode of volume {EngineNames.DisplayName(mount.Source)}: ", action);
+    private static RuntimeException CannotSetMode(Mount mount, Exception e) => RuntimeException.Rejected(
+        $"cannot set the mode of volume {EngineNames.DisplayName(mount.Source)}: {e.Message}", e);
 
     private async Task<Engine.VolumeResponse> FindOrCreateAsync(Mount mount, CancellationToken ct)
     {

@@ -70,8 +70,8 @@ internal sealed class FieldFile
     {
         var fields = new FieldFile();
         foreach (var entry in text.Split('\0', StringSplitOptions.RemoveEmptyEntries))
-            if (entry.IndexOf('=', StringComparison.Ordinal) is var split and > 0)
-                fields._fields.Add(new(entry[..split], entry[(split + 1)..]));
+            if (entry.Split('=', 2) is [{ Length: > 0 } name, var value])
+                fields._fields.Add(new(name, value));
         return fields;
     }
 }

@@ -11,12 +11,12 @@ internal sealed record HostAccount(uint User, uint Group)
 }
 
 /// <summary>Resolves a task's user and groups from the host's passwd and group files.</summary>
-internal sealed class HostAccounts(string directory = "/etc")
+internal static class HostAccounts
 {
     /// <param name="user"><c>user</c> or <c>user:group</c>, by name or number; empty for the daemon's user</param>
     /// <param name="groups">supplementary groups</param>
     /// <exception cref="RuntimeException">Rejected: there is no such user or group</exception>
-    internal HostAccount Find(string user, IEnumerable<string> groups)
+    internal static HostAccount Find(string user, IEnumerable<string> groups)
     {
         var parts = user.Split(':', 2);
         if (parts[0] is "" or "-")
@@ -34,17 +34,17 @@ internal sealed class HostAccounts(string directory = "/etc")
         };
     }
 
-    internal string HomeOf(uint user) =>
+    internal static string HomeOf(uint user) =>
         Lines("passwd").FirstOrDefault(fields => fields.Length >= 6 && Number(fields[2]) == user)?[5] ?? "/";
 
-    private uint GroupOf(string name)
+    private static uint GroupOf(string name)
     {
         var entry = Lines("group").FirstOrDefault(fields => fields.Length >= 3 && Matches(fields, name));
         return (entry is not null ? Number(entry[2]) : Number(name))
             ?? throw RuntimeException.Rejected($"there is no group {name} on this host");
     }
 
-    private IEnumerable<uint> Memberships(string user)
+    private static IEnumerable<uint> Memberships(string user)
     {
         foreach (var fields in Lines("group"))
             if (fields.Length >= 4 && fields[3].Split(',').Contains(user) && Number(fields[2]) is { } id)
@@ -53,8 +53,8 @@ internal sealed class HostAccounts(string directory = "/etc")
 
     private static bool Matches(string[] fields, string name) => fields[0] == name || fields[2] == name;
 
-    private IEnumerable<string[]> Lines(string file) =>
-        ProcFiles.TryRead(Path.Combine(directory, file)).Split('\n').Select(line => line.Split(':'));
+    private static IEnumerable<string[]> Lines(string file) =>
+        ProcFiles.TryRead($"/etc/{file}").Split('\n').Select(line => line.Split(':'));
 
     private static uint? Number(string text) =>
         uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;

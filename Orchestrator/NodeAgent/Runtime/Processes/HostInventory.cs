@@ -5,14 +5,12 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 internal static class HostInventory
 {
-    private const long NanosecondsPerCore = 1_000_000_000;
-
     internal static NodeDescription Describe() => new()
     {
         Platform = new Platform { Architecture = Architecture(), Os = "linux" },
         Resources = new NodeResources
         {
-            NanoCpus = Environment.ProcessorCount * NanosecondsPerCore,
+            NanoCpus = Environment.ProcessorCount * SizeSyntax.NanoCpusPerCpu,
             MemoryBytes = MemoryBytes(),
         },
         EngineVersion = "process",

@@ -1,7 +1,6 @@
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Archives;
-using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
@@ -22,8 +21,8 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector insp
     {
         var mounts = task.Container.Mounts.Concat((task.Uploaded?.Files ?? []).Select(UploadAsMount));
         ImmutableArray<MountPlan> own = [.. mounts.Select((mount, i) => PlanMount(task, mount, i))];
-        if (!own.IsEmpty && LibC.geteuid() != 0)
-            Unsupported.Reject("cannot give a task mounts: swarmnet does not run as root on this node");
+        if (!own.IsEmpty)
+            Unsupported.RequireRoot("mounts");
         volumes.Require(task); // throws if a volume that should have the task's data is missing
         // As with docker run --volumes-from, the task also gets the mounts of other tasks. Its own mounts win.
         var shared = task.Shared.Where(source => source.Dependency.Volumes).SelectMany(MountsOf);

@@ -11,7 +11,7 @@ internal static class Nsenter
     /// <returns>a prefix that runs a command in the directory and the process's network and mount namespaces</returns>
     internal static ImmutableArray<string> Prefix(int pid, SafeFileHandle? mounts, string directory) =>
     [
-        ProgramPath.Find(Program, ProgramPath.Default, "/") ?? Program,
+        ProgramPath.Find(Program) ?? Program,
         $"--net=/proc/{pid}/ns/net",
         .. mounts is null ? [] : (string[])[$"--mount=/proc/{Environment.ProcessId}/fd/{mounts.DangerousGetHandle()}"],
         "--", "/bin/sh", "-c", "cd \"$0\" && exec \"$@\"", directory,

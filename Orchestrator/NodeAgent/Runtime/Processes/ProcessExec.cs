@@ -71,7 +71,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
     }
 
     private static HostAccount FindAccount(string user) => LibC.geteuid() == 0
-        ? new HostAccounts().Find(user, [])
+        ? HostAccounts.Find(user, [])
         : throw RuntimeException.Rejected($"cannot switch to user {user}: swarmnet does not run as root on this node");
 
     private int Start(ExecStreamRequest request, HostAccount? account, CommandStreams streams)

@@ -31,8 +31,10 @@ internal static class ProcessLogLine
         };
     }
 
-    private static LogStream StreamOf(ReadOnlySpan<byte> text) =>
-        text.StartsWith("stdout"u8) ? LogStream.Stdout
-        : text.StartsWith("stderr"u8) ? LogStream.Stderr
-        : LogStream.System;
+    private static LogStream StreamOf(ReadOnlySpan<byte> text)
+    {
+        if (text.StartsWith("stdout"u8))
+            return LogStream.Stdout;
+        return text.StartsWith("stderr"u8) ? LogStream.Stderr : LogStream.System;
+    }
 }

@@ -116,7 +116,8 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
 
             // The next file is created after the last write to this one. Once it exists, one more read of this file
             // gets all remaining data.
-            if (NextFileNumber() is not { } next)
+            var next = directory.LogNumbers().Find(number => number > _number);
+            if (next == 0) // no later file yet
             {
                 _hasStarted = true;
                 return null;
@@ -139,14 +140,6 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
         var count = await _file.ReadAsync(_buffer.AsMemory(_end), ct);
         _end += count;
         return count > 0;
-    }
-
-    private int? NextFileNumber()
-    {
-        foreach (var number in directory.LogNumbers())
-            if (number > _number)
-                return number;
-        return null;
     }
 
     private void Open(int number)

@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Plans a host process from a container spec. The image names a program on this host.</summary>
-internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost cgroups, HostAccounts accounts)
+internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost cgroups)
 {
     private const string SelfImage = "swarmnet"; // means this binary
     private const long MinMemory = 6 << 20;
@@ -59,12 +59,11 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
 
         if (argv.Any(arg => arg.Contains('\0')))
             Unsupported.Reject("an argument contains a NUL byte");
-        var program = PathInMount(argv[0], directory, sandbox) ?? ProgramPath.Find(argv[0], path, directory);
-        if (program is null)
-            Unsupported.Reject(
+        var program = PathInMount(argv[0], directory, sandbox) ?? ProgramPath.Find(argv[0], path, directory)
+            ?? throw RuntimeException.Rejected(
                 $"no such program: {argv[0]} (the process runtime treats the image name as a program on the host; "
                 + "start Docker to run containers)");
-        return [program!, .. argv[1..]];
+        return [program, .. argv[1..]];
     }
 
     /// <summary>Only the task can see a program in one of its mounts, so its existence is not checked.</summary>
@@ -78,11 +77,11 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
 
     /// <returns>null if the task runs as the daemon's user</returns>
     /// <exception cref="RuntimeException">Rejected: there is no such user, or the daemon may not switch</exception>
-    internal HostAccount? Account(ContainerSpec spec)
+    internal static HostAccount? Account(ContainerSpec spec)
     {
         if (spec.User.Length == 0 && spec.Groups.IsEmpty)
             return null;
-        var account = accounts.Find(spec.User.Length == 0 ? $"{LibC.geteuid()}" : spec.User, spec.Groups);
+        var account = HostAccounts.Find(spec.User, spec.Groups);
         if (LibC.geteuid() == 0)
             return account;
         if (account.User != LibC.geteuid() || !spec.Groups.IsEmpty)
@@ -90,14 +89,14 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         return null;
     }
 
-    private ImmutableArray<string> BuildEnvironment(
+    private static ImmutableArray<string> BuildEnvironment(
         RuntimeTask task, HostAccount? account, ImmutableArray<PortConfig> ports)
     {
         var merged = new SortedDictionary<string, string>(StringComparer.Ordinal);
         string[] defaults =
         [
             $"PATH={ProgramPath.Default}",
-            $"HOME={account?.Home ?? accounts.HomeOf(LibC.geteuid())}",
+            $"HOME={account?.Home ?? HostAccounts.HomeOf(LibC.geteuid())}",
             $"SWARMNET_TASK_ID={task.TaskId}",
             $"SWARMNET_TASK_NAME={task.Name}",
             $"SWARMNET_SERVICE_NAME={task.ServiceName}",
@@ -180,7 +179,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     private static string FormatLimit(long value) => value < 0 ? "unlimited" : value.ToString();
 
     private static string RequireTool(string name, string feature) =>
-        ProgramPath.Find(name, ProgramPath.Default, "/") ?? throw RuntimeException.Rejected(
+        ProgramPath.Find(name) ?? throw RuntimeException.Rejected(
             $"the process runtime needs {name} (package util-linux) on this host to give a task {feature}");
 
     private static int StopSignal(string name) =>

@@ -238,9 +238,9 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             LogUnenforced(unenforced);
         var ports = new PodProcesses(_inspector).PortsOf(task) ?? HostPorts.Assign(task.HostPorts, PortsInUse());
         var sandbox = _sandboxes.Plan(task) with { Mounts = _mounts.Plan(task) };
-        var planner = new ProcessPlanner(_options, _cgroups.Value, new HostAccounts());
+        var planner = new ProcessPlanner(_options, _cgroups.Value);
         var plan = PodProcesses.WithPodIdentity(planner.Plan(task, sandbox, ports), original);
-        var account = planner.Account(task.Container);
+        var account = ProcessPlanner.Account(task.Container);
 
         // The plan is valid, so create its files, and give the task's user access to its secrets and configs.
         task.Files?.SetOwner(account?.User ?? LibC.geteuid(), account?.Group ?? 0);
@@ -265,24 +265,14 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         plan.Sandbox.Mounts.Any(mount => mount.Volume == volume)
         && _inspector.Observe(plan).State == ContainerState.Running);
 
-    private static T GuardIo<T>(Func<T> work)
-    {
-        try
-        {
-            return work();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw RuntimeException.Unavailable($"cannot access the volumes: {e.Message}", e);
-        }
-    }
+    private static T GuardIo<T>(Func<T> work) =>
+        FileErrors.OrThrow(work, e => RuntimeException.Unavailable($"cannot access the volumes: {e.Message}", e));
 
     private static void WriteHosts(TaskDirectory directory, SandboxPlan sandbox)
     {
         File.WriteAllLines(directory.HostsFile, sandbox.Hosts);
         File.SetUnixFileMode(
-            directory.HostsFile,
-            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+            directory.HostsFile, DurableFile.OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
     }
 
     private ContainerObservation Observe(ProcessPlan plan) => _health.Track(plan, _inspector.Observe(plan));

@@ -11,7 +11,7 @@ internal static class ProgramPath
         UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     /// <returns>an absolute path, or null when there is no such program</returns>
-    internal static string? Find(string name, string path, string directory)
+    internal static string? Find(string name, string path = Default, string directory = "/")
     {
         if (name.Contains('/'))
             return IsProgram(Path.Combine(directory, name)) ? Path.GetFullPath(Path.Combine(directory, name)) : null;

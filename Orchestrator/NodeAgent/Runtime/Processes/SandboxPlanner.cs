@@ -1,5 +1,3 @@
-using Orchestrator.Core.Primitives.Linux;
-
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Chooses a process task's network namespace: the host's, its own, or another task's (the owner's).</summary>
@@ -50,7 +48,7 @@ internal sealed class SandboxPlanner(ProcessInspector inspector)
             throw RuntimeException.Rejected(
                 $"network {unsupported.Name} uses the Docker driver {unsupported.EngineDriver}, but this node runs "
                 + "tasks as plain processes: start Docker on this node, or constrain the service to nodes with Docker");
-        RequireRoot("networks");
+        Unsupported.RequireRoot("networks");
         return new SandboxPlan(SandboxKind.Attached)
         {
             Attachments = [.. task.Networks.Select(network => network.Attachment)],
@@ -61,7 +59,7 @@ internal sealed class SandboxPlanner(ProcessInspector inspector)
 
     private static SandboxPlan PlanIsolated(RuntimeTask task)
     {
-        RequireRoot("a network of its own");
+        Unsupported.RequireRoot("a network of its own");
         return new SandboxPlan(SandboxKind.Isolated) { Hosts = Hosts(task, address: null) };
     }
 
@@ -73,11 +71,4 @@ internal sealed class SandboxPlanner(ProcessInspector inspector)
         $"{address ?? "127.0.1.1"} {Environment.MachineName}",
         .. task.Container.Hosts,
     ];
-
-    private static void RequireRoot(string feature)
-    {
-        if (LibC.geteuid() != 0)
-            throw RuntimeException.Rejected(
-                $"cannot give a task {feature}: swarmnet does not run as root on this node");
-    }
 }

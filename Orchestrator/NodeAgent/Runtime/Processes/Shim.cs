@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
@@ -18,8 +19,6 @@ public static class Shim
 
     /// <summary>Keeps the OOM killer from choosing the shim when its task exhausts memory.</summary>
     private const int ProtectedOomScore = -900;
-
-    private const int NoSuchFile = 2;
 
     /// <summary>Runs the task that the directory describes, once; a second shim for it does nothing. After
     /// writing a run or exit record, it touches the task's marker file, which the daemon watches for changes.</summary>
@@ -128,7 +127,7 @@ public static class Shim
 
     private static int SaveFailure(TaskDirectory directory, ProcessPlan plan, Win32Exception error, TimeProvider time)
     {
-        new ExitRecord(error.NativeErrorCode == NoSuchFile ? NotFound : NotExecutable)
+        new ExitRecord(error.NativeErrorCode == Errno.ENOENT ? NotFound : NotExecutable)
         {
             Error = $"cannot start {plan.Argv[0]}: {error.Message}",
             FinishedAt = time.GetUtcNow(),

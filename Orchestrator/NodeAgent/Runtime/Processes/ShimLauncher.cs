@@ -8,7 +8,6 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// confirms with one byte. For other tasks the shim prints nothing.</summary>
 internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider time)
 {
-    private const int MaxErrorLength = 4096;
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
     private static readonly byte[] Confirmation = [(byte)'g'];
 
@@ -33,7 +32,7 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
         try
         {
             // The shim closes stdout and stderr once the task runs. It writes nothing more unless it crashes.
-            var errorText = ReadAsync(process.Errors, deadline.Token);
+            var errorText = process.ReadErrorsAsync(deadline.Token);
             if (await process.Output.ReadLineAsync(deadline.Token) is { } threadId)
             {
                 deadline.Suspend();
@@ -53,12 +52,6 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
         {
             return $"the supervisor of the task did not respond within {StartTimeout.TotalSeconds} seconds";
         }
-    }
-
-    private static async Task<string> ReadAsync(StreamReader errors, CancellationToken ct)
-    {
-        var text = new char[MaxErrorLength];
-        return new string(text, 0, await errors.ReadBlockAsync(text, ct)).Trim();
     }
 
     internal static ProcessStartInfo StartInfo(string program, string command, TaskDirectory directory) =>

@@ -28,8 +28,11 @@ internal static class ShimProcess
     }
 
     /// <summary>.NET opens everything with close-on-exec, so any other descriptor came from the parent.</summary>
-    private static bool IsInherited(int fd) =>
-        LibC.fcntl(fd, LibC.F_GETFD, 0) is >= 0 and var flags && (flags & LibC.FD_CLOEXEC) == 0;
+    private static bool IsInherited(int fd)
+    {
+        var flags = LibC.fcntl(fd, LibC.F_GETFD, 0);
+        return flags >= 0 && (flags & LibC.FD_CLOEXEC) == 0;
+    }
 
     /// <summary>Redirects stdin, stdout, stderr and .NET's duplicates of them to <c>/dev/null</c>.</summary>
     internal static void CloseStandardStreams()

@@ -12,7 +12,6 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 internal sealed class TaskCgroup(ImmutableArray<string> groups)
 {
     private const long CpuPeriod = 100_000;
-    private const long NanosecondsPerCore = 1_000_000_000;
 
     internal void Create(ResourceLimits limits)
     {
@@ -114,7 +113,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
             LimitMemory(path, limits.MemoryBytes.ToString());
         if (limits.NanoCpus <= 0)
             return;
-        var quota = Math.Max(1000, limits.NanoCpus * CpuPeriod / NanosecondsPerCore);
+        var quota = Math.Max(1000, limits.NanoCpus * CpuPeriod / SizeSyntax.NanoCpusPerCpu);
         if (TryWrite($"{path}/cpu.max", $"{quota} {CpuPeriod}"))
             return;
         TryWrite($"{path}/cpu.cfs_period_us", CpuPeriod.ToString());
@@ -173,13 +172,8 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
                 yield return pid;
     }
 
-    private long? Read(string file, string name)
-    {
-        foreach (var group in groups)
-            if (Counter($"{PathOf(group)}/{file}", name) is { } value)
-                return value;
-        return null;
-    }
+    private long? Read(string file, string name) =>
+        groups.Select(group => Counter($"{PathOf(group)}/{file}", name)).FirstOrDefault(value => value is not null);
 
     private static long Sum(string text, string name) => text.Split((char[])[' ', '\n'])
         .Where(field => field.StartsWith(name, StringComparison.Ordinal))

@@ -31,8 +31,8 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
         start.WorkingDirectory = plan.Sandbox.IsHost ? plan.Directory : "/";
         start.Environment.Clear();
         foreach (var variable in plan.Env)
-            if (variable.IndexOf('=', StringComparison.Ordinal) is var split and > 0)
-                start.Environment[variable[..split]] = variable[(split + 1)..];
+            if (variable.Split('=', 2) is [{ Length: > 0 } name, var value])
+                start.Environment[name] = value;
 
         // Processes that the command leaves behind must not be identified as the task's.
         start.Environment.Remove("SWARMNET_TASK_ID");

@@ -122,7 +122,8 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
         _number++;
         _length = 0;
         _file = Open(directory.LogFile(_number));
-        if (_number - plan.LogFiles is var oldest and > 0)
+        var oldest = _number - plan.LogFiles;
+        if (oldest > 0)
             File.Delete(directory.LogFile((int)oldest));
         return _file;
     }

@@ -26,7 +26,7 @@ internal static class TasksScope
         var own = ProcFiles.TryRead("/proc/self/cgroup").Split('\n')
             .FirstOrDefault(line => line.StartsWith("0::", StringComparison.Ordinal), "");
         if (!own.EndsWith(".service", StringComparison.Ordinal)
-            || ProgramPath.Find("systemd-run", ProgramPath.Default, "/") is not { } program)
+            || ProgramPath.Find("systemd-run") is not { } program)
             return null;
         var group = $"{mount}/system.slice/{Name}.scope";
         if (!HasPlaceholder(group) && !TryStart(program, group))

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
@@ -37,6 +38,12 @@ internal static class Unsupported
         RejectIf(profiles?.Seccomp is not null, "seccomp settings");
         RejectIf(profiles?.AppArmor is not null || privileges.AppArmorProfile.Length > 0, "AppArmor settings");
         RejectIf(profiles?.SeLinux is not null, "SELinux settings");
+    }
+
+    internal static void RequireRoot(string feature)
+    {
+        if (LibC.geteuid() != 0)
+            Reject($"cannot give a task {feature}: swarmnet does not run as root on this node");
     }
 
     [DoesNotReturn]

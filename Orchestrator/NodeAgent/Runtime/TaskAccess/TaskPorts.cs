@@ -10,9 +10,6 @@ namespace Orchestrator.NodeAgent.Runtime.TaskAccess;
 /// <summary>Connects clients to ports on the loopback interface of a task's network namespace.</summary>
 internal static class TaskPorts
 {
-    private const int InternetFamily6 = 10;
-    private const int StreamSocket = 1;
-
     /// <summary>Reached only when the listener's backlog is full or a firewall drops the packets.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
@@ -65,7 +62,7 @@ internal static class TaskPorts
             throw new TaskAccessException(
                 TaskFailure.Failed, $"port forwarding needs a root daemon on the task's node: {e.Message}");
         }
-        var number = family == AddressFamily.InterNetwork ? LibC.AF_INET : InternetFamily6;
-        return LibC.socket(number, StreamSocket | LibC.O_CLOEXEC, 0);
+        var number = family == AddressFamily.InterNetwork ? LibC.AF_INET : LibC.AF_INET6;
+        return LibC.socket(number, LibC.SOCK_STREAM | LibC.O_CLOEXEC, 0);
     }
 }

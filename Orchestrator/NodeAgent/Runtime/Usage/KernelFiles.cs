@@ -76,11 +76,13 @@ internal sealed class KernelFiles(string root = "")
     {
         var (received, sent) = (0L, 0L);
         foreach (var line in table.EnumerateLines())
-            if (line.IndexOf(':') is var colon and > 0 && IsAmong(line[..colon].Trim(), interfaces))
-            {
-                received += Column(line[(colon + 1)..], 0) ?? 0;
-                sent += Column(line[(colon + 1)..], SentColumn) ?? 0;
-            }
+        {
+            var colon = line.IndexOf(':');
+            if (colon <= 0 || !IsAmong(line[..colon].Trim(), interfaces))
+                continue;
+            received += Column(line[(colon + 1)..], 0) ?? 0;
+            sent += Column(line[(colon + 1)..], SentColumn) ?? 0;
+        }
         return new ByteCounts(received, sent);
     }
 
