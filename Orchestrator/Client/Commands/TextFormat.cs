@@ -6,6 +6,7 @@ namespace Orchestrator.Client.Commands;
 internal static class TextFormat
 {
     private const int ShortIdLength = 12;
+    private const int BarWidth = 20;
 
     public static string Capitalize(string? text) =>
         string.IsNullOrEmpty(text) ? "" : char.ToUpperInvariant(text[0]) + text[1..];
@@ -13,6 +14,11 @@ internal static class TextFormat
     public static string Truncate(string text, int length) => text.Length <= length ? text : text[..(length - 1)] + "…";
 
     public static string Id(string id, bool inFull) => inFull || id.Length <= ShortIdLength ? id : id[..ShortIdLength];
+
+    public static string Bool(bool value) => value ? "true" : "false";
+
+    public static string ProgressBar(long done, long total) =>
+        $"[{new string('=', (int)(BarWidth * done / total)),-BarWidth}]";
 
     public static string Labels(IReadOnlyDictionary<string, string>? labels) =>
         string.Join(',', labels?.Select(label => $"{label.Key}={label.Value}") ?? []);

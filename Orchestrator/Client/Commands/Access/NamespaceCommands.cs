@@ -97,9 +97,12 @@ internal static class NamespaceCommands
             await cli.Api.ListQueuesAsync(ct); // fails before version 0.3, which would ignore the settings
         return request;
 
-        long? Limit(string flag, Func<string, long> parse) => cli.Parse(flag, text => text == Unlimited ? -1
-            : parse(text) is >= 0 and var limit ? limit
-            : throw new FormatException($"a quota must not be negative: use {Unlimited} to remove it"));
+        long? Limit(string flag, Func<string, long> parse) =>
+            cli.Parse(flag, text => text == Unlimited ? -1 : NonNegative(parse(text)));
+
+        static long NonNegative(long limit) => limit >= 0
+            ? limit
+            : throw new FormatException($"a quota must not be negative: use {Unlimited} to remove it");
 
         static long Count(string text) => long.CreateSaturating(Invocation.ParseCount(text));
     }

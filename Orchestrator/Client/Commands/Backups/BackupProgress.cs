@@ -7,8 +7,6 @@ namespace Orchestrator.Client.Commands.Backups;
 /// <param name="volume">empty for the cluster state</param>
 internal sealed class BackupProgress(Invocation cli, string volume)
 {
-    private const int BarWidth = 20;
-
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(30);
 
@@ -154,8 +152,8 @@ internal sealed class BackupProgress(Invocation cli, string volume)
             return "";
         if (run.BytesTotal == 0)
             return $" {Amounts.OfBytes(run.BytesDone)}";
-        var filled = new string('=', (int)(BarWidth * Math.Min(1.0, (double)run.BytesDone / run.BytesTotal)));
-        return $" [{filled,-BarWidth}] {Amounts.OfBytes(run.BytesDone)} of {Amounts.OfBytes(run.BytesTotal)}";
+        var bar = TextFormat.ProgressBar(Math.Min(run.BytesDone, run.BytesTotal), run.BytesTotal);
+        return $" {bar} {Amounts.OfBytes(run.BytesDone)} of {Amounts.OfBytes(run.BytesTotal)}";
     }
 
     private static string Truncate(string line, int width) => line[..Math.Clamp(width - 1, 0, line.Length)];

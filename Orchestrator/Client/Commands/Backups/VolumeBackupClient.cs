@@ -41,15 +41,11 @@ internal static class VolumeBackupClient
     {
         if (acceptsData && volume.Length == 0)
             throw CliException.Usage("--accept applies only to volumes");
-        try
-        {
-            var path = PathOf(volume, acceptsData ? "/accept" : "/runs");
-            return await api.PostAsync(path, body: null, VolumeBackupJson.Wire.BackupResponseDto, ct);
-        }
-        catch (CliException e) when (acceptsData && e.Code != ErrorCodes.UpgradeRequired && PathClient.IsUnsupported(e))
-        {
-            throw new CliException(ExitCode.Failed, "--accept requires version 0.4", null, "Upgrade all managers.");
-        }
+        var path = PathOf(volume, acceptsData ? "/accept" : "/runs");
+        return await OptionalCall.TryAsync(
+                () => api.PostAsync(path, body: null, VolumeBackupJson.Wire.BackupResponseDto, ct),
+                e => acceptsData && e.Code != ErrorCodes.UpgradeRequired && PathClient.IsUnsupported(e))
+            ?? throw new CliException(ExitCode.Failed, "--accept requires version 0.4", null, "Upgrade all managers.");
     }
 
     public static Task<IReadOnlyList<BackupRunDto>> ListBackupRunsAsync(

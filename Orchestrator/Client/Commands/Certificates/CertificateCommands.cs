@@ -78,9 +78,12 @@ internal static class CertificateCommands
         text.Line("Error", certificate.Error);
     }
 
-    private static string Relative(DateTimeOffset? time, DateTimeOffset now) => time is not { } at ? ""
-        : at > now ? $"in {Ages.Describe(at - now).ToLowerInvariant()}"
-        : Ages.Ago(at, now);
+    private static string Relative(DateTimeOffset? time, DateTimeOffset now) => time switch
+    {
+        null => "",
+        { } at when at > now => $"in {Ages.Describe(at - now).ToLowerInvariant()}",
+        { } at => Ages.Ago(at, now),
+    };
 
     private static string? Absolute(DateTimeOffset? time) => time?.ToString("u", CultureInfo.InvariantCulture);
 }

@@ -11,11 +11,7 @@ internal static class ClusterInit
         ],
         Flags =
         [
-            Flag.Text("--advertise-addr", "Address at which other nodes reach this node, IP[:PORT]", "address"),
-            Flag.Text("--listen-addr", "Address to listen on for cluster traffic (default 0.0.0.0:2377)", "address"),
-            Flag.Text("--availability", "Availability of this node: active, pause or drain (default active)"),
-            Flag.Text("--data-path-addr", "Address or interface for overlay traffic (default: the advertised address)",
-                "address"),
+            .. ClusterJoinCommand.NodeFlags(),
             Flag.Text("--data-path-port", "UDP port for overlay traffic (default 4789)", "uint"),
             Flag.List("--default-addr-pool", "Address pool for the subnets of networks (default 10.0.0.0/8)", "subnet"),
             Flag.Text("--default-addr-pool-mask-length", "Prefix length of subnets from the address pool (default 24)",

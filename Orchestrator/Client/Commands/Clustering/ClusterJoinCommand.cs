@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Clustering;
@@ -14,13 +15,18 @@ internal static class ClusterJoinCommand
         Flags =
         [
             Flag.Text("--token", "Join token from \"swarmnet join-token\"; determines the node's role", "token"),
-            Flag.Text("--advertise-addr", "Address at which other nodes reach this node, IP[:PORT]", "address"),
-            Flag.Text("--listen-addr", "Address to listen on for cluster traffic (default 0.0.0.0:2377)", "address"),
-            Flag.Text("--availability", "Availability of this node: active, pause or drain (default active)"),
-            Flag.Text("--data-path-addr", "Address or interface for overlay traffic (default: the advertised address)",
-                "address"),
+            .. NodeFlags(),
         ],
     };
+
+    public static Option[] NodeFlags() =>
+    [
+        Flag.Text("--advertise-addr", "Address at which other nodes reach this node, IP[:PORT]", "address"),
+        Flag.Text("--listen-addr", "Address to listen on for cluster traffic (default 0.0.0.0:2377)", "address"),
+        Flag.Text("--availability", "Availability of this node: active, pause or drain (default active)"),
+        Flag.Text("--data-path-addr", "Address or interface for overlay traffic (default: the advertised address)",
+            "address"),
+    ];
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {

@@ -53,10 +53,8 @@ internal static class ClusterLabels
     public static Task RequireWeightsSupportAsync(Invocation cli, CancellationToken ct) =>
         cli.Has(UsageWeights) ? cli.Api.RequireFormatAsync(Formats.Usage, UsageWeights, ct) : Task.CompletedTask;
 
-    /// <returns>whether any setting was given</returns>
-    public static bool Apply(Invocation cli, SwarmSpecDto spec)
+    public static void Apply(Invocation cli, SwarmSpecDto spec)
     {
-        var before = spec.Labels;
         spec.Labels = OptionFlags.Apply(cli, ServiceOptions.Strategy, spec.Labels);
         if (cli.Text(UsageWeights) is { } weights)
             SetLabel(spec, LabelNames.UsageWeights, cli.Read(UsageWeights, weights, ValidateWeights));
@@ -67,8 +65,7 @@ internal static class ClusterLabels
         ApplyTimeout(cli, spec, Reschedule, LabelNames.RescheduleAfter);
         spec.Labels = OptionFlags.Apply(cli, ServiceOptions.VolumeFailover, spec.Labels);
         if (cli.Has(MemoryEviction))
-            SetLabel(spec, LabelNames.MemoryEviction, cli.IsOn(MemoryEviction) ? "true" : "false");
-        return !ReferenceEquals(before, spec.Labels);
+            SetLabel(spec, LabelNames.MemoryEviction, TextFormat.Bool(cli.IsOn(MemoryEviction)));
     }
 
     private static void ApplyTimeout(Invocation cli, SwarmSpecDto spec, string flag, string label)

@@ -18,7 +18,7 @@ internal static class ClusterSettings
     /// <returns>whether any setting was given</returns>
     public static bool Apply(Invocation cli, SwarmSpecDto spec)
     {
-        var isChanged = ClusterLabels.Apply(cli, spec);
+        ClusterLabels.Apply(cli, spec);
         PrometheusFlags.Apply(cli, spec);
         if (cli.Count("--task-history-limit") is { } limit)
             (spec.Orchestration ??= new()).TaskHistoryRetentionLimit = (long)Math.Min(limit, long.MaxValue);
@@ -30,6 +30,6 @@ internal static class ClusterSettings
             (spec.Raft ??= new()).SnapshotInterval = interval;
         if (cli.Has("--autolock"))
             (spec.EncryptionConfig ??= new()).AutoLockManagers = cli.IsOn("--autolock");
-        return isChanged || Options().Any(option => cli.Has(option.Name));
+        return Options().Any(option => cli.Has(option.Name));
     }
 }

@@ -17,9 +17,10 @@ internal static class SwarmClient
     public static Task LeaveSwarmAsync(this ApiClient api, bool force, CancellationToken ct) =>
         api.PostAsync(ApiQuery.With("/swarm/leave", ("force", force ? "1" : null)), body: null, ct);
 
-    public static Task UpdateSwarmAsync(this ApiClient api, SwarmDto swarm, CancellationToken ct) =>
+    public static Task UpdateSwarmAsync(
+        this ApiClient api, SwarmDto swarm, CancellationToken ct, params (string Name, string? Value)[] query) =>
         api.PostAsync(
-            ApiQuery.With("/swarm/update", ApiQuery.Version(swarm.Version.Index)),
+            ApiQuery.With("/swarm/update", [ApiQuery.Version(swarm.Version.Index), .. query]),
             ApiBody.Of(swarm.Spec, WireJson.Default.SwarmSpecDto), ct);
 
     /// <returns>empty while autolock is off</returns>
@@ -30,16 +31,11 @@ internal static class SwarmClient
         "/swarm/unlock", ApiBody.Of(new UnlockKeyDto { UnlockKey = key }, WireJson.Default.UnlockKeyDto), ct);
 
     public static Task RotateUnlockKeyAsync(this ApiClient api, SwarmDto swarm, CancellationToken ct) =>
-        api.PostAsync(
-            ApiQuery.With("/swarm/update", ApiQuery.Version(swarm.Version.Index), ("rotateManagerUnlockKey", "true")),
-            ApiBody.Of(swarm.Spec, WireJson.Default.SwarmSpecDto), ct);
+        api.UpdateSwarmAsync(swarm, ct, ("rotateManagerUnlockKey", "true"));
 
     public static Task RotateJoinTokensAsync(
         this ApiClient api, SwarmDto swarm, bool worker, bool manager, CancellationToken ct) =>
-        api.PostAsync(
-            ApiQuery.With(
-                "/swarm/update", ApiQuery.Version(swarm.Version.Index),
-                ("rotateWorkerToken", worker ? "true" : "false"), ("rotateManagerToken", manager ? "true" : "false"),
-                ("rotateManagerUnlockKey", "false")),
-            ApiBody.Of(swarm.Spec, WireJson.Default.SwarmSpecDto), ct);
+        api.UpdateSwarmAsync(
+            swarm, ct, ("rotateWorkerToken", TextFormat.Bool(worker)), ("rotateManagerToken", TextFormat.Bool(manager)),
+            ("rotateManagerUnlockKey", "false"));
 }

@@ -6,8 +6,6 @@ namespace Orchestrator.Client.Commands.Doctor;
 
 internal static class DoctorCommand
 {
-    private const string Error = "error";
-
     /// <summary>The checks query other managers and a possibly slow disk, each with its own timeout.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(1);
 
@@ -21,7 +19,7 @@ internal static class DoctorCommand
     private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         var findings = await ListOutput.TableOrJsonAsync(cli, () => ReadAsync(cli, ct), JsonText.NodeOf, Write);
-        return findings.Any(finding => finding.Severity == Error) ? ExitCode.Failed : ExitCode.Ok;
+        return findings.Any(finding => finding.Severity == "error") ? ExitCode.Failed : ExitCode.Ok;
     }
 
     private static async Task<IReadOnlyList<FindingDto>> ReadAsync(Invocation cli, CancellationToken ct)
@@ -50,7 +48,7 @@ internal static class DoctorCommand
             [
                 new FindingDto
                 {
-                    Severity = Error, Check = "daemon", What = $"{e.Message} ({e.Where})",
+                    Severity = "error", Check = "daemon", What = $"{e.Message} ({e.Where})",
                     Why = "this host cannot participate in a cluster without its daemon; running tasks continue",
                     Fix = e.Fix,
                 },

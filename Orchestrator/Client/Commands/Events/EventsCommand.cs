@@ -7,8 +7,6 @@ namespace Orchestrator.Client.Commands.Events;
 /// <summary>Streams cluster events. After a disconnect, it resumes from the last event's cursor.</summary>
 internal static class EventsCommand
 {
-    private const string Json = "json";
-
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromSeconds(1);
 
     public static CliCommand Build() => new(
@@ -89,7 +87,7 @@ internal static class EventsCommand
                 var evt = document.Read();
                 if (string.IsNullOrEmpty(_format))
                     await cli.Out.WriteLineAsync(Text(evt));
-                else if (_format == Json)
+                else if (_format == "json")
                     await cli.Out.WriteLineAsync(line);
                 else
                     SingleView.Write(cli.Out, document.Json, document.Schema, _format);

@@ -8,12 +8,8 @@ internal static class RouteClient
 
     /// <param name="service">null for all services</param>
     public static Task<IReadOnlyList<RouteDto>> ListRoutesAsync(
-        this ApiClient api, string? service, CancellationToken ct) => api.GetAsync(
-        ApiQuery.With("/swarmnet/v1/routes", ("service", service)), () => RouteJson.Wire.IReadOnlyListRouteDto, ct);
-
-    public static Task<IReadOnlyList<RouteDto>> DiagnoseRoutesAsync(
-        this ApiClient api, string service, CancellationToken ct) => api.GetAsync(
-        ApiQuery.With("/swarmnet/v1/routes", ("service", service), ("diagnose", "true")),
+        this ApiClient api, string? service, bool diagnose, CancellationToken ct) => api.GetAsync(
+        ApiQuery.With("/swarmnet/v1/routes", ("service", service), ("diagnose", diagnose ? "true" : null)),
         () => RouteJson.Wire.IReadOnlyListRouteDto, ct);
 
     public static Task<ApiDocument<GatewaySettingsDto>> InspectGatewayAsync(this ApiClient api, CancellationToken ct) =>

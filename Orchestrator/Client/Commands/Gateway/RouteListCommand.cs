@@ -16,7 +16,7 @@ internal static class RouteListCommand
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
-        var routes = await cli.Api.ListRoutesAsync(cli.Arguments is [var service] ? service : null, ct);
+        var routes = await cli.Api.ListRoutesAsync(cli.Arguments.ElementAtOrDefault(0), diagnose: false, ct);
         foreach (var route in routes.Where(route => route.Message is not null))
             route.Message = cli.Hints.Apply(route.Message!);
         new ListView<RouteDto>(Columns()).Write(cli, routes, route => route.Url);

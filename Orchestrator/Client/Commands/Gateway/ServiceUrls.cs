@@ -81,9 +81,10 @@ internal static class ServiceUrls
         {
             if (!cli.IsOn("--detach"))
                 await new Poller(cli.Context.Clock, PollInterval) { Limit = PollLimit }.UntilAsync(async () =>
-                    (await cli.Api.ListRoutesAsync(service, ct)).All(item => item.Status != RouteDto.PortUnknown), ct);
+                    (await cli.Api.ListRoutesAsync(service, diagnose: false, ct))
+                        .All(item => item.Status != RouteDto.PortUnknown), ct);
             var names = GatewayOptions.Domains.Read(spec.Labels).Select(GatewayOptions.NameOf).ToList();
-            var routes = await cli.Api.DiagnoseRoutesAsync(service, ct);
+            var routes = await cli.Api.ListRoutesAsync(service, diagnose: true, ct);
             return [.. routes.OrderBy(route => names.IndexOf(route.Host + route.Path.TrimEnd('/')))];
         }
         catch (CliException)

@@ -8,7 +8,6 @@ namespace Orchestrator.Client.Commands.Images;
 internal sealed class ImagePush(Invocation cli, Stream archive, string tag, ArchivedImage image)
 {
     private const int MaxParallel = 4;
-    private const int BarWidth = 20;
 
     private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(100);
 
@@ -50,7 +49,8 @@ internal sealed class ImagePush(Invocation cli, Stream archive, string tag, Arch
                     + $"{image.Layers.Length} layers of {tag} ({Amounts.OfBytes(bytes)})");
         if (!results.Any(IsUsable))
             throw new CliException(ExitCode.Failed, $"no node received {tag}");
-        if (results.Count(node => node.Error is not null) is var failed and > 0)
+        var failed = results.Count(node => node.Error is not null);
+        if (failed > 0)
             throw new CliException(
                 ExitCode.Failed, $"pushing {tag} failed on {failed} of {results.Length} nodes", null,
                 "The other nodes have the image, and the tag refers to it. Push again to retry.");
@@ -120,8 +120,7 @@ internal sealed class ImagePush(Invocation cli, Stream archive, string tag, Arch
             if (_bar is null || (_sent < _total && clock.GetElapsedTime(_drawnAt) < RedrawInterval))
                 return;
             _drawnAt = clock.GetTimestamp();
-            var filled = new string('=', (int)(BarWidth * _sent / _total));
-            var line = $"[{filled,-BarWidth}] {Amounts.OfBytes(_sent)} of {Amounts.OfBytes(_total)}"
+            var line = $"{TextFormat.ProgressBar(_sent, _total)} {Amounts.OfBytes(_sent)} of {Amounts.OfBytes(_total)}"
                 + (_sent < _total ? "" : ", unpacking") + $": {tag}";
             _bar.Show([TextFormat.Truncate(line, Math.Max(cli.Context.TerminalSize().Width - 1, 2))]);
         }

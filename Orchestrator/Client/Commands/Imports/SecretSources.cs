@@ -36,10 +36,12 @@ internal sealed class SecretSources(ImportRun import)
                 ?? throw CliException.Usage($"{FolderFlag} {folder}: no such directory")).Intersect(names))
                 paths[name] = Path.Combine(folder, name);
         foreach (var parts in Cli.List(FileFlag).Select(text => text.Split('=', 2)))
-            paths[parts[0]] = parts is not [_, { Length: > 0 } path]
-                ? throw CliException.Usage($"{FileFlag} takes NAME=FILE")
-                : names.Contains(parts[0]) ? path
-                : throw CliException.Usage($"{FileFlag} {parts[0]}: the old swarm has no such secret");
+            paths[parts[0]] = parts switch
+            {
+                not [_, { Length: > 0 }] => throw CliException.Usage($"{FileFlag} takes NAME=FILE"),
+                [var name, var path] when names.Contains(name) => path,
+                _ => throw CliException.Usage($"{FileFlag} {parts[0]}: the old swarm has no such secret"),
+            };
         return paths.ToDictionary(item => item.Key, item => CredentialFile.Read(
             Cli.Context, item.Value, $"the file for secret {item.Key}",
             data => data.Length is > 0 and < TaskFileSpecDto.SecretBytes ? data : throw new FormatException(

@@ -161,8 +161,8 @@ internal sealed class AppliedNamespace(
             if (_lastApplied.GetValueOrDefault(origin) is not { } previous)
                 yield return ConfigRequest("create", origin, config, ct => api.CreateFileAsync(kind, config, ct));
             else if (!previous.Has(config))
-                yield return ConfigRequest(
-                    "rotate", origin, config, ct => api.CreateFileVersionAsync(kind, previous.Config.Id, config, ct));
+                yield return ConfigRequest("rotate", origin, config,
+                    ct => api.CreateFileVersionAsync(kind, previous.Config.Id, config, deferred: null, ct));
         foreach (var (origin, previous) in _lastApplied)
             if (planner.Removed.Contains(origin) && !configs.ContainsKey(origin))
                 yield return ConfigRequest(

@@ -1,7 +1,6 @@
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Kubernetes;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
@@ -104,9 +103,8 @@ internal sealed class ApplyPlanner
     private AppliedPlan TranslateAfter(ManifestInput input) =>
         AppliedPlan.Of(input, _kept, maySkip: _before.Invalid.ContainsKey);
 
-    private static IEnumerable<string?> MountSourcesOf(ServiceSpecDto spec) => spec.Mounts()
-        .Where(mount => mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver)
-        .Select(mount => mount.Source).Where(source => source is not null);
+    private static IEnumerable<string?> MountSourcesOf(ServiceSpecDto spec) =>
+        spec.Mounts().Where(mount => !mount.IsScratch()).Select(mount => mount.Source).OfType<string>();
 
     /// <returns>the new limit; -1 if the command removes the limit; null if neither translation has one</returns>
     private long? LimitUpdate(Func<QuotaDto, long?> limitOf) =>

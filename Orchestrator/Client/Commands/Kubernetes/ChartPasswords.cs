@@ -1,7 +1,6 @@
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Kubernetes;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
@@ -25,7 +24,6 @@ internal static class ChartPasswords
     private static bool IsFromChart(IReadOnlyDictionary<string, string> labels) =>
         (labels.GetValueOrDefault("app.kubernetes.io/managed-by") ?? labels.GetValueOrDefault("heritage")) == "Helm";
 
-    private static bool HasData(ServiceSpecDto spec) => spec.Mounts().Any(mount =>
-        mount is { Type: "volume" or "bind", ReadOnly: false }
-        && mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver);
+    private static bool HasData(ServiceSpecDto spec) =>
+        spec.Mounts().Any(mount => mount is { Type: "volume" or "bind", ReadOnly: false } && !mount.IsScratch());
 }

@@ -37,7 +37,7 @@ internal static class KubeServiceRows
             Labels = spec.Labels,
             WideCells = [("WORKLOADS", KubeRow.List(spec.Services!))],
         };
-        var address = spec.Headless ? "None" : kubeService.Addresses is [var first, ..] ? first : null;
+        var address = spec.Headless ? "None" : kubeService.Addresses.ElementAtOrDefault(0);
         return WithPorts(row, address, [.. ports], spec.ExternalName);
 
         uint NodePortOf(uint target, string? protocol) =>

@@ -46,7 +46,7 @@ internal sealed record KubeWorkload(ServiceDto Service)
         KubeName.OfOrigin(StackNames.OriginOf(spec.Labels))?.Kind ?? spec.Mode switch
         {
             { Global: not null } => KubeKind.DaemonSet,
-            { ReplicatedJob: not null } or { GlobalJob: not null } =>
+            _ when spec.IsJob() =>
                 spec.Labels?.GetValueOrDefault(ServiceOptions.Schedule.Label) is { Length: > 0 }
                     ? KubeKind.CronJob
                     : KubeKind.Job,

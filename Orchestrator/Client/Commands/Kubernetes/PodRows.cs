@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -58,7 +59,7 @@ internal static class PodRows
     };
 
     private static bool HasEnded(TaskDto task) =>
-        task.Status.State is "complete" or "shutdown" or "failed" or "rejected" or "remove" or "orphaned";
+        TaskStates.IsTerminal(task.Status.State) || task.Status.State == "remove";
 
     private static bool HasOutcome(TaskDto task) =>
         task.DesiredState != "remove" && task.Status.State is "complete" or "failed" or "rejected";

@@ -66,8 +66,11 @@ internal static class RolloutCommands
         if (workloads.Count == 0)
             cli.Error.WriteLine("No resources found");
         foreach (var workload in workloads)
-            if (await act(workload) is not ExitCode.Ok and var exitCode)
+        {
+            var exitCode = await act(workload);
+            if (exitCode != ExitCode.Ok)
                 return exitCode;
+        }
         return ExitCode.Ok;
     }
 
@@ -177,8 +180,7 @@ internal static class RolloutCommands
 
     private static async Task<int> HistoryAsync(Invocation cli, KubeWorkload workload, CancellationToken ct)
     {
-        var table = new TextTable();
-        table.Add("REVISION", "CHANGE-CAUSE");
+        var table = new TextTable("REVISION", "CHANGE-CAUSE");
         foreach (var revision in await cli.Api.ListRevisionsAsync(workload.Service.Id, ct))
         {
             var changes = (revision.Changes ?? []).Where(change => change.Field != $"Labels.{StackLabels.Image}");

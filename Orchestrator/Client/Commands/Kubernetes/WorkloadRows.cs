@@ -24,12 +24,13 @@ internal static class WorkloadRows
             ],
         };
         var active = tasks.Where(PodRows.IsActive).ToList();
-        row = workload.Name.Kind == KubeKind.CronJob ? OfCronJob(row, service, now)
-            : workload.Name.Kind == KubeKind.Job ? OfJob(row, service, active.Count, now)
+        if (workload.Name.Kind == KubeKind.CronJob)
+            return OfCronJob(row, service, now);
+        row = workload.Name.Kind == KubeKind.Job
+            ? OfJob(row, service, active.Count, now)
             : OfReplicas(row, service, active, active.Count(task => upToDate.Contains(task.Id)));
-        if (workload.Name.Kind != KubeKind.CronJob)
-            row.Spec["template"] =
-                new JsonObject { ["spec"] = new JsonObject { ["containers"] = PodRows.ToJson(containers) } };
+        row.Spec["template"] =
+            new JsonObject { ["spec"] = new JsonObject { ["containers"] = PodRows.ToJson(containers) } };
         return row;
     }
 

@@ -73,7 +73,8 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
         var manager = namedManager ?? bootstrapHost; // null if the selected context already reaches the cluster
         var context = manager is null || cli.IsOn(NoContext) ? null : ContextFor(manager, nodes.Count);
         if (group.IsDryRun)
-            PrintPlans(manager, context);
+            group.PrintSteps(group.Working, machine => _plans[machine].Describe(machine.Facts)
+                .Concat(machine == manager ? context?.Describe() ?? [] : []).DefaultIfEmpty("nothing to do"));
         else
             await ApplyAsync(existingCluster ?? bootstrapHost!.Api, manager, bootstrapHost, context, ct);
     }
@@ -114,14 +115,6 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
         var swarm = cluster is not null && needsSwarm ? await cluster.GetSwarmAsync(ct) : null;
         var firewalls = new MachineFirewalls(nodes, planner, _plans, swarm);
         await group.InParallelAsync(firewalled, machine => firewalls.ReportAsync(machine, ct), ct);
-    }
-
-    private void PrintPlans(Machine? manager, MachineContext? context)
-    {
-        foreach (var machine in group.Working)
-            foreach (var step in _plans[machine].Describe(machine.Facts)
-                .Concat(machine == manager ? context?.Describe() ?? [] : []).DefaultIfEmpty("nothing to do"))
-                cli.Out.WriteLine($"{machine.Name}: {step}");
     }
 
     private async Task ApplyAsync(

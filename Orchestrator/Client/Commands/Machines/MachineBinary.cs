@@ -70,7 +70,7 @@ internal sealed record MachineBinary(ReadOnlyMemory<byte> Content, string Digest
     {
         var prefix = "\0GLIBC_"u8;
         Version? newest = null;
-        while (rest.IndexOf(prefix) is var at and >= 0)
+        for (var at = rest.IndexOf(prefix); at >= 0; at = rest.IndexOf(prefix))
         {
             rest = rest[(at + prefix.Length)..];
             if (MachineFacts.VersionIn(Encoding.ASCII.GetString(rest[..Math.Min(rest.Length, 10)])) is { } version

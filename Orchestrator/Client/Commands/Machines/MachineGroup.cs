@@ -52,6 +52,13 @@ internal sealed class MachineGroup : IDisposable
         return Task.CompletedTask;
     });
 
+    public void PrintSteps(IEnumerable<Machine> machines, Func<Machine, IEnumerable<string>> stepsOf)
+    {
+        foreach (var machine in machines)
+            foreach (var step in stepsOf(machine))
+                _cli.Out.WriteLine($"{machine.Name}: {step}");
+    }
+
     public Task InParallelAsync(IEnumerable<Machine> machines, Func<Machine, Task> step, CancellationToken ct) =>
         Parallel.ForEachAsync(
             machines, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = ct },

@@ -57,9 +57,7 @@ internal sealed class MachineRemove(
         });
         group.ThrowIfFailed("No host was removed.");
         if (group.IsDryRun)
-            foreach (var machine in order)
-                foreach (var step in plans[machine].Describe())
-                    cli.Out.WriteLine($"{machine.Name}: {step}");
+            group.PrintSteps(order, machine => plans[machine].Describe());
         else
             await RemoveInOrderAsync(order, connectedNodeId, ct);
     }

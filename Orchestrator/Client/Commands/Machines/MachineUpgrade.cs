@@ -79,9 +79,7 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
         var order = group.All.OrderBy(machine => _plans[machine].Rank).ToList(); // workers first, the leader last
         if (group.IsDryRun)
         {
-            foreach (var machine in order)
-                foreach (var step in _plans[machine].Describe(machine.Facts))
-                    cli.Out.WriteLine($"{machine.Name}: {step}");
+            group.PrintSteps(order, machine => _plans[machine].Describe(machine.Facts));
             return;
         }
         await group.InParallelAsync(order, machine => StageAsync(machine, ct), ct);

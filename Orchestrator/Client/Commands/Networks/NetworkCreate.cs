@@ -4,8 +4,6 @@ namespace Orchestrator.Client.Commands.Networks;
 
 internal static class NetworkCreate
 {
-    private const string Overlay = "overlay";
-
     public static CliCommand Build() =>
         new("network create", "Create a network that tasks on all nodes can join.", RunAsync)
     {
@@ -18,7 +16,7 @@ internal static class NetworkCreate
         OneArgument = "NETWORK",
         Flags =
         [
-            Flag.Text("--driver", $"Network driver: {Overlay} (default), or a Docker driver with --scope swarm",
+            Flag.Text("--driver", "Network driver: overlay (default), or a Docker driver with --scope swarm",
                 alias: "-d"),
             Flag.List("--subnet", "Subnet in CIDR format, 10.77.0.0/24 (default: allocated automatically)", "subnet"),
             Flag.List("--gateway", "Gateway address of the subnet (default: its first address)", "address"),
@@ -45,7 +43,7 @@ internal static class NetworkCreate
         var request = new NetworkCreateDto
         {
             Name = cli.Arguments[0],
-            Driver = cli.Text("--driver") ?? Overlay,
+            Driver = cli.Text("--driver") ?? "overlay",
             Scope = cli.Text("--scope"),
             EnableIpv4 = cli.Has("--ipv4") ? cli.IsOn("--ipv4") : null,
             EnableIpv6 = cli.Has("--ipv6") ? cli.IsOn("--ipv6") : null,

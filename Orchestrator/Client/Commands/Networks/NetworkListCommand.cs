@@ -35,14 +35,12 @@ internal static class NetworkListCommand
         new("Driver", "DRIVER", network => network.Driver),
         new("Scope", "SCOPE", network => network.Scope),
         new("Subnet", "SUBNET", network => string.Join(", ", (network.Ipam.Config ?? []).Select(pool => pool.Subnet))),
-        new("IPv4", "IPV4", network => FormatBool(network.EnableIpv4)),
-        new("IPv6", "IPV6", network => FormatBool(network.EnableIpv6)),
-        new("Internal", "INTERNAL", network => FormatBool(network.Internal)),
-        new("Attachable", "ATTACHABLE", network => FormatBool(network.Attachable)),
+        new("IPv4", "IPV4", network => TextFormat.Bool(network.EnableIpv4)),
+        new("IPv6", "IPV6", network => TextFormat.Bool(network.EnableIpv6)),
+        new("Internal", "INTERNAL", network => TextFormat.Bool(network.Internal)),
+        new("Attachable", "ATTACHABLE", network => TextFormat.Bool(network.Attachable)),
         new("Labels", "LABELS", network => TextFormat.Labels(network.Labels)),
         new("CreatedAt", "CREATED AT", network =>
             network.Created.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)),
     ];
-
-    private static string FormatBool(bool value) => value ? "true" : "false";
 }

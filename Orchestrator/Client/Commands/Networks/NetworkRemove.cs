@@ -4,8 +4,8 @@ namespace Orchestrator.Client.Commands.Networks;
 
 internal static class NetworkRemove
 {
-    /// <summary>Tasks of removed services may still be stopping on the network.</summary>
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(150);
+    /// <summary>The managers remove a network only after the tasks of removed services have stopped on it.</summary>
+    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(150);
 
     public static CliCommand Build() => new("network rm", "Remove unused networks.", RunAsync)
     {

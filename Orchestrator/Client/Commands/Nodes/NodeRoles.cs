@@ -4,8 +4,6 @@ namespace Orchestrator.Client.Commands.Nodes;
 
 internal static class NodeRoles
 {
-    private const string Force = "--force";
-
     public static CliCommand BuildPromote() => new(
         "node promote", "Promote nodes to managers.", (cli, ct) => EachAsync(cli, JoinTokenCommand.Manager, false, ct))
     {
@@ -15,11 +13,11 @@ internal static class NodeRoles
 
     public static CliCommand BuildDemote() => new(
         "node demote", "Demote managers to workers.",
-        (cli, ct) => EachAsync(cli, JoinTokenCommand.Worker, cli.IsOn(Force), ct))
+        (cli, ct) => EachAsync(cli, JoinTokenCommand.Worker, cli.IsOn("--force"), ct))
     {
         Examples = ["swarmnet node demote node3"],
         Names = NodeClient.Kind,
-        Flags = [Flag.Switch(Force, "Demote even if the cluster loses quorum", "-f")],
+        Flags = [Flag.Switch("--force", "Demote even if the cluster loses quorum", "-f")],
     };
 
     private static Task<int> EachAsync(Invocation cli, string role, bool force, CancellationToken ct) =>

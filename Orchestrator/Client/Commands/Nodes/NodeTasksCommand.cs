@@ -10,11 +10,7 @@ internal static class NodeTasksCommand
         Examples = ["swarmnet node ps", "swarmnet node ps node2 --filter desired-state=running"],
         Usage = "[NODE...]",
         Completes = NodeClient.Kind,
-        Flags =
-        [
-            Flag.Filter("id, name, label, desired-state"), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(),
-            Flag.Quiet("Only print task ids"),
-        ],
+        Flags = TaskRows.Flags("id, name, label, desired-state", "Only print task ids"),
     };
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)

@@ -4,8 +4,6 @@ namespace Orchestrator.Client.Commands.Nodes;
 
 internal static class NodeUpdate
 {
-    private const string Drain = NodeDrain.Availability;
-
     public static CliCommand Build() => new("node update", "Change a node's availability, role or labels.", RunAsync)
     {
         Examples =
@@ -29,12 +27,12 @@ internal static class NodeUpdate
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
-        var availability = cli.Choice("--availability", "active", "pause", Drain);
+        var availability = cli.Choice("--availability", "active", "pause", NodeDrain.Availability);
         var role = cli.Choice("--role", "worker", "manager");
         var deadline = cli.Parse("--deadline", DurationSyntax.ParseNanoseconds);
-        if (availability != Drain && (deadline is not null || cli.IsOn("--wait")))
+        if (availability != NodeDrain.Availability && (deadline is not null || cli.IsOn("--wait")))
             throw CliException.Usage("--wait and --deadline require --availability drain");
-        if (availability != Drain && cli.IsOn(NodeDrain.MoveVolumes))
+        if (availability != NodeDrain.Availability && cli.IsOn(NodeDrain.MoveVolumes))
             throw CliException.Usage($"{NodeDrain.MoveVolumes} requires --availability drain");
         var node = await NameSearch.NodeAsync(cli, cli.Arguments[0], ct);
         var spec = node.Spec with
@@ -42,7 +40,7 @@ internal static class NodeUpdate
             Availability = availability ?? node.Spec.Availability, Role = role ?? node.Spec.Role,
         };
         spec.Labels = cli.EditLabels(spec.Labels);
-        if (availability == Drain)
+        if (availability == NodeDrain.Availability)
         {
             await NodeDrain.ApplyAsync(cli, node, spec, deadline, cli.IsOn("--wait"), ct);
             return;

@@ -1,3 +1,5 @@
+using Orchestrator.Client.Commands.Scheduling;
+
 namespace Orchestrator.Client.Commands.Nodes;
 
 internal static class QuorumLine
@@ -13,7 +15,7 @@ internal static class QuorumLine
         _ => $"{Count(quorum)}, {quorum.Reachable} reachable: {quorum.Margin} may fail",
     };
 
-    private static string Count(QuorumDto quorum) => quorum.Voters == 1 ? "1 manager" : $"{quorum.Voters} managers";
+    private static string Count(QuorumDto quorum) => DecisionText.Count(quorum.Voters, "manager");
 
     private static string Learners(int count) => count switch
     {

@@ -28,20 +28,16 @@ internal static class ClusterBackup
             await WriteAsync(cli, file.Stream, ct);
             file.Publish();
             cli.Error.WriteLine($"Backup written to {path}. Keep the passphrase: it is required to restore.");
-            WarnIfStale(cli);
-            return;
         }
-        if (cli.Context.OutIsTerminal)
+        else if (cli.Context.OutIsTerminal)
             throw CliException.Usage(
                 "cannot write a backup to a terminal", null, "Specify a file, or pipe the output to a program.");
-        await using var output = cli.Context.OpenOutput();
-        await WriteAsync(cli, output, ct);
-        await output.FlushAsync(ct);
-        WarnIfStale(cli);
-    }
-
-    private static void WarnIfStale(Invocation cli)
-    {
+        else
+        {
+            await using var output = cli.Context.OpenOutput();
+            await WriteAsync(cli, output, ct);
+            await output.FlushAsync(ct);
+        }
         if (cli.IsOn("--stale"))
             cli.Error.WriteLine("The backup holds this manager's local state; the latest changes may be missing.");
     }

@@ -17,11 +17,7 @@ internal static class PlacementClient
         api.GetAsync(Explain + ApiQuery.Path("nodes", name), () => WireJson.Default.NodeExplanationDto, ct);
 
     public static Task<PlacementPlanDto> PlanPlacementAsync(
-        this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
-        api.PlanPlacementAsync(spec, skipsAdmission: false, ct);
-
-    public static Task<PlacementPlanDto> PlanPlacementAsync(
-        this ApiClient api, ServiceSpecDto spec, bool skipsAdmission, CancellationToken ct) =>
+        this ApiClient api, ServiceSpecDto spec, CancellationToken ct, bool skipsAdmission = false) =>
         api.PostAsync(
             ApiQuery.With($"{Explain}/services", ("skipAdmission", skipsAdmission ? "1" : null)),
             ApiBody.Of(spec, WireJson.Default.ServiceSpecDto), WireJson.Default.PlacementPlanDto, ct);

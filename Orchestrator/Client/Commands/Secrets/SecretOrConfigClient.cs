@@ -38,10 +38,6 @@ internal static class SecretOrConfigClient
         this ApiClient api, ArgumentKind kind, string name, CancellationToken ct) =>
         api.GetAsync(PathOf(kind, name, "/versions"), () => WireJson.Default.IReadOnlyListFileVersionDto, ct);
 
-    public static Task<TaskFileCreateResponseDto> CreateFileVersionAsync(
-        this ApiClient api, ArgumentKind kind, string name, TaskFileSpecDto spec, CancellationToken ct) =>
-        api.CreateFileVersionAsync(kind, name, spec, deferred: null, ct);
-
     /// <param name="deferred">comma-separated names of services that keep their version</param>
     public static Task<TaskFileCreateResponseDto> CreateFileVersionAsync(
         this ApiClient api, ArgumentKind kind, string name, TaskFileSpecDto spec, string? deferred,

@@ -2,8 +2,6 @@ namespace Orchestrator.Client.Commands.Secrets;
 
 internal static class SecretOrConfigCreate
 {
-    private const string Input = "-";
-
     public static CliCommand Build(ArgumentKind kind)
     {
         var noun = kind.Name;
@@ -54,7 +52,7 @@ internal static class SecretOrConfigCreate
     {
         try
         {
-            if (path != Input)
+            if (path != "-")
                 return cli.Context.ReadFile(path);
             await using var input = cli.Context.OpenInput();
             using var data = new MemoryStream();

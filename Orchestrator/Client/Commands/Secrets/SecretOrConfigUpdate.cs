@@ -65,7 +65,8 @@ internal static class SecretOrConfigUpdate
         if (refreshes && (await cli.Api.InspectFileAsync(kind, cli.Arguments[0], ct)).Read().Spec.Driver is null)
             throw new CliException(
                 ExitCode.Failed, $"secret {cli.Arguments[0]} has no driver", null, "Name a file with the new data.");
-        await AddVersionAsync(cli, kind, name => cli.Api.CreateFileVersionAsync(kind, name, request, ct), ct);
+        await AddVersionAsync(
+            cli, kind, name => cli.Api.CreateFileVersionAsync(kind, name, request, deferred: null, ct), ct);
     }
 
     private static Task RollBackAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)

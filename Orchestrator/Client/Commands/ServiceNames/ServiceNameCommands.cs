@@ -74,10 +74,12 @@ internal static class ServiceNameCommands
             text.Line("Warning", warning);
     }
 
-    private static string AddressOf(ServiceNameDto name) =>
-        name.Spec.ExternalName is { } host ? $"CNAME {host}"
-        : name.Spec.Headless ? "headless"
-        : string.Join(", ", name.Addresses);
+    private static string AddressOf(ServiceNameDto name) => name.Spec switch
+    {
+        { ExternalName: { } host } => $"CNAME {host}",
+        { Headless: true } => "headless",
+        _ => string.Join(", ", name.Addresses),
+    };
 
     private static string ReadyOf(ServiceNameDto name) =>
         name.Spec.ExternalName is null ? name.ReadyTasks.ToString(CultureInfo.InvariantCulture) : "";

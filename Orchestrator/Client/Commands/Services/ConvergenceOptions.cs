@@ -12,6 +12,17 @@ internal static class ConvergenceOptions
         Flag.Text("--timeout", "Maximum time to wait for convergence; exits with code 6 on timeout", "duration"),
     ];
 
+    /// <summary>A command that sends one change to the service that it names, and waits for convergence.</summary>
+    public static Func<Invocation, CancellationToken, Task<int>> ChangeAndWatch(
+        Func<Invocation, ServiceDto, CancellationToken, Task> change, bool isRollback) => async (cli, ct) =>
+    {
+        Timeout(cli);
+        var service = await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct);
+        await change(cli, service, ct);
+        cli.Out.WriteLine(cli.Arguments[0]);
+        return await WatchAsync(cli, service.Id, isRollback, ct);
+    };
+
     /// <param name="service">id or name</param>
     public static async Task<int> WatchAsync(
         Invocation cli, string service, bool isRollback, CancellationToken ct, bool scales = false)

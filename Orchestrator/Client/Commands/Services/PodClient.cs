@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -40,9 +41,7 @@ internal static class PodClient
     private static string? PodFeatureOf(TaskSpecDto? task) => task switch
     {
         { Pod.Containers.Count: > 0 } => "init containers and sidecars",
-        { ContainerSpec.Mounts: { } mounts }
-            when mounts.Any(mount => mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver) =>
-            "scratch volumes",
+        { ContainerSpec.Mounts: { } mounts } when mounts.Any(mount => mount.IsScratch()) => "scratch volumes",
         { ContainerSpec: { } container } when HasVariable(container.Secrets) || HasVariable(container.Configs) =>
             "secrets and configs as environment variables",
         { ContainerSpec.Mounts: { } mounts } when mounts.Any(mount =>

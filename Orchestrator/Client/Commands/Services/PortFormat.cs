@@ -4,13 +4,11 @@ namespace Orchestrator.Client.Commands.Services;
 
 internal static class PortFormat
 {
-    private const string Host = "host";
-
     /// <summary><c>*:8080->80/tcp</c> for an ingress port; a host-mode port also gets <c>(host)</c>.</summary>
     public static string OfService(ServiceDto service)
     {
-        var ingress = (service.Endpoint.Ports ?? []).Where(port => port.PublishMode != Host);
-        var onHosts = (service.Spec.EndpointSpec?.Ports ?? []).Where(port => port.PublishMode == Host);
+        var ingress = (service.Endpoint.Ports ?? []).Where(port => port.PublishMode != "host");
+        var onHosts = (service.Spec.EndpointSpec?.Ports ?? []).Where(port => port.PublishMode == "host");
         return string.Join(", ", MergeRanges(ingress).Concat(onHosts.Select(port => Describe(port) + " (host)")));
     }
 
@@ -49,8 +47,8 @@ internal static class PortFormat
     private static string Describe(PortConfigDto port)
     {
         var target = string.Create(CultureInfo.InvariantCulture, $"{port.TargetPort}/{port.Protocol ?? "tcp"}");
-        var address = port.HostIp is not { Length: > 0 } ip ? "*"
-            : ip.Contains(':', StringComparison.Ordinal) ? $"[{ip}]" : ip;
+        var ip = port.HostIp is { Length: > 0 } ? port.HostIp : "*";
+        var address = ip.Contains(':', StringComparison.Ordinal) ? $"[{ip}]" : ip;
         if (port.PublishedPort == 0)
             return $"{address}->{target}";
         var end = port.PublishedPortEnd is null or 0 ? "" : $"-{port.PublishedPortEnd}";

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Client.Commands.Gateway;
+using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Rendering;
 using Orchestrator.Core.Names;
 
@@ -110,9 +111,6 @@ internal static class PrettyService
             yield return $"{pids} PIDs";
     }
 
-    private static string TypeOf(MountDto mount) =>
-        mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver ? "scratch" : mount.Type ?? "";
-
     private static void WriteContainer(PrettyText text, string title, ContainerSpecDto? container)
     {
         if (container is null)
@@ -139,9 +137,10 @@ internal static class PrettyService
         text.Line("Health check", Joined(container.Healthcheck?.Test), 1);
         text.List("Hosts", container.Hosts, 1);
         foreach (var mount in container.Mounts ?? [])
-            text.Line(
-                "Mount", $"{TypeOf(mount)} {mount.Source} -> {mount.Target}{(mount.ReadOnly ? " (read-only)" : "")}",
-                1);
+        {
+            var type = mount.IsScratch() ? "scratch" : mount.Type;
+            text.Line("Mount", $"{type} {mount.Source} -> {mount.Target}{(mount.ReadOnly ? " (read-only)" : "")}", 1);
+        }
         WriteFiles(text, "Secret", "/run/secrets/", container.Secrets);
         WriteFiles(text, "Config", "/", container.Configs);
     }

@@ -5,15 +5,13 @@ namespace Orchestrator.Client.Commands.Services;
 internal static class ServiceHistory
 {
     public static CliCommand Build() => new(
-        "service history", "List the stored revisions of a service and the changes in each.", RunAsync)
+        "service history", "List the stored revisions of a service and the changes in each.",
+        (cli, ct) => ListOutput.TableOrJsonAsync(cli, () => ReadAsync(cli, ct), JsonText.NodeOf, Write))
     {
         Examples = ["swarmnet service history web", "swarmnet service rollback --to 3 web"],
         NameArgument = ServiceClient.Kind,
         Flags = [Flag.Format("table or json")],
     };
-
-    private static Task RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
-        cli, () => ReadAsync(cli, ct), JsonText.NodeOf, Write);
 
     private static async Task<IReadOnlyList<RevisionDto>> ReadAsync(Invocation cli, CancellationToken ct) =>
         await cli.Api.ListRevisionsAsync((await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct)).Id, ct);

@@ -4,29 +4,21 @@ internal static class ServicePromoteAbort
 {
     public static CliCommand BuildPromote() => Build(
         "promote", "Continue an update that is paused or is waiting after its canary tasks (--update-canary).",
-        isAbort: false);
+        ConvergenceOptions.ChangeAndWatch(
+            (cli, service, ct) => cli.Api.PromoteUpdateAsync(service, ct), isRollback: false));
 
     public static CliCommand BuildAbort() => Build(
         "abort", "Cancel an update that is in progress or paused, and roll all tasks back.",
-        isAbort: true);
+        ConvergenceOptions.ChangeAndWatch(AbortAsync, isRollback: true));
 
-    private static CliCommand Build(string verb, string summary, bool isAbort) =>
-        new($"service {verb}", summary, (cli, ct) => RunAsync(cli, isAbort, ct))
+    private static CliCommand Build(string verb, string summary, Func<Invocation, CancellationToken, Task<int>> run) =>
+        new($"service {verb}", summary, run)
     {
         Examples = [$"swarmnet service {verb} web"],
         NameArgument = ServiceClient.Kind,
         Flags = ConvergenceOptions.Flags(),
     };
 
-    private static async Task<int> RunAsync(Invocation cli, bool isAbort, CancellationToken ct)
-    {
-        ConvergenceOptions.Timeout(cli);
-        var service = await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct);
-        if (isAbort)
-            ServiceUpdateCalls.Warn(cli, (await cli.Api.AbortUpdateAsync(service, ct))?.Warnings);
-        else
-            await cli.Api.PromoteUpdateAsync(service, ct);
-        cli.Out.WriteLine(cli.Arguments[0]);
-        return await ConvergenceOptions.WatchAsync(cli, service.Id, isAbort, ct);
-    }
+    private static async Task AbortAsync(Invocation cli, ServiceDto service, CancellationToken ct) =>
+        ServiceUpdateCalls.Warn(cli, (await cli.Api.AbortUpdateAsync(service, ct))?.Warnings);
 }

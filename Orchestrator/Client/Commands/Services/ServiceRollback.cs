@@ -2,8 +2,9 @@ namespace Orchestrator.Client.Commands.Services;
 
 internal static class ServiceRollback
 {
-    public static CliCommand Build() =>
-        new("service rollback", "Roll a service back to its previous revision or to an earlier one.", RunAsync)
+    public static CliCommand Build() => new(
+        "service rollback", "Roll a service back to its previous revision or to an earlier one.",
+        ConvergenceOptions.ChangeAndWatch(RollBackAsync, isRollback: true))
     {
         Examples = ["swarmnet service rollback web", "swarmnet service rollback --to 3 web"],
         NameArgument = ServiceClient.Kind,
@@ -14,16 +15,11 @@ internal static class ServiceRollback
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
+    private static async Task RollBackAsync(Invocation cli, ServiceDto service, CancellationToken ct)
     {
-        ConvergenceOptions.Timeout(cli);
-        var name = cli.Arguments[0];
-        var service = await NameSearch.ServiceAsync(cli, name, ct);
         if (cli.Count("--to") is { } revision)
             ServiceUpdateCalls.Warn(cli, (await cli.Api.RollBackServiceAsync(service, revision, ct))?.Warnings);
         else
             await ServiceUpdateCalls.UpdateAsync(cli, service, rollback: true, auth: null, ct);
-        cli.Out.WriteLine(name);
-        return await ConvergenceOptions.WatchAsync(cli, service.Id, isRollback: true, ct);
     }
 }

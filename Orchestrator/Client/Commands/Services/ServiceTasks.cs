@@ -10,11 +10,7 @@ internal static class ServiceTasks
         Examples = ["swarmnet service ps web",
             "swarmnet service ps web --filter desired-state=running --format '{{.Name}} {{.Node}}'"],
         Names = ServiceClient.Kind,
-        Flags =
-        [
-            Flag.Filter("id, name, node, desired-state"), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(),
-            Flag.Quiet("Only print task IDs"),
-        ],
+        Flags = TaskRows.Flags("id, name, node, desired-state", "Only print task IDs"),
     };
 
     private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)

@@ -5,37 +5,22 @@ namespace Orchestrator.Client.Commands.Services;
 internal static class ServiceUpdateCalls
 {
     /// <param name="auth">credentials for the image's registry; null keeps the stored ones</param>
-    public static async Task UpdateAsync(
-        Invocation cli, ServiceDto service, bool rollback, string? auth, CancellationToken ct)
-    {
-        var response = await SendAsync(
-            cli, service.Spec, () => cli.Api.UpdateServiceAsync(service, rollback, auth, ct), ct);
-        Warn(cli, response.Warnings);
-    }
+    public static Task UpdateAsync(
+        Invocation cli, ServiceDto service, bool rollback, string? auth, CancellationToken ct) => SendAsync(
+        cli, service.Spec, () => cli.Api.UpdateServiceAsync(service, rollback, auth, ct), reply => reply.Warnings, ct);
 
     public static async Task<string> CreateAsync(
-        Invocation cli, ServiceSpecDto spec, string? auth, CancellationToken ct)
-    {
-        var response = await SendAsync(cli, spec, () => cli.Api.CreateServiceAsync(spec, auth, ct), ct);
-        Warn(cli, response.Warnings);
-        return response.Id;
-    }
+        Invocation cli, ServiceSpecDto spec, string? auth, CancellationToken ct) =>
+        (await SendAsync(cli, spec, () => cli.Api.CreateServiceAsync(spec, auth, ct), reply => reply.Warnings, ct)).Id;
 
-    public static async Task<ServiceChangeDto> PlanUpdateAsync(Invocation cli, ServiceDto service, CancellationToken ct)
-    {
-        var plan = await SendAsync(
-            cli, service.Spec, () => cli.Api.CompareServiceAsync(service, skipsAdmission: false, ct), ct);
-        Warn(cli, plan.Warnings);
-        return plan;
-    }
+    public static Task<ServiceChangeDto> PlanUpdateAsync(Invocation cli, ServiceDto service, CancellationToken ct) =>
+        SendAsync(
+            cli, service.Spec, () => cli.Api.CompareServiceAsync(service, skipsAdmission: false, ct),
+            plan => plan.Warnings, ct);
 
     /// <summary>A dry run of the placement of a new service's tasks.</summary>
-    public static async Task<PlacementPlanDto> PlanAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)
-    {
-        var plan = await SendAsync(cli, spec, () => cli.Api.PlanPlacementAsync(spec, ct), ct);
-        Warn(cli, plan.Warnings);
-        return plan;
-    }
+    public static Task<PlacementPlanDto> PlanAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct) =>
+        SendAsync(cli, spec, () => cli.Api.PlanPlacementAsync(spec, ct), plan => plan.Warnings, ct);
 
     public static void Warn(Invocation cli, IReadOnlyList<string>? warnings)
     {
@@ -46,12 +31,15 @@ internal static class ServiceUpdateCalls
 
     /// <summary>Sends a spec if the daemon supports its features. Without ingress, suggests host mode.</summary>
     private static async Task<T> SendAsync<T>(
-        Invocation cli, ServiceSpecDto spec, Func<Task<T>> send, CancellationToken ct)
+        Invocation cli, ServiceSpecDto spec, Func<Task<T>> send, Func<T, IReadOnlyList<string>?> warningsOf,
+        CancellationToken ct)
     {
         await cli.Api.RequirePodsAsync(spec, ct);
         try
         {
-            return await send();
+            var response = await send();
+            Warn(cli, warningsOf(response));
+            return response;
         }
         catch (CliException e) when (e.Code == ErrorCodes.IngressUnavailable
             && spec.EndpointSpec?.Ports?.FirstOrDefault(port => port.PublishMode == "ingress") is { } port)

@@ -88,7 +88,7 @@ internal static class LegacyDeployment
         try
         {
             if (change.Current is null)
-                return change with { Placement = await cli.Api.PlanPlacementAsync(spec, skipsAdmission: true, ct) };
+                return change with { Placement = await cli.Api.PlanPlacementAsync(spec, ct, skipsAdmission: true) };
             var diff = await cli.Api.CompareServiceAsync(change.Current with { Spec = spec }, skipsAdmission: true, ct);
             var omitted = UnpreviewedChanges(change.Desired, changes).ToImmutableArray();
             return change with { Diff = omitted.IsEmpty ? diff : WithChanges(diff, omitted, change.Desired) };
@@ -150,7 +150,7 @@ internal static class LegacyDeployment
     private static ServiceChangeDto WithChanges(
         ServiceChangeDto diff, ImmutableArray<SpecChangeDto> omitted, ServiceSpecDto desired)
     {
-        var isJob = desired.Mode is { ReplicatedJob: not null } or { GlobalJob: not null };
+        var isJob = desired.IsJob();
         var addsObject = omitted.Any(item => item.Before is null); // as opposed to new content for an existing one
         return diff with
         {

@@ -10,9 +10,6 @@ internal static class NamespaceNetworks
     /// <summary>Set if a deployment created the network. One that a user created is never removed.</summary>
     private const string Label = "com.swarmnet.common";
 
-    /// <summary>The managers remove a network only after its tasks have stopped.</summary>
-    public static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(150);
-
     public static NetworkCreateDto WithLabel(NetworkCreateDto request) => request with
     {
         Labels = (request.Labels ?? ImmutableDictionary<string, string>.Empty).ToImmutableDictionary()
@@ -23,7 +20,7 @@ internal static class NamespaceNetworks
 
     public static async Task RemoveUnusedAsync(Invocation cli, TextWriter log, CancellationToken ct)
     {
-        using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = RemovalTimeout };
+        using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = NetworkRemove.RequestTimeout };
         var networks = await cli.Api.ListNetworksAsync(FilterSyntax.ToJson([new("label", Label)]), ct);
         foreach (var network in networks.Where(network => HasLabel(network.Labels)))
             try

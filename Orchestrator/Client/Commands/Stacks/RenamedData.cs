@@ -55,8 +55,7 @@ internal static class RenamedData
         select $"service {change.Name} now mounts {mount.Source} at {mount.Target}: the data in volume {old.Source} is "
             + "kept, but not copied";
 
-    private static bool IsLongRunning(ServiceSpecDto spec) =>
-        spec.Mode is not ({ Replicated.Replicas: 0 } or { ReplicatedJob: not null } or { GlobalJob: not null });
+    private static bool IsLongRunning(ServiceSpecDto spec) => !spec.IsJob() && spec.Mode?.Replicated?.Replicas != 0;
 
     /// <summary>Writable mounts, except sockets, /etc, and sources that a template expands per service.</summary>
     private static IEnumerable<(string Source, string Target)> DataMountsOf(ServiceSpecDto spec) =>

@@ -1,3 +1,4 @@
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -17,6 +18,12 @@ internal static class SpecContainers
 
     public static IEnumerable<MountDto> Mounts(this ServiceSpecDto spec) =>
         spec.TaskTemplate.Containers().SelectMany(container => container.Mounts ?? []);
+
+    public static bool IsScratch(this MountDto mount) =>
+        mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver;
+
+    public static bool IsJob(this ServiceSpecDto spec) =>
+        spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null };
 
     /// <summary>In a container, or through the gateway.</summary>
     public static bool UsesSecret(this ServiceSpecDto spec, string name) => spec.SecretNames()

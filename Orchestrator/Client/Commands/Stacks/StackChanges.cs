@@ -1,6 +1,5 @@
 using Orchestrator.Client.Commands.Stacks.Backups;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -138,8 +137,7 @@ internal sealed record StackChanges
 
         static IEnumerable<string> WrittenVolumes(ServiceSpecDto? spec) =>
             from mount in spec?.Mounts() ?? []
-            where mount is { ReadOnly: false, Source.Length: > 0 }
-                && mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver
+            where mount is { ReadOnly: false, Source.Length: > 0 } && !mount.IsScratch()
             select mount.Source!.TrimEnd('/');
     }
 

@@ -1,5 +1,4 @@
 using Orchestrator.Client.Stacks;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -41,7 +40,7 @@ internal static class StackConflicts
             .Prepend((Name: null, spec.TaskTemplate?.ContainerSpec)) // the main container
         from mount in container.ContainerSpec?.Mounts ?? []
         let driver = mount.VolumeOptions?.DriverConfig
-        where mount.Type is "bind" or "volume" && driver?.Name != PodNames.ScratchDriver // not an emptyDir
+        where mount.Type is "bind" or "volume" && !mount.IsScratch() // not an emptyDir
         let isNamedVolume = mount.Type == "volume" && driver?.Options?.GetValueOrDefault("type") != "nfs"
         select (container.Name, mount.Target, isNamedVolume);
 

@@ -32,7 +32,8 @@ internal static class StackDeploy
     };
 
     public static CliCommand BuildDiff() => new(
-        "stack diff", "Show what a deployment would change; exit code 7 if there are changes, otherwise 0.", DiffAsync)
+        "stack diff", "Show what a deployment would change; exit code 7 if there are changes, otherwise 0.",
+        (cli, ct) => RunAsync(cli, isDryRun: true, builds: false, ct))
     {
         Examples = ["swarmnet stack diff shop", "swarmnet stack diff -c compose.yml --prune shop"],
         NameArgument = StackNames.Kind,
@@ -46,9 +47,6 @@ internal static class StackDeploy
             + "also secrets and configs"),
         .. StackImages.Flags(),
     ];
-
-    private static Task<int> DiffAsync(Invocation cli, CancellationToken ct) =>
-        RunAsync(cli, isDryRun: true, builds: false, ct);
 
     private static Task<int> DeployAsync(Invocation cli, CancellationToken ct)
     {

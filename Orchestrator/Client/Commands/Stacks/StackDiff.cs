@@ -6,10 +6,6 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Prints the diff of a deployment: +, ~ or - for each object, with its changed fields below.</summary>
 internal static class StackDiff
 {
-    private const string Added = "+";
-    private const string Changed = "~";
-    private const string Deleted = "-";
-
     public static void Write(TextWriter output, StackChanges changes)
     {
         if (changes.IsEmpty)
@@ -18,17 +14,17 @@ internal static class StackDiff
             return;
         }
         foreach (var service in changes.Removed)
-            output.WriteLine($"{Deleted} service {service.Spec.Name}");
+            output.WriteLine($"- service {service.Spec.Name}");
         foreach (var name in changes.RemovedNames)
-            output.WriteLine($"{Deleted} service name {name.Spec.Name}");
+            output.WriteLine($"- service name {name.Spec.Name}");
         foreach (var secret in changes.RemovedSecrets)
-            output.WriteLine($"{Deleted} secret {secret.Spec.Name}");
+            output.WriteLine($"- secret {secret.Spec.Name}");
         foreach (var config in changes.RemovedConfigs)
-            output.WriteLine($"{Deleted} config {config.Spec.Name}");
+            output.WriteLine($"- config {config.Spec.Name}");
         foreach (var policy in changes.RemovedBackups)
-            output.WriteLine($"{Deleted} backup policy {policy.Volume}");
+            output.WriteLine($"- backup policy {policy.Volume}");
         foreach (var network in changes.Networks)
-            output.WriteLine($"{Added} network {network.Name}");
+            output.WriteLine($"+ network {network.Name}");
         Write(output, "secret", changes.Secrets);
         Write(output, "config", changes.Configs);
         foreach (var change in changes.Names.Where(change => change.IsChange))
@@ -41,7 +37,7 @@ internal static class StackDiff
         }
         foreach (var change in changes.Backups)
         {
-            output.WriteLine($"{(change.Current is null ? Added : Changed)} backup policy {change.Volume}");
+            output.WriteLine($"{(change.Current is null ? "+" : "~")} backup policy {change.Volume}");
             foreach (var line in change.Differences)
                 output.WriteLine($"    {line}");
         }
@@ -52,15 +48,15 @@ internal static class StackDiff
     {
         foreach (var file in files)
             if (file.Kind == FileChangeKind.Create)
-                output.WriteLine($"{Added} {kind} {file.Name}");
+                output.WriteLine($"+ {kind} {file.Name}");
             else if (file.Kind != FileChangeKind.None)
-                output.WriteLine($"{Changed} {kind} {file.Name}: "
+                output.WriteLine($"~ {kind} {file.Name}: "
                     + (file.Kind == FileChangeKind.Label ? "labels changed" : "content changed"));
     }
 
     private static void Write(TextWriter output, ServiceNameChange change)
     {
-        output.WriteLine($"{(change.Current is null ? Added : Changed)} service name {change.Desired.Name}");
+        output.WriteLine($"{(change.Current is null ? "+" : "~")} service name {change.Desired.Name}");
         if (change.Current is null)
             return;
         foreach (var (before, after) in Fields(change.Current.Spec).Zip(Fields(change.Desired)))
@@ -82,39 +78,42 @@ internal static class StackDiff
             (nameof(spec.DnsName), spec.DnsName!), (nameof(spec.Network), spec.Network!),
             (nameof(spec.Labels), TextFormat.Labels(spec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal))),
             (nameof(spec.Services), string.Join(", ", spec.Services!)), (nameof(spec.Ports), string.Join(", ", ports)),
-            (nameof(spec.Headless), Word(spec.Headless)), (nameof(spec.PublishNotReady), Word(spec.PublishNotReady)),
-            (nameof(spec.BySource), Word(spec.BySource)), (nameof(spec.ExternalName), spec.ExternalName ?? ""),
+            (nameof(spec.Headless), TextFormat.Bool(spec.Headless)),
+            (nameof(spec.PublishNotReady), TextFormat.Bool(spec.PublishNotReady)),
+            (nameof(spec.BySource), TextFormat.Bool(spec.BySource)),
+            (nameof(spec.ExternalName), spec.ExternalName ?? ""),
         ];
-
-        static string Word(bool isOn) => isOn ? "true" : "false";
     }
 
     private static void Write(TextWriter output, ServiceChange change)
     {
         if (change.Current is null)
         {
-            output.WriteLine($"{Added} service {change.Name}: "
+            output.WriteLine($"+ service {change.Name}: "
                 + TextFormat.Image(change.Desired.TaskTemplate?.ContainerSpec?.Image, inFull: false)
                 + PlacementNote(change));
             return;
         }
         if (change.Diff is not { } diff)
         {
-            output.WriteLine($"{Changed} service {change.Name}: depends on other changes: {change.PreviewError}");
+            output.WriteLine($"~ service {change.Name}: depends on other changes: {change.PreviewError}");
             return;
         }
-        output.WriteLine($"{Changed} service {change.Name}: {Replaced(diff)}");
+        output.WriteLine($"~ service {change.Name}: {Replaced(diff)}");
         if (change.Resumes)
             output.WriteLine("    the paused update would resume");
         foreach (var field in diff.Changes)
             output.WriteLine($"    {SpecChanges.Line(field)}");
     }
 
-    private static string PlacementNote(ServiceChange change) =>
-        change.PreviewError is { } reason ? $", which depends on other changes: {reason}"
-            : change.Placement is not { } plan ? ""
-            : plan.Placed == plan.Tasks ? $", {DecisionText.Count(plan.Tasks, "task")}"
-            : $", {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} can be scheduled now: {plan.Next.Reason}";
+    private static string PlacementNote(ServiceChange change) => change.Placement switch
+    {
+        _ when change.PreviewError is { } reason => $", which depends on other changes: {reason}",
+        null => "",
+        var plan when plan.Placed == plan.Tasks => $", {DecisionText.Count(plan.Tasks, "task")}",
+        var plan =>
+            $", {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} can be scheduled now: {plan.Next.Reason}",
+    };
 
     private static string Replaced(ServiceChangeDto diff) => diff.RunsAgain
         ? "the job would run again"

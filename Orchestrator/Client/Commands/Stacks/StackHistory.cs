@@ -16,21 +16,17 @@ internal static class StackHistory
 
     /// <summary>Sends a request about the command's stack history, which versions before 0.4 lack.</summary>
     public static async Task<T> ReadAsync<T>(Invocation cli, Func<string, Task<T>> read)
+        where T : class
     {
         var stack = StackNames.Check(cli.Arguments[0]);
         if (stack == StackNames.Applied)
             throw CliException.Usage(
                 "applied objects have no stack history", null, "Use: swarmnet service history SERVICE");
-        try
-        {
-            return await read(stack);
-        }
-        catch (CliException e) when (PathClient.IsUnsupported(e) && e.Code != ErrorCodes.UpgradeRequired)
-        {
-            throw new CliException(
+        return await OptionalCall.TryAsync(
+                () => read(stack), e => PathClient.IsUnsupported(e) && e.Code != ErrorCodes.UpgradeRequired)
+            ?? throw new CliException(
                 ExitCode.Failed, "stack history and rollback are not available: the manager runs an older version",
                 $"at {cli.Address}", "Upgrade all managers, or use: swarmnet service history SERVICE");
-        }
     }
 
     private static Task RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(

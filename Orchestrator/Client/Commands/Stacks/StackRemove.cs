@@ -29,7 +29,7 @@ internal static class StackRemove
     {
         using var api = new ApiClient(cli.Address, cli.Context.Clock)
         {
-            Timeout = NamespaceNetworks.RemovalTimeout, OnWarning = cli.WarnOnce,
+            Timeout = NetworkRemove.RequestTimeout, OnWarning = cli.WarnOnce,
         };
         return await BatchRun.EachAsync(cli, stack => RemoveStackAsync(cli, api, stack, ct));
     }

@@ -9,11 +9,7 @@ internal static class StackTasks
     {
         Examples = ["swarmnet stack ps shop", "swarmnet stack ps --filter desired-state=running shop"],
         NameArgument = StackNames.Kind,
-        Flags =
-        [
-            Flag.Filter("id, name, node, desired-state"), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(),
-            Flag.Quiet("Only print task ids"),
-        ],
+        Flags = TaskRows.Flags("id, name, node, desired-state", "Only print task ids"),
     };
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)

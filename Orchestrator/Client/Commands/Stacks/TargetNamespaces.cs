@@ -13,17 +13,11 @@ internal sealed class TargetNamespaces(Invocation cli, string current, IReadOnly
     /// <summary>The namespace of objects that name none.</summary>
     public string Current => current;
 
-    public static async Task<TargetNamespaces> ReadAsync(Invocation cli, CancellationToken ct)
-    {
-        try
-        {
-            return new(cli, await CurrentAsync(cli, ct), await cli.Api.ListNamespacesAsync(ct));
-        }
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
-        {
-            throw StackState.DaemonTooOld(cli); // versions before 0.3 have no namespaces
-        }
-    }
+    public static async Task<TargetNamespaces> ReadAsync(Invocation cli, CancellationToken ct) =>
+        await OptionalCall.TryAsync<TargetNamespaces>(
+            async () => new(cli, await CurrentAsync(cli, ct), await cli.Api.ListNamespacesAsync(ct)),
+            LegacyErrors.IsUnknownRoute)
+        ?? throw StackState.DaemonTooOld(cli); // versions before 0.3 have no namespaces
 
     public static async Task<string> CurrentAsync(Invocation cli, CancellationToken ct) => cli.Address.Namespace
         ?? ((await cli.Api.GetIdentityAsync(null, null, null, ct)).Namespace is { Length: > 0 } name ? name : Default);
@@ -33,12 +27,14 @@ internal sealed class TargetNamespaces(Invocation cli, string current, IReadOnly
     public Invocation In(string name) => name == current ? cli : cli.In(name);
 
     /// <param name="isDefined">the files have its Namespace object</param>
-    public async Task<StackState> ReadStateAsync(string name, bool isDefined, CancellationToken ct) =>
-        Exists(name) ? await StackState.ReadAllAsync(In(name), ct)
-        : isDefined ? await StackState.OfNewNamespaceAsync(In(Default), ct)
-        : throw new CliException(
+    public async Task<StackState> ReadStateAsync(string name, bool isDefined, CancellationToken ct)
+    {
+        if (Exists(name))
+            return await StackState.ReadAllAsync(In(name), ct);
+        return isDefined ? await StackState.OfNewNamespaceAsync(In(Default), ct) : throw new CliException(
             ExitCode.NotFound, $"namespace {name} does not exist, or you have no role in it, so nothing was sent", null,
             $"Add a Namespace object to the manifests, or run: swarmnet namespace create {name}");
+    }
 
     /// <param name="quota">the quota update, in which -1 removes a limit; null leaves the quota unchanged</param>
     /// <inheritdoc cref="StackPreview.CheckAsync"/>

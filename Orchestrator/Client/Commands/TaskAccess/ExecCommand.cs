@@ -99,10 +99,12 @@ internal static class ExecCommand
     }
 
     /// <returns>null for a name that is not set locally, which Docker omits too</returns>
-    private static string? Variable(Invocation cli, string text) =>
-        text.Contains('=', StringComparison.Ordinal) ? text
-        : cli.Context.Variable(text) is { } value ? $"{text}={value}"
-        : null;
+    private static string? Variable(Invocation cli, string text)
+    {
+        if (text.Contains('=', StringComparison.Ordinal))
+            return text;
+        return cli.Context.Variable(text) is { } value ? $"{text}={value}" : null;
+    }
 
     private static void SendInput(Invocation cli, TaskChannel channel, CancellationToken ct)
     {

@@ -10,8 +10,6 @@ namespace Orchestrator.Client.Commands.TaskAccess;
 /// <summary>An open channel to a task. Disposing it before the result has arrived ends the operation.</summary>
 internal sealed class TaskAccessClient : IAsyncDisposable
 {
-    private const string Collection = "swarmnet/v1/tasks";
-
     private readonly WebSocket _socket;
 
     private TaskAccessClient(WebSocket socket, CancellationToken ct)
@@ -75,7 +73,7 @@ internal sealed class TaskAccessClient : IAsyncDisposable
         ApiQuery.With(Route(target.Task, operation), ("container", target.Container));
 
     private static string Route(string target, string operation) => target.Trim('.').Length > 0
-        ? ApiQuery.Path(Collection, target, $"/{operation}")
+        ? ApiQuery.Path("swarmnet/v1/tasks", target, $"/{operation}")
         : throw CliException.Usage($"\"{target}\" is not a valid service or task");
 
     private static async Task<string> ReadWarningAsync(WebSocket socket, CancellationToken ct)

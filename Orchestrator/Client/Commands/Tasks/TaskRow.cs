@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Globalization;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Rendering;
@@ -19,20 +20,18 @@ internal static class TaskRows
     private static readonly string[] Shown =
         ["ID", "Name", "Image", "Node", "DesiredState", "CurrentState", "Error", "Ports"];
 
+    public static Option[] Flags(string filterKeys, string quietHelp) =>
+        [Flag.Filter(filterKeys), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(), Flag.Quiet(quietHelp)];
+
     public static void Write(Invocation cli, IReadOnlyList<TaskRow> rows)
     {
-        if (cli.IsOn("--quiet"))
-        {
-            foreach (var row in rows)
-                cli.Out.WriteLine(TextFormat.Id(row.Task.Id, cli.IsOn("--no-trunc")));
-            return;
-        }
-        var format = cli.Text("--format");
-        var isTable = format is null or "" or "table";
+        var inFull = cli.IsOn("--no-trunc");
+        var isTable = !cli.IsOn("--quiet") && cli.Text("--format") is null or "" or "table";
         string[] shown = rows.Any(row => row.Task.Status.Containers is not null) ? [.. Shown, "Containers"] : Shown;
         if (rows.Any(row => row.Task.Status.Primary is not null))
             shown = [.. shown, "Role"];
-        new ListView<TaskRow>(Columns(cli.Now, cli.IsOn("--no-trunc"), isTable), shown).Write(cli.Out, rows, format);
+        new ListView<TaskRow>(Columns(cli.Now, inFull, isTable), shown)
+            .Write(cli, rows, row => TextFormat.Id(row.Task.Id, inFull));
         if (!isTable)
             return;
         cli.Out.Flush();

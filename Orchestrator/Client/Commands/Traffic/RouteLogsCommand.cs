@@ -38,7 +38,7 @@ internal static class RouteLogsCommand
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var since = cli.Time("--since");
-        var tail = cli.Text("--tail") is { } count ? cli.Read("--tail", count, ParseTail) : since is null ? "100" : All;
+        var tail = cli.Read("--tail", cli.Text("--tail") ?? (since is null ? "100" : All), ParseTail);
         var query = new AccessLogQuery(
             cli.Arguments is [var service] ? service : null, cli.IsOn("--follow"), tail, since, cli.Text("--status"));
         await foreach (var document in cli.Api.StreamAccessLogAsync(query, ct))

@@ -5,8 +5,6 @@ namespace Orchestrator.Client.Commands.Traffic;
 
 internal static class TrafficColumns
 {
-    private const string Unknown = "--";
-
     /// <param name="ratesOf">null for a row that does not use the proxy</param>
     public static Column<T>[] Of<T>(Func<T, RequestRatesDto?> ratesOf)
     {
@@ -24,6 +22,6 @@ internal static class TrafficColumns
         Column<T> Column(string field, string header, Func<RequestRatesDto, double?> read, string unit) =>
             new(field, header, row => ratesOf(row) is { } rates && read(rates) is { } value
                 ? value.ToString(value >= 100 ? "0" : value >= 1 ? "0.#" : "0.##", CultureInfo.InvariantCulture) + unit
-                : Unknown);
+                : "--");
     }
 }

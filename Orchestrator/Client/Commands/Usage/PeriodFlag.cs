@@ -16,10 +16,10 @@ internal static class PeriodFlag
 
     private static ulong Parse(string text)
     {
-        var period = text.EndsWith('d')
-            && ushort.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out var days)
-            ? TimeSpan.FromDays(days)
-            : DurationSyntax.TryParse(text, out var time) ? time : TimeSpan.Zero;
+        var period = DurationSyntax.TryParse(text, out var time) ? time : TimeSpan.Zero;
+        if (text.EndsWith('d')
+            && ushort.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out var days))
+            period = TimeSpan.FromDays(days);
         return period is { TotalMinutes: >= 1, TotalDays: <= 14 }
             ? (ulong)period.TotalSeconds
             : throw new FormatException("expected a duration from 1m to 14d, such as 30m, 6h or 7d");

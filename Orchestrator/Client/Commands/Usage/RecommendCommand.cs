@@ -42,19 +42,16 @@ internal static class RecommendCommand
                 .OrderBy(service => service.Spec.Name ?? "", NaturalOrder.Instance));
         var proposals = new List<RecommendationDto>();
         foreach (var service in services.DistinctBy(service => service.Id))
-            try
-            {
-                proposals.Add(await cli.Api.GetRecommendationAsync(service.Id, period, ct));
-            }
-            catch (CliException e) when (cli.Arguments.Count == 0 && e.ExitCode == ExitCode.NotFound)
-            {
-                // It was removed after the list was read.
-            }
+            if (await OptionalCall.TryAsync(
+                () => cli.Api.GetRecommendationAsync(service.Id, period, ct), WasRemovedAfterListing) is { } proposal)
+                proposals.Add(proposal);
         if (isJson)
             cli.Out.WriteLine(JsonText.Indented(UsageHistoryClient.ToJson(proposals)));
         else
             Write(cli.Out, proposals);
         return cli.IsOn("--apply") ? await ApplyAsync(cli, services, proposals, ct) : ExitCode.Ok;
+
+        bool WasRemovedAfterListing(CliException e) => cli.Arguments.Count == 0 && e.ExitCode == ExitCode.NotFound;
     }
 
     private static void CheckFlags(Invocation cli, bool isJson)

@@ -7,8 +7,6 @@ namespace Orchestrator.Client.Commands.Volumes;
 /// <summary>Shows the progress of volume moves between nodes: a bar on a terminal, else a line per change.</summary>
 internal sealed class MoveWatcher(Invocation cli)
 {
-    private const int BarWidth = 20;
-
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly ProgressPrinter _printer = ProgressPrinter.For(cli.Context);
@@ -91,7 +89,7 @@ internal sealed class MoveWatcher(Invocation cli)
             : Math.Min(move.Bytes, move.TotalBytes);
 
     private static string ProgressBar(VolumeMoveDto move) =>
-        $"[{new string('=', (int)(BarWidth * BytesCopied(move) / Math.Max(move.TotalBytes, 1))),-BarWidth}] ";
+        TextFormat.ProgressBar(BytesCopied(move), Math.Max(move.TotalBytes, 1)) + " ";
 
     private static string Seconds(TimeSpan? time) =>
         Math.Max(time?.TotalSeconds ?? 0, 0).ToString("0.0", CultureInfo.InvariantCulture) + " s";

@@ -1,3 +1,5 @@
+using Orchestrator.Client.Commands.Tasks;
+
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
 /// <param name="Record">the cutover state to store in the Swarm service</param>
@@ -85,7 +87,7 @@ internal sealed class CutoverPlan
             + "imported, because creating it would run it again; stack deploy creates it"));
 
     private static bool IsUnfinished(TaskDto task) => task is { DesiredState: "complete" or "running" or "ready" }
-        && task.Status.State is not ("complete" or "shutdown" or "failed" or "rejected" or "orphaned");
+        && !TaskStates.IsTerminal(task.Status.State);
 
     /// <summary>A service has left Swarm once its Swarm containers have ended, even before it exists in swarmnet.
     /// <c>Current</c> is the service as Swarm reports it now, and <c>Original</c> is its pre-cutover spec.</summary>

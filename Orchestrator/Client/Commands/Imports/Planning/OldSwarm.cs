@@ -46,8 +46,7 @@ internal sealed record OldSwarm : ClusterSnapshot
         [.. NewestPerSlot(service, task => task is { DesiredState: "running", Status.State: "starting" or "running" })];
 
     /// <summary>A job, or a one-time service that has succeeded. Any update would run it again.</summary>
-    public bool IsJob(OldService service) =>
-        service.Spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null } || HasRunToCompletion(service);
+    public bool IsJob(OldService service) => service.Spec.IsJob() || HasRunToCompletion(service);
 
     private bool HasRunToCompletion(OldService service) =>
         service is { Record: null, Replicas: not 0, Spec.TaskTemplate.RestartPolicy.Condition: not (null or "any") }

@@ -6,10 +6,12 @@ internal sealed record SwarmConstraint(string Key, bool IsEqual, string Value)
     private const string NodeLabels = "node.labels.";
     private const string EngineLabels = "engine.labels.";
 
-    public static SwarmConstraint? Parse(string text) =>
-        text.Split("==", 2, StringSplitOptions.TrimEntries) is [var key, var value] ? new(key, true, value)
-        : text.Split("!=", 2, StringSplitOptions.TrimEntries) is [var name, var other] ? new(name, false, other)
-        : null;
+    public static SwarmConstraint? Parse(string text)
+    {
+        var isEqual = text.Contains("==", StringComparison.Ordinal);
+        var parts = text.Split(isEqual ? "==" : "!=", 2, StringSplitOptions.TrimEntries);
+        return parts is [var key, var value] ? new(key, isEqual, value) : null;
+    }
 
     public bool Is(string key) => Key.Equals(key, StringComparison.OrdinalIgnoreCase);
 

@@ -10,7 +10,7 @@ internal sealed record UnitLink(string First, string Second, string? Risk, strin
 {
     /// <returns>the end of the link that is outside these units; null unless exactly one end is</returns>
     public string? OtherEnd(IReadOnlyCollection<string> units) =>
-        units.Contains(First) == units.Contains(Second) ? null : units.Contains(First) ? Second : First;
+        new[] { First, Second }.Where(end => !units.Contains(end)).ToList() is [var outside] ? outside : null;
 }
 
 /// <summary>Finds the stacks to import together, because no overlay network spans Docker Swarm and swarmnet.</summary>

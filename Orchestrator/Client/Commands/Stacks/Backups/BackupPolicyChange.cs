@@ -22,9 +22,9 @@ internal sealed partial record BackupPolicyChange(
     private static (string Name, string? Text)[] Fields(BackupPolicyDto policy)
     {
         var repository = policy.Repository;
-        var downtime = policy.MaxDowntime;
+        var downtime = policy.MaxDowntime is { } limit ? DurationSyntax.Format(limit) : null;
         if (policy.Consistency == "stop")
-            downtime ??= BackupDefaults.MaxDowntime.Ticks * TimeSpan.NanosecondsPerTick;
+            downtime ??= DurationSyntax.Format(BackupDefaults.MaxDowntime);
         return
         [
             ("stack", policy.Stack), ("repository", repository.Location),
@@ -33,7 +33,7 @@ internal sealed partial record BackupPolicyChange(
             ("repository-ca", repository.CaCertificates is { } pem ? Fingerprint(pem) : null),
             ("schedule", policy.Schedule), ("time-zone", policy.TimeZone), ("consistency", policy.Consistency),
             ("command", CommandText(policy.Command)), ("restore-command", CommandText(policy.RestoreCommand)),
-            ("members", policy.Members), ("max-downtime", downtime is { } limit ? DurationSyntax.Format(limit) : null),
+            ("members", policy.Members), ("max-downtime", downtime),
             ("keep-last", Count(policy.KeepLast)), ("keep-hourly", Count(policy.KeepHourly)),
             ("keep-daily", Count(policy.KeepDaily)), ("keep-weekly", Count(policy.KeepWeekly)),
             ("keep-monthly", Count(policy.KeepMonthly)),

@@ -1,0 +1,7 @@
+namespace Orchestrator.Client.Commands.Tasks;
+
+internal static class TaskStates
+{
+    public static bool IsTerminal(string? state) =>
+        state is "complete" or "shutdown" or "failed" or "rejected" or "orphaned";
+}
