@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Completes the records of a backup once restic has listed the snapshots. Chooses each volume's parent
-/// snapshot, and warns if the repository or the volume is not that of the earlier backups. Pure; single use.</summary>
+/// <summary>Prepares a backup once restic has listed the repository's snapshots: warns if the repository or the volume
+/// is not that of the earlier backups, and chooses each volume's parent snapshot. Pure; single use.</summary>
 /// <remarks>A lineage ID identifies a volume's data, and changes when the volume is replaced, as by an empty one. A
 /// backup records the accepted lineage ID, which is that of the last good snapshot. While the volume has another one,
 /// the good snapshots are kept, until a user accepts the new data with <c>--accept</c>.</remarks>
@@ -28,45 +28,23 @@ internal sealed class BackupPreparation(
     public BackupRun[] PrepareGroup()
     {
         var runs = IsReplicatedDatabase ? [DatabaseLineage.AssignTo(state, first, history)] : changes.Runs;
-        var prepared = Array.ConvertAll(runs, Prepare);
+        var prepared = Array.ConvertAll(runs, run => ChooseParent(CheckVolume(CheckRepository(run))));
         return Array.ConvertAll(prepared, run => run.WithWarning(string.Join("; ", _warnings.Distinct())));
     }
 
-    private BackupRun Prepare(BackupRun run)
+    private BackupRun CheckRepository(BackupRun run)
     {
         var listing = history.ListingOf(run.Volume)!.Result;
-        var isRepositoryLost = IsRepositoryLost(run, listing);
-        if (isRepositoryLost)
+        var isLost = IsRepositoryLost(run, listing);
+        if (isLost)
             _warnings.Add("the repository with the earlier backups was not found at "
                 + $"{run.Settings.Repository.Location}, so a new one was created. Mount its disk, or accept the new "
                 + "one with swarmnet volume backup --accept");
-        var acceptedLineageId = "";
-        if (VolumeOf(run) is { } volume)
+        return run with // an older state format cannot store these fields
         {
-            acceptedLineageId = run.AcceptsData
-                ? volume.LineageId
-                : history.AcceptanceOf(run.Volume).AcceptedLineageId(volume, run.Settings.Repository);
-            ReviewVolume(run, volume, acceptedLineageId);
-        }
-        var snapshots = history.SnapshotsOf(run.Volume).Where(history.Owners.IsInAncestry).ToList();
-        if (snapshots is [.., var newest] && history.Owners.HasDiverged(newest))
-            _warnings.Add("the cluster that this one was restored from still backs up to this repository: if this "
-                + "is a rehearsal, remove the policy; otherwise, stop the other cluster");
-        var parent = snapshots.FindLast(snapshot => SnapshotNames.KindOf(snapshot) == SnapshotNames.KindOf(first));
-        return run with
-        {
-            Parent = parent?.Id ?? "", LineageId = acceptedLineageId,
-            IsRepositoryLost = isRepositoryLost && state.Format >= Formats.Version05,
+            IsRepositoryLost = isLost && state.Format >= Formats.Version05,
             IsOnNetworkStorage = listing.IsOnNetworkStorage && state.Format >= Formats.DataSafety,
         };
-    }
-
-    /// <returns>null unless exactly one node has the volume</returns>
-    private Volume? VolumeOf(BackupRun run)
-    {
-        if (IsReplicatedDatabase)
-            return new ReplicaRun(state, run).Copy;
-        return changes.ActiveCopies(run) is [var only] ? only : null;
     }
 
     /// <summary>A repository is lost if restic had to create it although an earlier backup succeeded there, as when its
@@ -83,28 +61,56 @@ internal sealed class BackupPreparation(
         return listing.IsNewRepository || isStillSubstitute;
     }
 
-    /// <summary>Adds warnings if the volume was replaced, or if the backup will miss some of its data.</summary>
-    private void ReviewVolume(BackupRun run, Volume volume, string acceptedLineageId)
+    /// <summary>Records the accepted lineage ID. Warns if the volume has another one, or if the backup will miss data
+    /// that the tasks keep in anonymous volumes.</summary>
+    private BackupRun CheckVolume(BackupRun run)
     {
-        var lineageId = volume.LineageId;
-        if (lineageId == acceptedLineageId && UnrecordedSnapshotOf(run) is { } unrecorded)
-        {
-            _warnings.Add($"snapshot {unrecorded.Id[..8]} is newer than this cluster's last backup, as after a return "
-                + "to a disk image, or beside a clone");
-            lineageId = run.Id; // a new lineage, so that this backup does not supersede that snapshot
-            changes.Volumes.Put(volume.WithLineageId(lineageId));
-        }
-        if (lineageId != acceptedLineageId)
+        if (VolumeOf(run) is not { } volume)
+            return run with { LineageId = "" };
+        var acceptedLineageId = run.AcceptsData
+            ? volume.LineageId
+            : history.AcceptanceOf(run.Volume).AcceptedLineageId(volume, run.Settings.Repository);
+        if (volume.LineageId == acceptedLineageId)
+            volume = MarkReplacedIfOutdated(run, volume);
+        if (volume.LineageId != acceptedLineageId)
             _warnings.Add(ReplacedWarning(run));
         var savesFiles = SnapshotNames.KindOf(first) != SnapshotNames.Dump;
         if (savesFiles && AnonymousVolumeWarnings.WarningOf(state, volume) is { Length: > 0 } unsaved)
             _warnings.Add(unsaved);
+        return run with { LineageId = acceptedLineageId };
     }
 
-    /// <summary>A snapshot with this cluster's ID that none of its backups took. Either the hosts were reverted to an
-    /// older disk image, or a clone of them is running. The snapshot may then have newer data.</summary>
-    private ResticSnapshot? UnrecordedSnapshotOf(BackupRun run) =>
-        IsReplicatedDatabase || run.AcceptsData || state.Format < Formats.DataSafety
-            ? null
-            : history.UnrecordedSnapshotOf(run.Volume);
+    /// <returns>null unless exactly one node has the volume</returns>
+    private Volume? VolumeOf(BackupRun run)
+    {
+        if (IsReplicatedDatabase)
+            return new ReplicaRun(state, run).Copy;
+        return changes.ActiveCopies(run) is [var only] ? only : null;
+    }
+
+    /// <summary>The repository may have a snapshot with this cluster's ID that none of its backups took: the hosts were
+    /// reverted to an older disk image, or a clone of them is running. That snapshot may have newer data. The volume
+    /// then gets a new lineage ID, so that this backup does not supersede the snapshot.</summary>
+    private Volume MarkReplacedIfOutdated(BackupRun run, Volume volume)
+    {
+        if (IsReplicatedDatabase || run.AcceptsData || state.Format < Formats.DataSafety)
+            return volume;
+        if (history.UnrecordedSnapshotOf(run.Volume) is not { } unrecorded)
+            return volume;
+        _warnings.Add($"snapshot {unrecorded.Id[..8]} is newer than this cluster's last backup, as after a return "
+            + "to a disk image, or beside a clone");
+        return changes.Volumes.Put(volume.WithLineageId(run.Id));
+    }
+
+    /// <summary>restic skips the files that are unchanged since the parent. That is the newest snapshot of the same
+    /// kind, taken by this cluster or by an ancestor: a cluster from whose backup this one was restored.</summary>
+    private BackupRun ChooseParent(BackupRun run)
+    {
+        var snapshots = history.SnapshotsOf(run.Volume).Where(history.Owners.IsInAncestry).ToList();
+        if (snapshots is [.., var newest] && history.Owners.HasDiverged(newest))
+            _warnings.Add("the cluster that this one was restored from still backs up to this repository: if this "
+                + "is a rehearsal, remove the policy; otherwise, stop the other cluster");
+        var parent = snapshots.FindLast(snapshot => SnapshotNames.KindOf(snapshot) == SnapshotNames.KindOf(first));
+        return run with { Parent = parent?.Id ?? "" };
+    }
 }

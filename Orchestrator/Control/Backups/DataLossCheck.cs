@@ -2,11 +2,11 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>Sets the limits with which a backup detects that a database was wiped and initialized again. They come from
 /// the baseline, which is the last successful backup or restore of the same data. Pure.</summary>
-/// <remarks>A dump counts as wiped if it has less than half the baseline's size. A volume counts as wiped if all its
-/// files were created after the baseline ended, and in addition one of these holds:
-/// 1. It has less than a tenth of the baseline's size. This detects a single-file database, such as SQLite.
-/// 2. It has ten or more files, and a directory that was also created since then. A volume that is backed up together
-///    with others (a consistency group) must also have less than half the baseline's size.</remarks>
+/// <remarks>The limits are fields of the request. While the backup runs, its data counts as wiped in these cases:
+/// - A dump is smaller than <c>MinDumpBytes</c>.
+/// - All files were created after <c>HadDataAt</c>, and total less than <c>MinFileBytes</c>, as with a new SQLite file.
+/// - All files and a directory were created after <c>HadDataAt</c>, and there are ten or more files. If a backup of
+///   files has <c>MinDumpBytes</c>, they must also total less than that.</remarks>
 internal static class DataLossCheck
 {
     private const long SmallVolumeBytes = 64 * 1024;
@@ -15,17 +15,20 @@ internal static class DataLossCheck
     public static ResticStreamRequest AddTo(
         ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
     {
-        var isInGroup = run.Group.Length > 0;
-        var nodeChecksGroups = node?.Description.Capabilities.HasFlag(AgentCapabilities.SafeRestores) == true;
-        if (run.AcceptsData || (isInGroup && !nodeChecksGroups) || BaselineOf(catalog, run, copy) is not { } baseline)
+        var isInGroup = run.Group.Length > 0; // the volume is backed up together with others
+        var nodeKnowsGroupLimit = node?.Description.Capabilities.HasFlag(AgentCapabilities.SafeRestores) == true;
+        if (run.AcceptsData || (isInGroup && !nodeKnowsGroupLimit))
             return request;
-        if (MayCheckFileTimes(run, copy, baseline))
+        if (BaselineOf(catalog, run, copy) is not { } baseline)
+            return request;
+        // New files are normal after a volume move, and in a database replica, which may resync from its peers.
+        if (run.Replica is null && !WasMovedSince(baseline, copy))
             request = request with { HadDataAt = EndOf(baseline), MinFileBytes = TenthOfFileSize(baseline) };
-        // For files, MinDumpBytes is the half size of rule 2. Without it, a cache that is rebuilt at every start would
-        // count as wiped, and fail its whole group.
+        // The group limit: a volume in a group counts as wiped only if it has also shrunk by half. Otherwise a cache
+        // that is rebuilt at every start would fail its whole group.
         if (isInGroup)
             return request with { MinDumpBytes = Math.Max(1, baseline.BytesDone / 2) };
-        // The limit for dumps also applies after a change of the command, because the new one may fail silently.
+        // Dumps are compared even if the user has changed the dump command, because the new one may fail silently.
         var areBothDumps = request.Operation == ResticOperation.BackUpStream && baseline.IsDump();
         return areBothDumps ? request with { MinDumpBytes = baseline.BytesDone / 2 } : request;
     }
@@ -40,13 +43,10 @@ internal static class DataLossCheck
         return hasSameLineage && last!.BytesDone > 0 ? last : null;
     }
 
-    /// <summary>New files are normal after a volume move, and in a replica, which may resync from its peers.</summary>
-    private static bool MayCheckFileTimes(BackupRun run, Volume copy, BackupRun baseline)
-    {
-        // The baseline's copy existed when its backup began, or when its restore ended. A later copy was moved.
-        var existedAt = baseline.IsRestore ? EndOf(baseline) : baseline.Meta.CreatedAt;
-        return run.Replica is null && copy.Meta.CreatedAt <= existedAt;
-    }
+    /// <summary>A move creates a new copy of the same data. So a copy was moved if it is newer than the one that the
+    /// baseline used, which existed when that backup began, or when that restore ended.</summary>
+    private static bool WasMovedSince(BackupRun baseline, Volume copy) =>
+        copy.Meta.CreatedAt > (baseline.IsRestore ? EndOf(baseline) : baseline.Meta.CreatedAt);
 
     /// <returns>0 (no limit) after a dump, and for a small volume, whose size varies too much</returns>
     private static long TenthOfFileSize(BackupRun baseline) =>

@@ -8,8 +8,7 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>Decides which volumes <c>node replace</c> restores from backups, in one namespace. Pure.</summary>
 /// <remarks>A <see cref="Volume"/> is one node's copy of a volume. Tasks mount the active copy, and a copy that has
-/// been replaced is stale. The dead node's active copies need a restore. So does a copy with an unfinished dump load:
-/// it is stale already, because the database must run on the new copy in order to load the dump.</remarks>
+/// been replaced is stale. The dead node's active copies need a restore.</remarks>
 public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 {
     private readonly BackupCatalog _catalog = new(state);
@@ -38,22 +37,29 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         }
     }
 
-    /// <returns>why the copy is not restored; null if it is</returns>
+    /// <returns>why <c>node replace</c> skips the copy; null if it restores the copy</returns>
     public string? SkipReason(Volume copy)
     {
         if (UnfinishedRestoreOf(state, copy.DisplayName) is not null)
             return null; // its restore has already begun
-        if (copy is { IsPerNode: true, Slots.IsEmpty: true }) // no slot (replica number) owns this copy
+        if (copy is { IsPerNode: true, Slots.IsEmpty: true }) // no replica owns this copy, as with a global service
             return "each node has its own copy";
-        var arguments = EngineNames.Arguments(copy.Name);
-        var hasPolicy = _catalog.PolicyOf(copy.Namespace, copy.DisplayName) is not null;
-        if (!ReplicaVolumes.MayBeReplica(state, copy))
-            return hasPolicy ? null : $"it has no backup. To give up its data, {VolumeAdvice.StartEmpty(arguments)}";
-        // Each task has its own volume. The tasks may replicate one database, and then recover from each other. Unless
-        // that is known, they may also be independent shards, each of which needs its own backup.
+        if (ReplicaVolumes.MayBeReplica(state, copy))
+            return ReplicaSkipReason(copy);
+        if (HasPolicy(copy))
+            return null;
+        return $"it has no backup. To give up its data, {VolumeAdvice.StartEmpty(EngineNames.Arguments(copy.Name))}";
+    }
+
+    /// <summary>If each task of a service has its own volume, the user must decide. Replicas of one database should
+    /// recover from each other, whereas independent shards each need their own backup.</summary>
+    private string ReplicaSkipReason(Volume copy)
+    {
         var text = $"it belongs to a replica. If the members replicate, {ReplicaVolumes.Advice(state, copy)}";
         var mayBeShard = !copy.IsPerNode && !ReplicaVolumes.IsReplicated(state, copy);
-        return hasPolicy && mayBeShard ? $"{text}; if they are independent: swarmnet volume restore {arguments}" : text;
+        return mayBeShard && HasPolicy(copy)
+            ? $"{text}; if they are independent: swarmnet volume restore {EngineNames.Arguments(copy.Name)}"
+            : text;
     }
 
     /// <returns>a new run, the one in progress, or null if the volume has left the node</returns>
@@ -79,17 +85,25 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     /// <summary>For a replica, this may be a dump of the whole database.</summary>
     public BackupRun? LastBackupOf(string volume) => _catalog.LastSuccessOf(ns, _catalog.BackupNameOf(ns, volume));
 
+    private bool HasPolicy(Volume copy) => _catalog.PolicyOf(copy.Namespace, copy.DisplayName) is not null;
+
+    /// <summary>Only a running database can load a dump, so such a restore first switches the tasks to a new copy. The
+    /// dead node's copy is then stale, although its restore has not finished.</summary>
     private static bool AwaitsDumpLoad(Volume copy) => copy is { IsStale: true, Lock.IsLoading: true };
 
     private static string ResetWarning(Volume copy) =>
         $"volume {copy.DisplayName} was reset or has failed over, and keeps its current data. To return to its "
         + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}";
 
-    /// <summary>The volume's own newest backup has this copy's data, but a reset or a failover gave the tasks other
+    /// <summary>Whether the tasks have left this copy for other data, while the newest backup is still of this copy's
     /// data. Copies and backups of the same data have the same lineage ID.</summary>
-    private bool WasResetOrFailedOver(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
-        && _catalog.LastSuccessOf(ns, copy.DisplayName)?.LineageId == copy.LineageId
-        && CurrentCopies.Of(state, copy.Name).All(active => active.LineageId != copy.LineageId);
+    private bool WasResetOrFailedOver(Volume copy)
+    {
+        var wasReplaced = copy is { IsStale: true, IsIncomplete: false }; // a half-written copy is stale too
+        if (!wasReplaced || _catalog.LastSuccessOf(ns, copy.DisplayName)?.LineageId != copy.LineageId)
+            return false;
+        return CurrentCopies.Of(state, copy.Name).All(active => active.LineageId != copy.LineageId);
+    }
 
     /// <returns>null unless a user has rejected the newest backup by restoring another snapshot</returns>
     private string? UndoneBackupWarning(Volume copy)

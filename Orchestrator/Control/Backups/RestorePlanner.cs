@@ -17,11 +17,9 @@ public sealed record RestoreOptions(
 /// <summary>Decides how and on which node a volume is restored, and records that in a BackupRun. Pure.</summary>
 /// <remarks>The source is the volume whose backup is read, and the target is the volume that gets the data. A copy
 /// (<see cref="Volume"/>) is the Docker volume that holds that data on one node. A restore either writes files, or runs
-/// a restore command that loads a database dump. The caller authorizes each step, and uses the methods in this order:
-/// 1. <see cref="RequireNoConflict"/>, then <see cref="PolicyVolume"/> and <see cref="TaskToCloneForRestore"/>.
-/// 2. If the request has no command, <see cref="WithForbiddenVolumes"/> and <see cref="WithPolicyCommand"/>.
-/// 3. <see cref="InTemporaryService"/> for a dump if no service mounts the target; else <see cref="Place"/>.</remarks>
-/// <param name="target">a volume name, or a slot template for all replicas, such as <c>db-{{.Task.Slot}}</c></param>
+/// a command that loads a database dump. The API calls the steps below in order, and authorizes between them.</remarks>
+/// <param name="target">a volume name, or a template such as <c>db-{{.Task.Slot}}</c>. A template names all replicas of
+/// a database. They are backed up as one dump, so restoring them always needs a command.</param>
 public sealed class RestorePlanner(StateSnapshot state, string ns, string target, RestoreOptions options)
 {
     private const int MaxRestores = 16; // unfinished restores in each namespace
@@ -31,9 +29,10 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     private readonly VolumeUsers _users = new(state);
     private readonly RestoreTargets _nodes = new(state, ns, target);
 
+    /// <summary>Step 1: throws if the target cannot be restored now.</summary>
     public void RequireNoConflict()
     {
-        // A consistency group counts as one restore, of the requested volume. Its other volumes cause no conflict.
+        // Volumes that are restored together count as one restore, of the requested volume.
         var unfinished = state.All(StoredKinds.BackupRuns).Values
             .Where(run => run is { IsRestore: true, IsFinished: false, IsFirstInGroup: true });
         if (unfinished.Any(run => run.Volume == target))
@@ -47,18 +46,21 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
                 + "can be restored: restore into a new volume, and copy the files from there");
     }
 
-    /// <summary>A restore creates a local copy, which would take the place of such a volume for its tasks.</summary>
+    /// <summary>Whether a service or a node defines the target with a driver or driver options, as for NFS. A restore
+    /// would create a local volume, and the tasks would mount that one instead.</summary>
     private bool IsOnOtherStorage() =>
         state.In(ns).Services.Values.SelectMany(service => service.Spec.Template.AllMounts())
             .Any(mount => mount.Source == target && VolumeMounts.IsNamed(mount) && !VolumeMounts.IsLocal(mount))
         || state.Nodes.Values
             .Any(node => node.Description.Volumes?.Find(EngineNames.Of(ns, target)) is { IsLocal: false });
 
-    /// <summary>The volume whose backup policy applies: the source, or the target if only that has one.</summary>
+    /// <summary>Step 2: chooses the volume whose backup policy names the repository. The source is preferred.</summary>
     public string PolicyVolume(string source) =>
         _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, target) is not null ? target : source;
 
-    /// <returns>the source's task, on which a temporary service is modeled; null if none is needed or exists</returns>
+    /// <summary>Step 3: only a running database can load a dump. If no service mounts the target, a temporary clone of
+    /// the source's task must load it. Clusters support this from version 0.5.</summary>
+    /// <returns>null if no clone is needed, or if there is no task to clone</returns>
     public ServiceTask? TaskToCloneForRestore(string source)
     {
         if (state.Format < Formats.Version05 || source == target || BackupPolicy.IsTemplate(target))
@@ -67,12 +69,12 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         return isMounted ? null : TemporaryServices.SourceTaskOf(state, ns, source);
     }
 
-    /// <summary>A restore may include the sibling volumes, which the same tasks write to. Records those that the caller
-    /// may not restore. A request that names a source restores only the one volume.</summary>
+    /// <summary>Step 4, for a request without a command: the restore may extend to siblings, the other volumes that the
+    /// same tasks write to, unless the request names a source. Records those that the caller may not restore.</summary>
     public BackupRun WithForbiddenVolumes(BackupRun run, Func<string, bool> isForbidden)
     {
         if (state.Format < Formats.DataSafety)
-            return run;
+            return run; // an older state format cannot store these fields
         var siblings = new VolumeSiblings(state, ns).Transitive(target, _ => true);
         return run with
         {
@@ -80,7 +82,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         };
     }
 
-    /// <summary>For a request without a command, uses the backup policy's, with its author's permissions.</summary>
+    /// <summary>Step 5, for a request without a command: uses the policy's, with its author's permissions.</summary>
     public BackupRun WithPolicyCommand(BackupRun run, ServiceTask? taskToClone)
     {
         if (PolicyForCommand(run.Source, taskToClone)?.Settings is not { RestoreCommand.IsEmpty: false } stored)
@@ -96,16 +98,15 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     /// <returns>null if files are restored</returns>
     private BackupPolicy? PolicyForCommand(string source, ServiceTask? taskToClone)
     {
-        var requestPicksBackup = options.HasSource || options.HasRepository;
-        var alwaysNeedsCommand = BackupPolicy.IsTemplate(target);
-        if (alwaysNeedsCommand || !requestPicksBackup)
+        var isUsualBackup = !options.HasSource && !options.HasRepository;
+        if (isUsualBackup || BackupPolicy.IsTemplate(target))
             return _catalog.PolicyOf(ns, target) ?? _catalog.PolicyOf(ns, source);
-        // The target's command may not match the format of another backup. The source's command does, but it needs a
-        // temporary service to run in.
+        // The request names another backup, whose format the target's command may not read. The source's command reads
+        // it, but can run only in a clone of the source's task.
         return taskToClone is null ? null : _catalog.PolicyOf(ns, source);
     }
 
-    /// <summary>Loads a dump into a target that no service mounts.</summary>
+    /// <summary>Step 6, if a clone from step 3 loads a dump: chooses the node of its temporary service.</summary>
     public BackupRun InTemporaryService(BackupRun run, ServiceTask sourceTask)
     {
         // Prefer the source task's node: it has the image, and also the repository if that is a local folder.
@@ -114,10 +115,11 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         return run with { NodeId = node.Id, LoadsIntoNewVolume = true, UsesTemporaryService = true };
     }
 
+    /// <summary>Step 6 in all other cases: chooses the node, and how a dump is loaded there.</summary>
     public BackupRun Place(BackupRun run)
     {
-        var backupName = _catalog.BackupNameOf(ns, target);
-        if (NeedsDumpForAllReplicas(backupName))
+        var backupName = _catalog.BackupNameOf(ns, target); // a template if the target belongs to a replicated database
+        if (BackupPolicy.IsTemplate(backupName) && !RequestsFilesForOneReplica(backupName))
             return new ReplicaRestorePlanner(state, ns, target, backupName, options).Place(run);
         if (run.IsDump())
             return new DumpPlacement(state, run, _nodes, options).Place(_targetCopies);
@@ -127,13 +129,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         return run with { NodeId = _nodes.Choose(options).Id };
     }
 
-    /// <summary>A replicated database is backed up as one dump, which is stored under its slot template.</summary>
-    private bool NeedsDumpForAllReplicas(string backupName)
-    {
-        if (!BackupPolicy.IsTemplate(backupName))
-            return false;
-        var targetsAllReplicas = target == backupName;
-        var requestsFilesOfSource = options.HasSource && !options.HasCommand; // possible only for a single replica
-        return targetsAllReplicas || !requestsFilesOfSource;
-    }
+    /// <summary>The only way to restore a replica without the database's dump: the request names that one replica's
+    /// volume and a source, but no command.</summary>
+    private bool RequestsFilesForOneReplica(string template) =>
+        target != template && options.HasSource && !options.HasCommand;
 }

@@ -6,23 +6,30 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>The phase transitions of a restore with restic, after it has locked its volume. Pure.</summary>
-/// <remarks>A copy is the Docker volume on one node. Preparing chooses the snapshots, and then one of three paths:
+/// <remarks>A copy is the Docker volume on one node, and the cutover makes the tasks mount a new copy. The phase
+/// Preparing chooses the snapshots. The later phases depend on what is restored:
 /// <code>
-/// Files               Restoring (into a new copy), Stopping (the tasks), cutover to the new copy
-/// Dump in place       Importing (into the running database)
-/// Dump to a new copy  Stopping, Restoring (if the new copy gets the old one's files), Starting (a task), Importing
+/// Files                    Restoring (into a new copy), Stopping (the tasks), cutover
+/// Dump in place            Importing (into the running database)
+/// Dump into an empty copy  Stopping, cutover, Starting (a task on the new copy), Importing
+/// Dump into a clone        Stopping, Restoring (clones the old copy), cutover, Starting, Importing
 /// </code>
 /// Volumes that the same tasks use form a consistency group. Its runs (members) cut over together.</remarks>
 internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, RunChangeSet changes, DateTimeOffset now)
 {
     private const string ReplacedError = "the volume was replaced during the restore";
 
+    /// <summary>The new copy starts with the files of the old one, to keep data that the dump lacks.</summary>
+    private bool IsDumpIntoClone => run.CopiesFiles;
+
+    private bool IsDumpIntoEmptyCopy => run.LoadsIntoNewVolume && !IsDumpIntoClone;
+
     /// <param name="updated">the run, with the warnings of the restic command that has ended</param>
     public ImmutableArray<Change> AfterSuccess(
         BackupRun updated, ResticResult result, IReadOnlyList<VolumeSnapshots> listings) => run.Phase switch
     {
         BackupPhase.Preparing => changes.FailOnException(() => ChooseSnapshots(new(state, run.Namespace, listings))),
-        BackupPhase.Restoring when run.CopiesFiles => // the new copy has the old files, so the dump is imported next
+        BackupPhase.Restoring when IsDumpIntoClone =>
             changes.CopyProblemOf(run) is { } problem ? changes.Fail(problem) : StartTaskForDump(),
         BackupPhase.Restoring => changes.Enter(BackupPhase.Stopping, [RunChangeSet.WithSize(updated, result.Bytes)]),
         BackupPhase.Importing => EndRestore([RunChangeSet.WithSize(updated, result.Bytes)]),
@@ -32,9 +39,11 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
     private ImmutableArray<Change> ChooseSnapshots(SnapshotHistory history)
     {
         var members = new RestoreChoice(state, run, history).Decide();
-        if (members[0].IsDump() && !members[0].LoadsIntoNewVolume) // restores the dump in place
+        var isDumpInPlace = members[0].IsDump() && !members[0].LoadsIntoNewVolume;
+        if (isDumpInPlace)
             return changes.Enter(BackupPhase.Importing, members);
-        // A group is requeued to take all its locks at once, which avoids deadlocks. CreateNewCopies follows that.
+        // A group is queued again, to take all its locks at once without a deadlock. RunAdmission then takes the locks
+        // and calls CreateNewCopies.
         return members.Length > 1 ? changes.ReleaseAndEnter(BackupPhase.Queued, members) : CreateNewCopies(members);
     }
 
@@ -45,7 +54,8 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         foreach (var member in members)
             VolumeCutover.Begin(
                 changes.Volumes, EngineNames.Of(member.Namespace, member.Volume), node, RunChangeSet.LockOf(member));
-        return changes.Enter(members[0].LoadsIntoNewVolume ? BackupPhase.Stopping : BackupPhase.Restoring, members);
+        var isDump = members[0].LoadsIntoNewVolume;
+        return changes.Enter(isDump ? BackupPhase.Stopping : BackupPhase.Restoring, members);
     }
 
     /// <summary>Ends the phase Stopping. Evicts the suspended tasks, so that they restart on the new copy.</summary>
@@ -58,10 +68,9 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         var evictions = Suspensions.EvictMountingTasks(state, active, now);
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeLocks.UsersOf(state, copy).Any()))
             return evictions; // waits until the evicted tasks have ended
-        if (!run.LoadsIntoNewVolume)
-            return CutOverToRestoredFiles();
-        // The new copy for a dump starts either with the old one's files, which are copied next, or empty.
-        return run.CopiesFiles ? changes.Enter(BackupPhase.Restoring, changes.Runs) : StartTaskForDump();
+        if (IsDumpIntoClone)
+            return changes.Enter(BackupPhase.Restoring, changes.Runs);
+        return IsDumpIntoEmptyCopy ? StartTaskForDump() : CutOverToRestoredFiles();
     }
 
     private ImmutableArray<Change> CutOverToRestoredFiles()
@@ -71,8 +80,8 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         return EndRestore(changes.Runs);
     }
 
-    /// <summary>Starts a task on the new copy. If no service mounts the volume, a temporary clone of the service that
-    /// writes to the backed-up volume (<c>run.Source</c>) provides that task.</summary>
+    /// <summary>Cuts over, so that a task starts on the new copy. If no service mounts the volume, a temporary service
+    /// provides that task. It is modeled on the service that writes to the backed-up volume.</summary>
     private ImmutableArray<Change> StartTaskForDump()
     {
         var oldCopies = changes.ActiveCopies(run);
@@ -81,7 +90,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         var temporary = run.UsesTemporaryService ? TemporaryServices.Create(state, run, now) : [];
         if (run.UsesTemporaryService && temporary.IsEmpty)
             return changes.Fail($"no service writes to volume {run.Source} any more");
-        DumpCutover.Begin(changes.Volumes, changes.NewCopyOf(run)!, oldCopies.SingleOrDefault(), run.CopiesFiles);
+        DumpCutover.Begin(changes.Volumes, changes.NewCopyOf(run)!, oldCopies.SingleOrDefault(), IsDumpIntoClone);
         return changes.Enter(BackupPhase.Starting, [run]).AddRange(temporary);
     }
 
@@ -102,7 +111,8 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
             if (changes.ActiveCopies(member) is [var copy] && copy.NodeId == member.NodeId)
                 changes.Volumes.Put(copy.WithLineageId(member.LineageId)); // identifies its data as the snapshot's
         var note = RollbackNote(members);
-        // A run has a note already if the overwritten data was dumped first. Only that dump can roll back all of it.
+        // If the restore first dumped the data that it overwrote, the run's note already names that snapshot. That note
+        // is kept, because the old copy may hold only a part of the overwritten data.
         return changes.ReleaseAndEnter(BackupPhase.Succeeded,
             members.Select(member => member.Note.Length > 0 ? member : member with { Note = note }));
     }
@@ -117,8 +127,9 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         return $"to return to the earlier data, scale the service to 0, and run {string.Join(" && ", commands)}";
     }
 
-    /// <returns>the copy that the restore has replaced, if its node is up; otherwise null</returns>
+    /// <returns>the copy that the restore has replaced, if its node is up; otherwise null. The restore has locked that
+    /// copy in the stored state, and it is stale once the pending changes are applied.</returns>
     private Volume? OldCopyOf(BackupRun member) => state.CopiesOf(EngineNames.Of(member.Namespace, member.Volume))
-        .Where(copy => RunChangeSet.IsLockedBy(copy, member) && changes.IsReachable(copy))
-        .FirstOrDefault(copy => changes.CopiesOf(member).Any(after => after.Key == copy.Key && after.IsStale));
+        .Where(stored => RunChangeSet.IsLockedBy(stored, member) && changes.IsReachable(stored))
+        .FirstOrDefault(stored => changes.CopiesOf(member).Any(after => after.Key == stored.Key && after.IsStale));
 }

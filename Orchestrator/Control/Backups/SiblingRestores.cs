@@ -3,14 +3,18 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Extends a restore to the siblings: the other volumes that the snapshot's backup saved during the same stop
-/// of their tasks. Only data from one stop is consistent, so they are restored together. Pure.</summary>
-/// <remarks>A sibling is included if the same tasks still write to both volumes.</remarks>
+/// <summary>Extends a restore to the siblings of its volume. A backup stops a task once, and saves all volumes that the
+/// task writes to. These siblings are consistent only with each other, so they are restored together. Pure.</summary>
+/// <remarks>The snapshot's tags list the volumes that were saved with it, but the services may have changed since. A
+/// saved volume is restored only if it is still a sibling, or if no service mounts the volumes.</remarks>
 internal sealed class SiblingRestores(
     StateSnapshot state, BackupRun run, SnapshotHistory history, ResticSnapshot snapshot)
 {
-    private readonly VolumeSiblings _siblings = new(state, run.Namespace);
+    private readonly VolumeSiblings _current = new(state, run.Namespace); // according to today's tasks and services
 
+    private IEnumerable<string> SavedSiblings => SnapshotNames.SiblingsOf(snapshot);
+
+    /// <summary>With <c>--from</c>, the user names the one volume whose backup to read.</summary>
     private bool RestoresOneVolume => run.SkipsSiblingVolumes || run.Source != run.Volume;
 
     /// <exception cref="StorageException">a sibling cannot be restored</exception>
@@ -20,9 +24,9 @@ internal sealed class SiblingRestores(
             return [];
         if (SnapshotNames.HasUnlistedSiblings(snapshot))
             throw Error("the node cannot list all of them: upgrade it");
-        var saved = SnapshotNames.SiblingsOf(snapshot).ToArray();
-        var linked = saved.Where(name => IsLinkedOnlyBySnapshot(name) && SnapshotOf(name) is not null);
-        return [.. _siblings.Transitive(run.Volume, saved.Contains).Union(linked).Select(NewRun)];
+        var stillSiblings = _current.Transitive(run.Volume, SavedSiblings.ToArray().Contains); // and their siblings
+        var withoutService = SavedSiblings.Where(name => IsLinkedOnlyBySnapshot(name) && SnapshotOf(name) is not null);
+        return [.. stillSiblings.Union(withoutService).Select(NewRun)];
     }
 
     /// <summary>Warns about the related volumes that neither this restore nor another one includes.</summary>
@@ -31,17 +35,17 @@ internal sealed class SiblingRestores(
         var restored = state.All(StoredKinds.BackupRuns).Values
             .Where(other => other is { IsRestore: true, IsFinished: false } && other.Namespace == run.Namespace)
             .Concat(included).Select(other => other.Volume).ToArray();
-        foreach (var volume in _siblings.Of(run.Volume).Except(restored))
+        foreach (var volume in _current.Of(run.Volume).Except(restored))
             yield return $"the same tasks write to volume {volume}, which is not part of this restore";
-        var elsewhere = _siblings.MountedWith(run.Volume).Except(restored)
+        var onOtherNodes = _current.MountedWith(run.Volume).Except(restored) // includes read-only mounts
             .SelectMany(volume => BackupCatalog.ActiveCopies(state, run.Namespace, volume))
             .Where(copy => copy.IsBound && copy.NodeId != run.NodeId); // a bound copy pins its tasks to its node
-        foreach (var copy in elsewhere)
+        foreach (var copy in onOtherNodes)
             yield return $"the same tasks mount volume {copy.DisplayName} on node {copy.Hostname}, and will wait until "
                 + "both volumes are on one node: restore or move that one too";
         if (RestoresOneVolume)
             yield break;
-        foreach (var sibling in SnapshotNames.SiblingsOf(snapshot).Except(restored))
+        foreach (var sibling in SavedSiblings.Except(restored))
             yield return $"volume {sibling} was saved in the same stop, but no service mounts both volumes now"
                 + (SnapshotOf(sibling) is { } match ? $": its matching snapshot is {match.Id[..8]}" : "");
     }
@@ -51,7 +55,7 @@ internal sealed class SiblingRestores(
     private bool IsLinkedOnlyBySnapshot(string sibling)
     {
         string[] both = [run.Volume, sibling];
-        return !both.SelectMany(_siblings.ServicesOf).Any()
+        return !both.SelectMany(_current.ServicesOf).Any()
             && both.Any(volume => BackupCatalog.ActiveCopies(state, run.Namespace, volume).Length == 0);
     }
 
@@ -70,11 +74,12 @@ internal sealed class SiblingRestores(
         if (state.Node(run.NodeId!.Value) is { } node
             && new RestoreTargets(state, run.Namespace, volume).ProblemOf(node) is { } problem)
             throw Error(problem);
+        // The restored volume gets this ID for its data, so that its next backup does not report it as replaced.
+        var lineageId = history.AcceptanceOf(volume).LineageIdAfterRestoreOf(match);
         return run.AsFileRestore() with
         {
             Id = RunGroups.RunIdOf(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
-            Volume = volume, Source = volume, Snapshot = match.Id,
-            LineageId = history.AcceptanceOf(volume).LineageIdAfterRestoreOf(match),
+            Volume = volume, Source = volume, Snapshot = match.Id, LineageId = lineageId,
             Settings = run.Settings with { Repository = listing!.Repository, Command = [] },
         };
     }

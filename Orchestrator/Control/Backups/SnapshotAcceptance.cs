@@ -7,8 +7,9 @@ namespace Orchestrator.Control.Backups;
 /// <remarks>A lineage ID identifies the volume's data, and changes when the volume is replaced. For example:
 /// 1. Backups of the original data are tagged <c>lineage=A</c>. They are good.
 /// 2. An empty volume replaces it. Its backups are tagged <c>lineage=B replaces=A</c>. They are suspect.
-/// 3. A user accepts B, with <c>--accept</c> or by restoring a suspect snapshot. Later backups are good again.
-/// A legacy snapshot, from before 0.4, has neither tag. Its snapshot ID serves as its lineage ID.</remarks>
+/// 3. A user accepts B with <c>--accept</c>, or restores a snapshot of A. Later backups are good again.
+/// A legacy snapshot, from before 0.4, has neither tag. Its snapshot ID serves as its lineage ID. This cluster's
+/// ancestry is the cluster itself and those from whose backups it was restored.</remarks>
 public sealed class SnapshotAcceptance
 {
     private readonly BackupOwners _owners;
@@ -46,27 +47,30 @@ public sealed class SnapshotAcceptance
     /// <summary>A separate check of good snapshots: the volume was not replaced, but has lost all its files.</summary>
     public bool IsEmptied(ResticSnapshot snapshot) => _emptiedIds.Contains(snapshot.Id);
 
-    /// <summary>Restoring a suspect snapshot accepts it, unless it is an automatic pre-restore backup.</summary>
+    /// <summary>The lineage ID that the volume gets from a restore. Restored data should count as good, even if it is
+    /// from an earlier lineage, so it gets the last good snapshot's ID. Only suspect data keeps its own ID.</summary>
     public string LineageIdAfterRestoreOf(ResticSnapshot snapshot)
     {
-        var acceptsSuspectData = IsReplaced(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot);
-        return SnapshotNames.LineageIdOf(acceptsSuspectData ? snapshot : LastGood ?? snapshot);
+        // A safety snapshot allows undoing a restore. It is tagged as suspect only so that it is never the default.
+        var hasSuspectData = IsReplaced(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot);
+        return SnapshotNames.LineageIdOf(hasSuspectData ? snapshot : LastGood ?? snapshot);
     }
 
     /// <summary>The lineage ID of the good data. If the copy has another one, its next backup is suspect.</summary>
     public string AcceptedLineageId(Volume copy, BackupRepository repository)
     {
-        if (LastGood is { } lastGood)
-        {
-            // A legacy snapshot did not record the copy's lineage ID, so the IDs can differ for the same data.
-            var isSameLegacyData = !SnapshotNames.HasLineageId(lastGood) && StillContainsDataOf(copy, lastGood);
-            return isSameLegacyData ? copy.LineageId : SnapshotNames.LineageIdOf(lastGood);
-        }
-        // A repository in a local folder lacks the good snapshots after a failover. A tag or a run may still name them.
-        return _snapshots.Select(SnapshotNames.ReplacedLineageIdOf).LastOrDefault(lineageId => lineageId is not null)
-            ?? _succeededRuns.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.LineageId
-            ?? copy.LineageId; // this is the first backup to the repository
+        if (LastGood is not { } lastGood)
+            return LineageIdOfMissingSnapshots(repository) ?? copy.LineageId; // or this is the first backup
+        // A legacy snapshot did not record the copy's lineage ID, so the IDs can differ for the same data.
+        var isSameLegacyData = !SnapshotNames.HasLineageId(lastGood) && StillContainsDataOf(copy, lastGood);
+        return isSameLegacyData ? copy.LineageId : SnapshotNames.LineageIdOf(lastGood);
     }
+
+    /// <summary>After a failover, a repository in a local folder lacks the good snapshots, which are on the old node. A
+    /// <c>replaces=</c> tag or an earlier run may still have their lineage ID.</summary>
+    private string? LineageIdOfMissingSnapshots(BackupRepository repository) =>
+        _snapshots.Select(SnapshotNames.ReplacedLineageIdOf).LastOrDefault(lineageId => lineageId is not null)
+        ?? _succeededRuns.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.LineageId;
 
     /// <summary>Marks each empty snapshot that follows one with files, until a user accepts the empty volume.</summary>
     private void MarkEmptied()
@@ -74,7 +78,7 @@ public sealed class SnapshotAcceptance
         var (hadFiles, hasOwnSnapshots) = (false, _snapshots.Any(_owners.IsInAncestry));
         foreach (var snapshot in GoodSnapshots)
         {
-            // An acceptance by an unrelated cluster, such as a rehearsal, does not apply to this cluster's data.
+            // A cluster outside the ancestry, such as one that tests disaster recovery, cannot accept this one's data.
             var mayAccept = _owners.IsInAncestry(snapshot) || !hasOwnSnapshots;
             if (!SnapshotNames.IsEmpty(snapshot))
                 hadFiles = true;
