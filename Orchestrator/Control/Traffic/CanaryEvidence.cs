@@ -32,8 +32,8 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     private DateTimeOffset CountsFrom { get; init; }
 
     /// <summary>Each node's latest counters. The first reading is only a baseline: revisions can be reused.</summary>
-    private ImmutableDictionary<NodeId, CounterReading> LastReadings { get; init; } =
-        ImmutableDictionary<NodeId, CounterReading>.Empty;
+    private ImmutableDictionary<NodeId, Poll> LastReadings { get; init; } =
+        ImmutableDictionary<NodeId, Poll>.Empty;
 
     /// <param name="poll">one report for each node that is not down</param>
     public CanaryEvidence With(
@@ -48,7 +48,7 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
         foreach (var (node, traffic) in poll.Where(report => report.Value.Error.Length == 0))
         {
             var latest = readings[node] =
-                new CounterReading(pollStart, traffic.Epoch, [.. traffic.Attempts.Where(row => row.Service == service.Id)]);
+                new Poll(pollStart, traffic.Epoch, [.. traffic.Attempts.Where(row => row.Service == service.Id)]);
             if (!LastReadings.TryGetValue(node, out var previous) || previous.At < countsFrom)
                 continue;
             canary = canary.Plus(latest.AttemptsAfter(previous, service.TemplateRevision));
@@ -90,10 +90,10 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
             ? predecessor.Status.State == TaskState.Failed && TaskExits.CountsAsFailure(predecessor)
             : task.RunningSince is null);
 
-    private sealed record CounterReading(DateTimeOffset At, DateTimeOffset Epoch, ImmutableArray<AttemptCounters> Rows)
+    private sealed record Poll(DateTimeOffset At, DateTimeOffset Epoch, ImmutableArray<AttemptCounters> Rows)
     {
         // The epoch changes when the node's daemon restarts, which resets its counters.
-        public AttemptTally AttemptsAfter(CounterReading before, ulong? revision) =>
+        public AttemptTally AttemptsAfter(Poll before, ulong? revision) =>
             Of(revision).Since(before.Epoch == Epoch ? before.Of(revision) : default);
 
         private AttemptTally Of(ulong? revision) =>
