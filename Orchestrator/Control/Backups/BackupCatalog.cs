@@ -38,8 +38,7 @@ public sealed class BackupCatalog(StateSnapshot state)
     public static Volume[] ActiveCopies(StateSnapshot state, string ns, string volume) =>
         [.. state.CopiesOf(EngineNames.Of(ns, volume)).Where(copy => copy.IsActive)];
 
-    public BackupPolicy? PolicyOf(string ns, string volume) =>
-        state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(ns, volume))
+    public BackupPolicy? PolicyOf(string ns, string volume) => state.BackupPolicyNamed(ns, volume)
         ?? state.All(StoredKinds.BackupPolicies).StartingWith($"{ns}/").Select(pair => pair.Value)
             .FirstOrDefault(policy => policy.Covers(volume));
 

@@ -125,6 +125,8 @@ public sealed class StateSnapshot
 
     public Node? Node(NodeId id) => Nodes.GetValueOrDefault(id.Value);
 
+    public Node? Node(NodeId? id) => id is { } known ? Node(known) : null;
+
     public Service? Service(ServiceId id) => Services.GetValueOrDefault(id.Value);
 
     public ServiceTask? Task(TaskId id) => Tasks.GetValueOrDefault(id.Value);
@@ -141,6 +143,10 @@ public sealed class StateSnapshot
     public Secret? SecretNamed(string name) => Named(StoredKinds.Secrets, name);
 
     public Config? ConfigNamed(string name) => Named(StoredKinds.Configs, name);
+
+    /// <summary>The policy of exactly this name, as opposed to that of a template that covers it.</summary>
+    public BackupPolicy? BackupPolicyNamed(string ns, string volume) =>
+        All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(ns, volume));
 
     /// <summary>The routing mesh's network; null if it was removed or never created.</summary>
     public SwarmNetwork? IngressNetwork => Networks.Values.FirstOrDefault(static network => network.Spec.Ingress);

@@ -17,8 +17,7 @@ public static class VolumeErrors
             .Where(name => SlotTemplates.Matches(template, name)).Distinct().ToArray();
         if (names.Length == 0)
             return $"no volume matches the template {template}";
-        return $"{template} is a template: name one of its volumes, {string.Join(", ", names.Take(MaxNames))}"
-            + (names.Length > MaxNames ? $" and {names.Length - MaxNames} more" : "");
+        return $"{template} is a template: name one of its volumes, {ShortList.Of(names, MaxNames)}";
     }
 
     /// <summary>Throws if a move, backup or restore has locked the volume on any of its nodes.</summary>

@@ -38,8 +38,7 @@ public static class ActivationOptions
         : null;
 
     /// <summary>Whether the node's proxy would refuse the requests for a service without tasks.</summary>
-    public static bool CannotHold(Node? node) => node is { IsDown: false, Description.Networking: not null }
-        && !node.Description.Capabilities.HasFlag(AgentCapabilities.Activation);
+    public static bool CannotHold(Node node) => node.IsOutdatedFor(AgentCapabilities.Activation);
 
     /// <returns>why the spec cannot have a minimum of 0, or null</returns>
     public static string? ConflictOf(ServiceSpec spec)

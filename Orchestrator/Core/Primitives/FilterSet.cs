@@ -5,8 +5,6 @@ public class FilterSet
 {
     protected Dictionary<string, List<string>> Values { get; } = new(StringComparer.Ordinal);
 
-    public bool IsEmpty => Values.Count == 0;
-
     public IEnumerable<string> Keys => Values.Keys;
 
     public IReadOnlyList<string> this[string key] => Values.TryGetValue(key, out var list) ? list : [];

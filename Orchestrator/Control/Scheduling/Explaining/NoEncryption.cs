@@ -19,6 +19,5 @@ public static class NoEncryption
 
     /// <summary><c>host1, host2 cannot encrypt</c></summary>
     public static string Describe(ImmutableArray<Node> nodes) =>
-        string.Join(", ", nodes.Take(MaxNamed).Select(RejectionDetails.NameOf))
-        + (nodes.Length > MaxNamed ? $" and {nodes.Length - MaxNamed} more" : "") + " cannot encrypt";
+        $"{ShortList.Of([.. nodes.Select(RejectionDetails.NameOf)], MaxNamed)} cannot encrypt";
 }

@@ -127,6 +127,5 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
 
     public override string ToString() => Path?.ToString()
         ?? $"volume {EngineNames.DisplayName(Name)} is on {(Nodes.Length == 1 ? "node" : "nodes")} "
-        + string.Join(", ", Nodes.Select(node => node.Hostname).Order(StringComparer.Ordinal).Take(MaxNamed))
-        + (Nodes.Length > MaxNamed ? $" and {Nodes.Length - MaxNamed} more" : "");
+        + ShortList.Of([.. Nodes.Select(node => node.Hostname).Order(StringComparer.Ordinal)], MaxNamed);
 }

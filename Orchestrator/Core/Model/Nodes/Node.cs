@@ -44,6 +44,10 @@ public sealed record Node : StoreObject
     /// <summary>Ready, neither paused nor drained, and with a working runtime. Its disk may be full.</summary>
     public bool IsAvailable =>
         IsReady && Spec.Availability == Availability.Active && Description.RuntimeError.Length == 0;
+
+    /// <summary>The node is not down and has overlay networking, but its version lacks the capability.</summary>
+    public bool IsOutdatedFor(AgentCapabilities capability) =>
+        !IsDown && Description.Networking is not null && !Description.Capabilities.HasFlag(capability);
 }
 
 public enum NodeRole

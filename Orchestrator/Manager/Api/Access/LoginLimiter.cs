@@ -25,9 +25,7 @@ internal sealed class LoginLimiter
         {
             if (_buckets.Count >= MaxAddresses)
                 _buckets.Clear();
-            if (!_buckets.TryGetValue(client, out var bucket))
-                _buckets[client] = bucket = new TokenBucket(Burst, 1.0 / RefillSeconds, time);
-            if (bucket.TryTake())
+            if (_buckets.GetOrAdd(client, _ => new TokenBucket(Burst, 1.0 / RefillSeconds, time)).TryTake())
                 return;
         }
         http.Response.Headers.RetryAfter = $"{RefillSeconds}";

@@ -10,23 +10,23 @@ internal static class AuditNames
     /// <summary>More would exceed the length of an entry's target.</summary>
     private const int MaxObjects = 100;
 
-    private static readonly Dictionary<string, Table[]> TablesByKind = StoredKinds.All.ToDictionary(
-        kind => kind.Name.Replace(' ', '-'), kind => new[] { kind.Table }, StringComparer.OrdinalIgnoreCase);
+    private static readonly Dictionary<string, Table> TablesByKind = StoredKinds.All.ToDictionary(
+        kind => kind.Name.Replace(' ', '-'), kind => kind.Table, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Names the changed objects of the permission's kind, with their added and removed role bindings,
     /// permissions and quotas. Omits side effects, such as changes to the services of a rotated secret.</summary>
     /// <returns>null if there are none</returns>
     public static string? OfChanges(Permission permission, StateSnapshot state, ImmutableArray<Change> changes)
     {
-        var tables = TablesOf(permission);
-        var names = changes.Where(change => change.Kind != ChangeKind.Precondition && tables.Contains(change.Table))
+        var table = TableOf(permission);
+        var names = changes.Where(change => change.Kind != ChangeKind.Precondition && change.Table == table)
             .Select(change => Describe(state, change)).Where(text => text.Length > 0).Distinct().Take(MaxObjects);
         return Wire.OrNull(string.Join(", ", names.Order(StringComparer.Ordinal)));
     }
 
     /// <returns>null unless the text is the full ID of an object of the permission's kind</returns>
-    public static string? OfId(Permission permission, StateSnapshot state, string id) => TablesOf(permission)
-        .Select(table => NameIn(state, StoredKinds.Of(table).Find(state, id))).FirstOrDefault(name => name is not null);
+    public static string? OfId(Permission permission, StateSnapshot state, string id) =>
+        TableOf(permission) is { } table ? NameIn(state, StoredKinds.Of(table).Find(state, id)) : null;
 
     public static string? NameOf(IStoreObject? value) => value switch
     {
@@ -43,13 +43,13 @@ internal static class AuditNames
         _ => null,
     };
 
-    private static Table[] TablesOf(Permission permission) => permission.Kind switch
+    private static Table? TableOf(Permission permission) => permission.Kind switch
     {
-        "access-settings" => [Table.AccessSettings],
-        "container" => [Table.Standalones], // containers of docker run
-        "event-webhook" => [Table.Hooks],
-        "placement" => [Table.Tasks],
-        _ => TablesByKind.GetValueOrDefault(permission.Kind, []),
+        "access-settings" => Table.AccessSettings,
+        "container" => Table.Standalones, // containers of docker run
+        "event-webhook" => Table.Hooks,
+        "placement" => Table.Tasks,
+        _ => TablesByKind.TryGetValue(permission.Kind, out var table) ? table : null,
     };
 
     private static string Describe(StateSnapshot state, Change change)

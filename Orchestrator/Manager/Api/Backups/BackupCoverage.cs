@@ -83,12 +83,11 @@ internal static class BackupCoverage
 
     private static Finding Warn(BackupCatalog catalog, List<Volume> volumes, string what, string why, string flags)
     {
-        var names = string.Join(
-            ", ", volumes.Take(MaxNames).Select(volume => Namespaces.Qualify(volume.Namespace, volume.DisplayName)));
+        var names = ShortList.Of(
+            volumes.ConvertAll(volume => Namespaces.Qualify(volume.Namespace, volume.DisplayName)), MaxNames);
         var (ns, first) = (volumes[0].Namespace, volumes[0].DisplayName);
-        var more = volumes.Count > MaxNames ? $" and {volumes.Count - MaxNames} more" : "";
         return new(Severity.Warn, BackupProblems.Check,
-            volumes.Count == 1 ? $"volume {names} has {what}" : $"volumes {names}{more} have {what}", why,
+            volumes.Count == 1 ? $"volume {names} has {what}" : $"volumes {names} have {what}", why,
             $"swarmnet volume backup {flags}{BackupCatalog.Arguments(ns, catalog.BackupNameOf(ns, first))}");
     }
 }

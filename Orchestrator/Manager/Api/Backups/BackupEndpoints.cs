@@ -205,9 +205,7 @@ internal sealed class BackupEndpoints(ApiContext context)
             copies = [.. BackupCatalog.CopiesMatching(state, ns, name)];
         }
         var volumeNode = copies.Select(copy => state.Node(copy.NodeId)).FirstOrDefault(node => node?.IsReady == true);
-        if (volumeNode is not null)
-            return volumeNode;
-        var localNode = context.Node.Status.NodeId is { } self ? state.Node(self) : null;
-        return localNode ?? throw ApiException.Unavailable("this manager is not ready: choose a node with --node");
+        return volumeNode ?? state.Node(context.Node.Status.NodeId)
+            ?? throw ApiException.Unavailable("this manager is not ready: choose a node with --node");
     }
 }

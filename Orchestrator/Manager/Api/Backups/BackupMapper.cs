@@ -67,7 +67,7 @@ internal static class BackupMapper
         Member = Wire.OrNull(run.Replica?.Volume ?? ""),
         Operation = run.IsRestore ? "restore" : "backup",
         Phase = Wire.Name(run.Phase),
-        Node = run.NodeId is { } node ? state.Node(node)?.Description.Hostname : null,
+        Node = state.Node(run.NodeId)?.Description.Hostname,
         Snapshot = Wire.OrNull(run.Snapshot),
         Together = run.Group.Length == 0 ? null
             : [.. RunGroups.RunsOf(state, run).Select(sibling => sibling.Volume).Except([run.Volume])],

@@ -22,9 +22,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
 
     public BackupPolicy Policy => _subject.Policy;
 
-    /// <summary>The policy of exactly this name, as opposed to that of a template that covers it.</summary>
-    private BackupPolicy? StoredPolicy =>
-        state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(_ns, name));
+    private BackupPolicy? StoredPolicy => state.BackupPolicyNamed(_ns, name);
 
     public IEnumerable<Change> SetPolicy(BackupPolicyDto dto)
     {

@@ -20,7 +20,7 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
     {
         var run = LostVolumes.UnfinishedRestoreOf(state, volume)
             ?? new RestoreRequest(manager, state, volume, new() { Node = target?.Key }).ToRun();
-        if (run.NodeId is not { } id || state.Node(id) is not { } node)
+        if (state.Node(run.NodeId) is not { } node)
             throw StorageException.Conflict("an earlier restore has lost its node: try again when it has ended");
         // An unfinished restore is reset to its first phase, in which it has no consistency group yet. That phase only
         // lists snapshots, and then selects the volumes that are restored together.

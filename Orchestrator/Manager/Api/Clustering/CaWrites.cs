@@ -37,8 +37,7 @@ internal static class CaWrites
     public static ImmutableArray<string> PendingNodes(StateSnapshot state) =>
         state.Cluster is { } cluster ? Names(CaRotations.Pending(cluster, state.Nodes.Values)) : [];
 
-    public static string Summarize(ImmutableArray<string> names) => string.Join(", ", names.Take(NamesInMessage))
-        + (names.Length > NamesInMessage ? $" and {names.Length - NamesInMessage} more" : "");
+    public static string Summarize(ImmutableArray<string> names) => ShortList.Of(names, NamesInMessage);
 
     private static ImmutableArray<string> Names(IEnumerable<Node> nodes) =>
         [.. nodes.Select(node => $"{node.Description.Hostname} (node {node.Id})").Order(StringComparer.Ordinal)];

@@ -22,36 +22,27 @@ internal sealed class TlsInfoMapper
 /// The <c>TLSInfo</c> of the cluster and its nodes. After a CA rotation, Docker's client waits until all are equal. A
 /// down node therefore reports the cluster's value. It receives the new CA when it returns.
 /// </summary>
-internal sealed class ClusterTrust
+/// <param name="root">PEM of the cluster's CA</param>
+/// <param name="next">PEM of the CA that is replacing it; empty without a rotation</param>
+internal sealed class ClusterTrust(string root, string next)
 {
-    private readonly string _newestFingerprint;
+    private readonly string _newestFingerprint = PemText.Fingerprint(next.Length > 0 ? next : root);
 
     /// <summary>For a node whose certificate is not from the new CA yet.</summary>
-    private readonly TlsInfoDto _notRenewed;
+    private readonly TlsInfoDto _notRenewed = Read(root, issuer: root);
 
-    /// <param name="root">PEM of the cluster's CA</param>
-    /// <param name="next">PEM of the CA that is replacing it; empty without a rotation</param>
-    public ClusterTrust(string root, string next)
-    {
-        (Root, Next) = (root, next);
-        var issuer = next.Length > 0 ? next : root;
-        _newestFingerprint = PemText.Fingerprint(issuer);
-        OfCluster = Read(root, issuer);
-        _notRenewed = Read(root, root);
-    }
+    public string Root { get; } = root;
 
-    public string Root { get; }
+    public string Next { get; } = next;
 
-    public string Next { get; }
-
-    public TlsInfoDto OfCluster { get; }
+    public TlsInfoDto OfCluster { get; } = Read(root, issuer: next.Length > 0 ? next : root);
 
     public TlsInfoDto Of(Node node)
     {
         if (Next.Length > 0)
             return node.Tls?.Issuer == _newestFingerprint ? OfCluster : _notRenewed;
         // A node that still trusts an old CA must differ from the cluster, so that the client keeps waiting.
-        return !node.IsDown && node.Tls is { } tls && tls.Roots.Any(root => root != _newestFingerprint)
+        return !node.IsDown && node.Tls is { } tls && tls.Roots.Any(trusted => trusted != _newestFingerprint)
             ? OfCluster with { TrustRoot = null }
             : OfCluster;
     }

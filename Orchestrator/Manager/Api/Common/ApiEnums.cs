@@ -9,8 +9,6 @@ internal static class ApiEnums
     public static Availability AvailabilityOf(string? value) =>
         Find<Availability>(value, StateNames.Name) ?? throw ApiException.Bad($"invalid Availability: \"{value}\"");
 
-    public static string Of(SchedulingStrategy strategy) => Wire.Name(strategy);
-
     public static string Of(JobOutcome outcome) => outcome switch
     {
         JobOutcome.Active => "open",
@@ -19,17 +17,11 @@ internal static class ApiEnums
         JobOutcome.Stopped => "stopped",
     };
 
-    public static string Of(FailureAction action) => Wire.Name(action);
-
-    public static FailureAction? FailureActionOf(string? value, string field) => Parse<FailureAction>(value, field, Of);
-
     public static string Of(UpdateOrder order) => order switch
     {
         UpdateOrder.StopFirst => "stop-first",
         UpdateOrder.StartFirst => "start-first",
     };
-
-    public static UpdateOrder? OrderOf(string? value, string field) => Parse<UpdateOrder>(value, field, Of);
 
     public static string Of(RestartCondition condition) => condition switch
     {
@@ -38,36 +30,27 @@ internal static class ApiEnums
         RestartCondition.None => "none",
     };
 
-    public static RestartCondition? ConditionOf(string? value, string field) =>
-        Parse<RestartCondition>(value, field, Of);
-
     public static string Of(EndpointMode mode) => mode switch
     {
         EndpointMode.VirtualIp => "vip",
         EndpointMode.DnsRoundRobin => "dnsrr",
     };
 
-    public static EndpointMode? EndpointModeOf(string? value, string field) => Parse<EndpointMode>(value, field, Of);
-
     public static string Of(PortProtocol protocol) => Wire.Name(protocol);
 
     public static PortProtocol ProtocolOf(string? value, string field) =>
-        Parse<PortProtocol>(value, field, Of) ?? PortProtocol.Tcp;
-
-    public static string Of(PublishMode mode) => Wire.Name(mode);
+        Parse<PortProtocol>(value, field, Wire.Name) ?? PortProtocol.Tcp;
 
     /// <summary>Many stack files use "overlay", which Docker treats as the default mode.</summary>
     public static PublishMode PublishModeOf(string? value, string field) =>
-        value == "overlay" ? PublishMode.Ingress : Parse<PublishMode>(value, field, Of) ?? PublishMode.Ingress;
-
-    public static string Of(MountType type) => Wire.Name(type);
+        value == "overlay" ? PublishMode.Ingress : Parse<PublishMode>(value, field, Wire.Name) ?? PublishMode.Ingress;
 
     public static MountType MountTypeOf(string? value, string field) => value is "npipe" or "cluster" or "image"
         ? throw ApiException.NotImplemented(
             $"{field}: mounts of type {value} are not available: use bind, volume or tmpfs")
-        : Require<MountType>(value, field, Of);
+        : Require<MountType>(value, field, Wire.Name);
 
-    private static T? Parse<T>(string? value, string field, Func<T, string> nameOf) where T : struct, Enum =>
+    public static T? Parse<T>(string? value, string field, Func<T, string> nameOf) where T : struct, Enum =>
         string.IsNullOrEmpty(value) ? null : Require(value, field, nameOf);
 
     private static T Require<T>(string? value, string field, Func<T, string> nameOf) where T : struct, Enum =>

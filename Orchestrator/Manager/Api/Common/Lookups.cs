@@ -28,9 +28,6 @@ internal static class Lookups
     public static EventWebhook EventWebhook(StateSnapshot state, string text) =>
         Find(state, StoredKinds.EventWebhooks, text);
 
-    public static DeployWebhook DeployWebhook(StateSnapshot state, string text) =>
-        Find(state, StoredKinds.DeployWebhooks, text);
-
     public static Node Node(StateSnapshot state, string text)
     {
         if (state.Nodes.TryGetValue(text, out var node))
@@ -54,7 +51,7 @@ internal static class Lookups
         return dot > 0 && state.ServiceNamed(text[..dot]) is { } service
             && int.TryParse(text.AsSpan(dot + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var slot)
             ? state.TasksOf(service.Id).Values.Where(task => task.Slot == slot)
-                .MaxBy(task => (task.Desired <= TaskState.Complete, task.Meta.CreatedAt, task.Key))
+                .MaxBy(task => (task.IsDesiredToRun(), task.Meta.CreatedAt, task.Key))
             : null;
     }
 

@@ -49,6 +49,11 @@ internal static class TextChecks
             NoNul(field, text);
     }
 
+    /// <summary>The punctuation is allowed only between the first and the last letter or digit.</summary>
+    public static bool IsName(string name, int maxLength, string punctuation) => name.Length > 0
+        && name.Length <= maxLength && char.IsAsciiLetterOrDigit(name[0]) && char.IsAsciiLetterOrDigit(name[^1])
+        && name.All(c => char.IsAsciiLetterOrDigit(c) || punctuation.Contains(c));
+
     /// <summary>Validates a name without white space, such as a Linux capability, sysctl or ulimit.</summary>
     public static void Identifier(string field, string text)
     {

@@ -3,11 +3,9 @@ namespace Orchestrator.Manager.Api.Common;
 /// <summary>Converts simple values between API DTOs (absent = null) and the domain model (absent = empty).</summary>
 internal static class Wire
 {
-    private const int NanosecondsInTick = 100;
-
     public static string? OrNull(string text) => text.Length == 0 ? null : text;
 
-    public static IReadOnlyList<string>? OrNull(ImmutableArray<string> list) => list.IsEmpty ? null : list;
+    public static IReadOnlyList<T>? OrNull<T>(ImmutableArray<T> list) => list.IsEmpty ? null : list;
 
     public static IReadOnlyDictionary<string, string>? OrNull(ImmutableSortedDictionary<string, string> map) =>
         map.IsEmpty ? null : map;
@@ -45,15 +43,16 @@ internal static class Wire
     {
         if (nanoseconds < 0)
             throw ApiException.Bad($"{field}: a duration cannot be negative");
-        var roundUp = nanoseconds % NanosecondsInTick == 0 ? 0 : 1;
-        return TimeSpan.FromTicks((nanoseconds / NanosecondsInTick) + roundUp);
+        var roundUp = nanoseconds % TimeSpan.NanosecondsPerTick == 0 ? 0 : 1;
+        return TimeSpan.FromTicks((nanoseconds / TimeSpan.NanosecondsPerTick) + roundUp);
     }
 
     public static TimeSpan? Time(long? nanoseconds, string field) =>
         nanoseconds is { } value ? Time(value, field) : null;
 
-    public static long Nanoseconds(TimeSpan time) =>
-        time.Ticks > long.MaxValue / NanosecondsInTick ? long.MaxValue : time.Ticks * NanosecondsInTick;
+    public static long Nanoseconds(TimeSpan time) => time.Ticks > long.MaxValue / TimeSpan.NanosecondsPerTick
+        ? long.MaxValue
+        : time.Ticks * TimeSpan.NanosecondsPerTick;
 
     public static long? Nanoseconds(TimeSpan? time) => time is { } value ? Nanoseconds(value) : null;
 }

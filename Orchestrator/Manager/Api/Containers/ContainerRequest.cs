@@ -58,7 +58,7 @@ internal sealed class ContainerRequest
 
     /// <summary>Containers that must be on the same node.</summary>
     public IEnumerable<string> Dependencies => HostConfig.Texts("Links").Concat(HostConfig.Texts("VolumesFrom"))
-        .Concat(Endpoints.SelectMany(endpoint => endpoint.Value.Texts("Links")))
+        .Concat(EndpointsOf(Body).Members().SelectMany(endpoint => endpoint.Value.Texts("Links")))
         .Select(entry => entry.Split(':')[0].TrimStart('/'))
         .Concat(ContainerModeFields.Select(mode => HostConfig.Text(mode))
             .Where(mode => mode.StartsWith(ContainerModePrefix, StringComparison.Ordinal))
@@ -72,8 +72,6 @@ internal sealed class ContainerRequest
     public bool MountsHostPaths => Sources(HostConfig, "bind").Any();
 
     private JsonNode? HostConfig => Body.Field("HostConfig");
-
-    private KeyValuePair<string, JsonNode?>[] Endpoints => EndpointsOf(Body).Members();
 
     public static IEnumerable<string> VolumesOf(JsonNode body) =>
         Sources(body.Field("HostConfig"), "volume").Distinct();
@@ -150,7 +148,7 @@ internal sealed class ContainerRequest
             throw ApiException.Bad("standalone containers are not rescheduled: use 'docker service create' instead");
         if (OptionRules.Validate(Spec) is { } problem)
             throw ApiException.Bad(problem);
-        SpecValidator.ValidateExpressions(Spec);
+        SpecValidator.ValidateExpressions(Spec, stored: []);
     }
 
     /// <summary>A limit reserves its amount, as in classic Swarm, unless a smaller reservation is given.</summary>

@@ -32,8 +32,7 @@ internal sealed record DeploymentWrite(string Name, Func<ManagerContext, Task> R
             StackChangeDto.ServiceName => state.Named(StoredKinds.ServiceNames, Name),
             StackChangeDto.Secret => state.SecretNamed(Name),
             StackChangeDto.Config => state.ConfigNamed(Name),
-            StackChangeDto.BackupPolicy =>
-                state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(Namespace, Name)),
+            StackChangeDto.BackupPolicy => state.BackupPolicyNamed(Namespace, Name),
             _ => null,
         };
     }

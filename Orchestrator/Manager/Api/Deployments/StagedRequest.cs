@@ -63,7 +63,7 @@ internal sealed class StagedRequest(
             return;
         var scoped = manager with { Caller = _caller };
         var state = scoped.State;
-        if (state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(Namespace, Name)) is { } policy)
+        if (state.BackupPolicyNamed(Namespace, Name) is { } policy)
             _result.Warnings = [.. await BackupDiagnosis.WarningsAsync(scoped, state, policy, ct)];
     }
 

@@ -76,14 +76,11 @@ public static class Diagnosis
         var percent = 100.0 * disk.FreeBytes / disk.TotalBytes;
         var summary = string.Create(
             CultureInfo.InvariantCulture, $"{disk.FreeBytes / MiB} MiB ({percent:0} %) are free at {disk.Directory}");
-        var severity = disk.FreeBytes < CriticalFree ? Severity.Error
-            : disk.FreeBytes < LowFree || percent < LowPercent ? Severity.Warn
-            : Severity.Ok;
-        return severity == Severity.Ok
-            ? new Finding(severity, "space", summary)
-            : new Finding(severity, "space", summary,
-                "a daemon whose disk is full stops; its tasks keep running, unmanaged",
-                "remove old images (docker image prune) or task logs, or use a larger disk");
+        if (disk.FreeBytes >= LowFree && percent >= LowPercent)
+            return new Finding(Severity.Ok, "space", summary);
+        return new Finding(disk.FreeBytes < CriticalFree ? Severity.Error : Severity.Warn, "space", summary,
+            "a daemon whose disk is full stops; its tasks keep running, unmanaged",
+            "remove old images (docker image prune) or task logs, or use a larger disk");
     }
 
     private static Finding OfCertificate(CertificateDiagnostics certificate, DateTimeOffset now)

@@ -104,6 +104,5 @@ internal static class NetworkDiagnosis
 
     private static string Names(Node[] nodes) =>
         (nodes.Length == 1 ? "node " : "nodes ")
-        + string.Join(", ", nodes.Take(MaxListed).Select(node => node.Description.Hostname))
-        + (nodes.Length > MaxListed ? $" and {nodes.Length - MaxListed} more" : "");
+        + ShortList.Of([.. nodes.Select(node => node.Description.Hostname)], MaxListed);
 }

@@ -76,7 +76,7 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
         }
     }
 
-    private NodeEngine Remote(NodeId node) => _remote.GetValueOrDefault(node) ?? (_remote[node] = new NodeEngine(
+    private NodeEngine Remote(NodeId node) => _remote.GetOrAdd(node, _ => new NodeEngine(
         async ct => await (context.Manager ?? throw NodeRoleErrors.NotManager(context.Node.Status))
             .Streams.OpenAsync(node, new EngineStreamRequest(), ct),
         context.Time));

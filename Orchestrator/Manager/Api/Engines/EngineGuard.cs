@@ -107,6 +107,6 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         if (request.Removes)
             await ReadBarrierMiddleware.RunBarrierAsync(manager, ct);
         var state = manager.Store.Current;
-        return NodeId is { } known && state.Node(known) is { } node ? EngineUses.Of(state, node, request) : null;
+        return state.Node(NodeId) is { } node ? EngineUses.Of(state, node, request) : null;
     }
 }

@@ -16,7 +16,7 @@ internal static class SecretRedaction
         var (config, hidden) = (container.Field("Config"), HiddenValues.Parse(LabelOf(container)));
         var names = hidden.Variables.ToHashSet(StringComparer.Ordinal);
         Replace(config.Field("Env"), (text, _) =>
-            text.Split('=')[0] is var name && names.Contains(name) ? $"{name}={Hidden}" : null);
+            names.TryGetValue(text.Split('=')[0], out var name) ? $"{name}={Hidden}" : null);
         Replace(config.Field("Entrypoint"), (_, index) => hidden.Command.Contains(index) ? Hidden : null);
         Replace(config.Field("Cmd"), (_, index) => hidden.Args.Contains(index) ? Hidden : null);
         foreach (var check in container.Field("State").Field("Health").Field("Log").Items().OfType<JsonObject>())

@@ -44,13 +44,12 @@ internal static class WatchMapper
             Index = state.Index,
             Nodes = Wire.ListOrNull([.. allNodes ? state.Nodes.Values : changed], nodes.ToDto),
             Services = Wire.ListOrNull([.. services], service => Service(state, service, now)),
-            Tasks = Wire.ListOrNull([.. Rows(state, tasks.UnionBy(primaries, task => task.Id))], row => row),
+            Tasks = Wire.OrNull([.. Rows(state, tasks.UnionBy(primaries, task => task.Id))]),
             Reserved = Wire.ListOrNull(
                 [.. state.Nodes.Values.Where(node => state.AllocatedOn(node.Id) != before.AllocatedOn(node.Id))],
                 node => Reserved(state, node.Id)),
-            Gone = Wire.ListOrNull([.. keys.Select(key => Removed(state, key)).OfType<string>()], key => key),
-            Lists = Wire.ListOrNull(
-                [.. keys.Select(key => ListOf(key.Table)).OfType<string>().Distinct()], kind => kind),
+            Gone = Wire.OrNull([.. keys.Select(key => Removed(state, key)).OfType<string>()]),
+            Lists = Wire.OrNull([.. keys.Select(key => ListOf(key.Table)).OfType<string>().Distinct()]),
         };
     }
 

@@ -83,9 +83,9 @@ internal static class Respond
         return Task.CompletedTask;
     }
 
-    public static async Task ThenEmptyAsync(this Task write, HttpContext http)
+    public static async Task ThenEmptyAsync(this Task write, HttpContext http, int status = StatusCodes.Status200OK)
     {
         await write;
-        await EmptyAsync(http);
+        await EmptyAsync(http, status);
     }
 }

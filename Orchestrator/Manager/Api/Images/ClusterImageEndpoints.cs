@@ -78,8 +78,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     /// <summary>The first step of a push: finds the layers that each node already has.</summary>
     private async Task PlanAsync(HttpContext http)
     {
-        var manager = context.RequireManager(http);
-        ClusterFormat.Require(manager, Formats.PushedImages, "image pushes");
+        var manager = context.RequireManager(http, Formats.PushedImages, "image pushes");
         var request = await RequestBody.ReadAsync(http, ClusterImageJson.Wire.ImagePushRequestDto);
         var name = ParsePushedReference(request.Image);
         if (!manager.Caller.Has(new Permission(Verb.Plan, "image")))
@@ -110,8 +109,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
 
     private async Task PushAsync(HttpContext http)
     {
-        var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
-        ClusterFormat.Require(manager, Formats.PushedImages, "image pushes");
+        var (manager, ct) = (context.RequireManager(http, Formats.PushedImages, "image pushes"), http.RequestAborted);
         StreamingBody.Allow(http);
         var name = ParsePushedReference(http.Argument("image"));
         BuiltImages.RequirePush(manager, name);

@@ -1,8 +1,8 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Tasks;
@@ -32,12 +32,7 @@ internal sealed class LogEndpoints(ApiContext context)
     private static Task StackAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
     {
         var stack = http.RouteText("id");
-        ImmutableArray<ServiceId> services =
-        [
-            .. manager.State.Services.Values
-                .Where(service => service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace) == stack)
-                .Select(service => service.Id),
-        ];
+        var services = new StackObjects(manager.State, stack).Services.Select(item => item.Id).ToImmutableArray();
         return services.IsEmpty
             ? throw ApiException.Missing($"nothing found in stack: {stack}")
             : ServicesAsync(http, manager, services, tty: false, ct);

@@ -70,8 +70,8 @@ internal sealed class LogResponse(
     {
         if (task is null)
             return $"task {line.TaskId}";
-        return task.NodeId is { } node && state.Node(node) is { } known
-            ? $"{state.NameOf(task)} on {known.Description.Hostname}"
+        return state.Node(task.NodeId) is { } node
+            ? $"{state.NameOf(task)} on {node.Description.Hostname}"
             : state.NameOf(task);
     }
 

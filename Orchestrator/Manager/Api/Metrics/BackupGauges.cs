@@ -27,8 +27,10 @@ internal static class BackupGauges
             });
     }
 
-    private static KeyValuePair<string, object?>[] LabelsOf(BackupPolicy policy, string volume) =>
-        policy.IsCluster ? [Label("kind", "cluster")]
-        : policy.Namespace.Length == 0 ? [Label("kind", "volume"), Label("volume", volume)]
-        : [Label("kind", "volume"), Label("namespace", policy.Namespace), Label("volume", volume)];
+    private static KeyValuePair<string, object?>[] LabelsOf(BackupPolicy policy, string volume) => policy switch
+    {
+        { IsCluster: true } => [Label("kind", "cluster")],
+        { Namespace: "" } => [Label("kind", "volume"), Label("volume", volume)],
+        _ => [Label("kind", "volume"), Label("namespace", policy.Namespace), Label("volume", volume)],
+    };
 }

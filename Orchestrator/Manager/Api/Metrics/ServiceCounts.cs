@@ -26,7 +26,7 @@ internal sealed class ServiceCounts
         foreach (var task in state.TasksOf(service.Id).Values)
         {
             byState[task.Status.State] = byState.GetValueOrDefault(task.Status.State) + 1;
-            if (task.Desired <= TaskState.Complete)
+            if (task.IsDesiredToRun())
                 failures = Math.Max(failures, task.Restart?.Failures ?? 0);
         }
         var status = service.Spec.Mode.IsJob ? null : ServiceMapper.Status(state, service);

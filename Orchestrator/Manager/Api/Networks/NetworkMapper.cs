@@ -191,7 +191,7 @@ internal static class NetworkMapper
     private static ImmutableArray<Node> Nodes(StateSnapshot state, NetworkUsers users) =>
     [
         .. users.Tasks.Select(task => task.NodeId).Concat(users.Containers.Select(item => (NodeId?)item.NodeId))
-            .Distinct().Select(id => id is { } node ? state.Node(node) : null).OfType<Node>(),
+            .Distinct().Select(state.Node).OfType<Node>(),
     ];
 
     private static string DataAddress(Node node) =>
@@ -240,8 +240,7 @@ internal static class NetworkMapper
         {
             Name = TaskMapper.NameOf(state.SpecOf(task), task),
             EndpointIp = AddressOf(task, network).Address,
-            Info = StringMap.Empty.Add(
-                "Host IP", task.NodeId is { } id && state.Node(id) is { } node ? DataAddress(node) : ""),
+            Info = StringMap.Empty.Add("Host IP", state.Node(task.NodeId) is { } node ? DataAddress(node) : ""),
         })],
     };
 

@@ -91,10 +91,10 @@ internal static class NetworkWrites
     }
 
     private static bool IsTerminating(StateSnapshot state, ServiceTask task) =>
-        task.Desired > TaskState.Complete || state.Service(task.ServiceId) is null;
+        !task.IsDesiredToRun() || state.Service(task.ServiceId) is null;
 
     private static bool IsNodeLost(StateSnapshot state, ServiceTask task) =>
-        task.NodeId is not { } node || state.Node(node) is not { IsDown: false };
+        state.Node(task.NodeId) is not { IsDown: false };
 
     /// <summary>A task that is terminating on a lost node may never report its exit, so it blocks no removal.</summary>
     public static bool IsAbandoned(StateSnapshot state, ServiceTask task) =>
@@ -127,8 +127,7 @@ internal static class NetworkWrites
         ];
         if (inUse.Length > 0)
             throw ApiException.Bad(
-                $"network {network.Spec.Name} is in use by {string.Join(", ", inUse.Take(MaxListed))}"
-                + (inUse.Length > MaxListed ? $" and {inUse.Length - MaxListed} more" : ""), ErrorCodes.InUse);
+                $"network {network.Spec.Name} is in use by {ShortList.Of(inUse, MaxListed)}", ErrorCodes.InUse);
         return abandoned.Select(task => Detach(task, network.Id)).Append(Change.Delete(network));
     }
 
@@ -144,5 +143,5 @@ internal static class NetworkWrites
     private static string Name(Service service) => $"{service.Spec.Name} ({service.Id})";
 
     private static string NodeName(StateSnapshot state, NodeId? id) =>
-        id is { } node && state.Node(node)?.Description.Hostname is { Length: > 0 } host ? host : $"{id}";
+        state.Node(id)?.Description.Hostname is { Length: > 0 } host ? host : $"{id}";
 }

@@ -37,8 +37,6 @@ internal sealed class NodeEndpoints(ApiContext context)
     private static IEnumerable<Node> Filter(StateSnapshot state, HttpContext http)
     {
         var filters = ListFilters.Of(http, "id", "name", "label", "node.label", "role", "membership");
-        if (filters.IsEmpty)
-            return state.Nodes.Values;
         return state.Nodes.Values.Where(node =>
             filters.AnyPrefix("id", node.Id.Value)
             && filters.AnyPrefix("name", node.Description.Hostname)

@@ -114,9 +114,13 @@ internal sealed class PluginEndpoints(ApiContext context)
     private static PluginRecord RecordOf(StateSnapshot state, string name) =>
         state.All(StoredKinds.Plugins).GetValueOrDefault(name) ?? new PluginRecord { Name = name };
 
-    private static string NameOf(HttpContext http) => http.RouteText("name") is var name && PluginTerms.IsName(name)
-        ? name
-        : throw ApiException.Bad($"\"{name}\" is not a valid plugin name: {PluginTerms.NameRule}");
+    private static string NameOf(HttpContext http)
+    {
+        var name = http.RouteText("name");
+        if (!PluginTerms.IsName(name))
+            throw ApiException.Bad($"\"{name}\" is not a valid plugin name: {PluginTerms.NameRule}");
+        return name;
+    }
 
     /// <summary>For the audit log: the names of the changed settings, never their values.</summary>
     private static string Describe(string name, PluginUpdateDto request) => string.Join(' ', (string[])

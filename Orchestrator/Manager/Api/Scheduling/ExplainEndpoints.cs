@@ -64,8 +64,8 @@ internal sealed class ExplainEndpoints(ApiContext context)
     {
         if (next.EligibleCount > 0)
             return true;
-        return pending is null && state.TasksOf(service.Id).Values.Any(task =>
-            task is { Desired: <= TaskState.Complete, NodeId: { } id } && state.Node(id) is { IsDown: false });
+        return pending is null
+            && state.ActiveTasksOf(service.Id).Any(task => state.Node(task.NodeId) is { IsDown: false });
     }
 
     /// <summary>While tasks can reach their data, moving or resetting a volume solves nothing.</summary>

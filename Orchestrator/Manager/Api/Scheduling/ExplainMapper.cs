@@ -56,7 +56,7 @@ internal static class ExplainMapper
         State = slot.Newest.Status.State.Name(),
         Times = slot.Failures,
         Since = slot.Failed?.Status.Timestamp,
-        Node = slot.Failed?.NodeId is { } id ? (state.Node(id) is { } node ? NameOf(node) : id.Value) : null,
+        Node = state.Node(slot.Failed?.NodeId) is { } node ? NameOf(node) : slot.Failed?.NodeId?.Value,
         Err = Wire.OrNull(slot.Failed?.Status.Error ?? ""),
         Again = slot.RetryAt, // the end of the restart backoff
     };
@@ -83,7 +83,7 @@ internal static class ExplainMapper
             {
                 Err = ClosedPorts.ProblemOf(node),
                 Encrypts = node.Description.Networking is { PublicKey.Length: > 0 },
-                ClosedPorts = Wire.ListOrNull(node.Description.Networking?.PortConflicts ?? [], port => port),
+                ClosedPorts = Wire.OrNull(node.Description.Networking?.PortConflicts ?? []),
             },
             Waiting = [.. explanation.Pending.Select(ToDto)],
             LeftOut = explanation.Omitted,
@@ -108,8 +108,8 @@ internal static class ExplainMapper
 
     private static PlacementDecisionDto ToDto(Explanation explanation) => new()
     {
-        Strategy = ApiEnums.Of(explanation.Strategy),
-        SpreadOver = Wire.ListOrNull(explanation.SpreadOver, key => key),
+        Strategy = Wire.Name(explanation.Strategy),
+        SpreadOver = Wire.OrNull(explanation.SpreadOver),
         TaskUsage = explanation.TaskUsage is not { } used ? null : new()
         {
             Cpus = used.Cpu,
@@ -162,7 +162,7 @@ internal static class ExplainMapper
     {
         Failures = score.Failures,
         UnmetWishes = score.UnmetSoftConstraints,
-        TasksInBranches = Wire.ListOrNull(score.TasksInDomains, tasks => tasks),
+        TasksInBranches = Wire.OrNull(score.TasksInDomains),
         TasksOfService = score.TasksOfService,
         ReservedPercent = score.ReservedPercent,
         Load = score.Load is not { } load ? null : new()

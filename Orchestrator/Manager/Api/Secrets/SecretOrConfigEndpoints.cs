@@ -77,10 +77,7 @@ internal sealed class SecretOrConfigEndpoints(ApiContext context, FileKind kind)
             .ThenEmptyAsync(http);
     }
 
-    private async Task RemoveAsync(HttpContext http)
-    {
-        await SecretOrConfigWrites.RemoveAsync(
-            context.RequireManager(http), kind, http.RouteText("id"), http.Flag("retain"), http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
-    }
+    private Task RemoveAsync(HttpContext http) => SecretOrConfigWrites
+        .RemoveAsync(context.RequireManager(http), kind, http.RouteText("id"), http.Flag("retain"), http.RequestAborted)
+        .ThenEmptyAsync(http, StatusCodes.Status204NoContent);
 }

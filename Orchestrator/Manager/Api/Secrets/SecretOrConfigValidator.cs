@@ -14,7 +14,7 @@ internal static class SecretOrConfigValidator
 
     public static void Check(FileKind kind, SecretOrConfig file)
     {
-        if (!IsName(file.Name))
+        if (!TextChecks.IsName(file.Name, NameLength, punctuation: "-_."))
             throw ApiException.Bad($"invalid name, only {NameLength} [a-zA-Z0-9-_.] characters allowed, and the start "
                 + "and end character must be [a-zA-Z0-9]");
         if ((file is { Data.IsEmpty: true, Driver: null } && !FileLabels.AllowsEmpty(file.Labels))
@@ -52,8 +52,4 @@ internal static class SecretOrConfigValidator
     private static string? ProblemOf(ReadOnlySpan<byte> template) => Utf8.IsValid(template)
         ? TemplateExpander.Validate(Encoding.UTF8.GetString(template), isFile: true)
         : "it is not UTF-8";
-
-    private static bool IsName(string name) => name.Length is > 0 and <= NameLength
-        && char.IsAsciiLetterOrDigit(name[0]) && char.IsAsciiLetterOrDigit(name[^1])
-        && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 }

@@ -31,6 +31,6 @@ internal static class ServiceAccountTokens
     /// <summary>A task that is stopping may still use the API, unless its node is down: that node would never report
     /// that the task has stopped.</summary>
     private static bool HasEnded(StateSnapshot state, ServiceTask task) =>
-        task.Status.State.IsTerminal() || task.NodeId is not { } id || state.Node(id) is not { } node
-        || (node.IsDown && task.Desired > TaskState.Complete);
+        task.Status.State.IsTerminal() || state.Node(task.NodeId) is not { } node
+        || (node.IsDown && !task.IsDesiredToRun());
 }

@@ -4,7 +4,6 @@ using Orchestrator.Control.ServiceNames;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
-using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
@@ -59,14 +58,17 @@ internal static class ServiceNameMapper
             Namespace = Namespaces.FromStored(kubeService.Namespace),
             Spec = ToDto(spec, network?.Name ?? spec.Network.Value),
             FullName = ClusterDomain.FullName(spec.DnsName, kubeService.Namespace),
-            Addresses = kubeService.Address is not { } address ? []
-                : network is { Ipv6: true } ? [address.Address, address.Address6]
-                : [address.Address],
+            Addresses = kubeService.Address switch
+            {
+                null => [],
+                { } address when network is { Ipv6: true } => [address.Address, address.Address6],
+                { } address => [address.Address],
+            },
             ReadyTasks = backends.Sum(service => state.TasksOf(service.Id).Values.Count(IsReadyEndpoint)),
             Warnings = [.. Warnings(state, spec, backends)],
         };
 
-        bool IsReadyEndpoint(ServiceTask task) => task.Status.IsServing && task.Desired <= TaskState.Complete
+        bool IsReadyEndpoint(ServiceTask task) => task.Status.IsServing && task.IsDesiredToRun()
             && spec.Services.Any(selector => SlotTargets.Includes(selector, state.NameOf(task)));
     }
 
@@ -80,7 +82,7 @@ internal static class ServiceNameMapper
         Ports = [.. spec.Ports.Select(port => new ServiceNamePortDto
         {
             Name = Wire.OrNull(port.Name),
-            Protocol = ApiEnums.Of(port.Protocol),
+            Protocol = Wire.Name(port.Protocol),
             Port = (uint)port.Port,
             TargetPort = (uint)port.TargetPort,
         })],
@@ -97,7 +99,8 @@ internal static class ServiceNameMapper
                 yield return $"there is no service {listed}; it gets traffic once it exists";
             else if (backends.All(backend => backend.Id != service.Id))
                 yield return $"service {listed} gets no traffic, because it is not on the name's network";
-        if (OptionSupport.FindOlderNode(state.Nodes.Values, ServiceNameRequirements.Of(spec)) is { } older)
+        var required = ServiceNameRequirements.Of(spec);
+        if (state.Nodes.Values.FirstOrDefault(node => node.IsOutdatedFor(required)) is { } older)
             yield return $"node {older.Description.Hostname} runs an older version of swarmnet: its containers do not "
                 + "resolve the name, and it gets no new tasks on the name's network; upgrade it";
         if (spec is { Services.IsEmpty: true, ExternalName.Length: 0 }) // no selector, and so no endpoints

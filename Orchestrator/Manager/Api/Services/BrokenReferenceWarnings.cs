@@ -13,9 +13,7 @@ internal static class BrokenReferenceWarnings
         from broken in references
         group NameOf(caller, broken.Dependent) by (broken.Kind, broken.Target, broken.Reason) into same
         let names = same.Distinct().Order(StringComparer.Ordinal).ToList()
-        select string.Join(", ", names.Take(MaxListed))
-            + (names.Count > MaxListed ? $" and {names.Count - MaxListed} more" : "")
-            + $" {EffectOf(same.Key.Kind, same.Key.Target)}: {same.Key.Reason}";
+        select $"{ShortList.Of(names, MaxListed)} {EffectOf(same.Key.Kind, same.Key.Target)}: {same.Key.Reason}";
 
     private static string EffectOf(ReferenceKind kind, string target) => kind switch
     {

@@ -50,8 +50,7 @@ internal static class FileDifferences
 
     private static string Text(StateSnapshot state, FileReference item)
     {
-        var file = state.Secrets.GetValueOrDefault(item.Id.Value)
-            ?? (SecretOrConfig?)state.Configs.GetValueOrDefault(item.Id.Value);
+        var file = FileVersions.Find(state, item.Id);
         string[] details =
         [
             file is null ? "since removed" : Version(file),

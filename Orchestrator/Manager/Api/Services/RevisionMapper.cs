@@ -41,8 +41,7 @@ internal static class RevisionMapper
         StateSnapshot state, Service old, Service next, IReadOnlyList<string>? warnings)
     {
         var upToDate = new UpToDate(state, next);
-        var tasks = state.TasksOf(old.Id).Values
-            .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal()).ToArray();
+        var tasks = state.ActiveTasksOf(old.Id).Where(task => !task.Status.State.IsTerminal()).ToArray();
         return new ServiceChangeDto
         {
             Changes = ReferenceEquals(old.Spec, next.Spec) ? [] : SpecDifferences.Between(state, old.Spec, next.Spec),

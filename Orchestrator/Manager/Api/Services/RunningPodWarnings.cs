@@ -13,8 +13,7 @@ internal static class RunningPodWarnings
             || service.TemplateRevision == old.TemplateRevision)
             yield break;
         var upToDate = new UpToDate(state, service);
-        var kept = state.TasksOf(service.Id).Values
-            .Where(task => task.Desired <= TaskState.Complete && upToDate.Includes(task))
+        var kept = state.ActiveTasksOf(service.Id).Where(task => upToDate.Includes(task))
             .DistinctBy(task => task.Revision).Select(state.SpecOf).ToList();
         var (name, flag) = (service.Spec.Name, Namespaces.Flag(service.Namespace));
         var restart = $"swarmnet service update --force {name}{flag}";

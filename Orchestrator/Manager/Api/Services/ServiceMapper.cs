@@ -35,7 +35,7 @@ internal static class ServiceMapper
         var (running, desired, completed) = (new HashSet<TaskSlot>(), new HashSet<TaskSlot>(), 0UL);
         foreach (var (_, task) in state.TasksOf(service.Id))
         {
-            if (task.Run != (service.Job?.LastRun ?? 0) || task.Desired > TaskState.Complete)
+            if (task.Run != (service.Job?.LastRun ?? 0) || !task.IsDesiredToRun())
                 continue;
             if (!NodeEviction.IsNodeLost(state, task) && task.Status.State != TaskState.Complete)
                 desired.Add(task.SlotKey);
@@ -70,7 +70,7 @@ internal static class ServiceMapper
                 ? new EndpointSpecDto()
                 : ServiceSpecMapper.Endpoint(spec),
             Ports = Wire.ListOrNull(ports, ServiceSpecMapper.Port),
-            VirtualIps = Wire.ListOrNull(addresses, address => address),
+            VirtualIps = Wire.OrNull(addresses),
         };
     }
 

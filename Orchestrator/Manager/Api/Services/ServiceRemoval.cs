@@ -1,9 +1,9 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services;
@@ -41,8 +41,6 @@ internal static class ServiceRemoval
 
     /// <summary>Detects <c>stack rm</c>: every client removes a stack's services by full ID, in name order.</summary>
     private static bool IsStackRemoval(Service service, string name, Service other) =>
-        name == service.Key && StackOf(service) is { } stack
-        && other.Namespace == service.Namespace && StackOf(other) == stack;
-
-    private static string? StackOf(Service service) => service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace);
+        name == service.Key && StackObjects.StackOf(service) is { } stack
+        && other.Namespace == service.Namespace && StackObjects.StackOf(other) == stack;
 }

@@ -39,7 +39,7 @@ internal static class DeploymentMapper
         var history = new StackRevisions(state, stack);
         var lastSucceeded = history.LastSucceeded;
         var hasFailedSince = lastSucceeded is not null && history.HasFailed(history.Newest!);
-        // Record writes nothing: it returns a revision that is filled with the stack's current objects.
+        // Snapshot writes nothing: it returns a revision that is filled with the stack's current objects.
         var deployed = hasFailedSince ? [] : history.Snapshot(new() { Stack = stack }).Services;
         var built = history.All.SelectMany(revision => revision.BuiltImages).ToHashSet(StringComparer.Ordinal);
         return

@@ -20,7 +20,7 @@ internal sealed class RollbackBackupPolicies(StateSnapshot state, StackRevision 
     /// <summary>Keeps the repository's current credentials, which may have been rotated, and its snapshots.</summary>
     public static RecordedBackupPolicy Resolve(StateSnapshot state, StackRevision revision, RecordedBackupPolicy policy)
     {
-        var current = CurrentOf(state, revision, policy.Volume)?.Settings;
+        var current = state.BackupPolicyNamed(revision.Namespace, policy.Volume)?.Settings;
         if (current is null || current.Repository.Location != policy.Settings.Repository.Location)
             return policy;
         var retention = Longer(policy.Settings.Retention, current.Retention);
@@ -39,13 +39,10 @@ internal sealed class RollbackBackupPolicies(StateSnapshot state, StackRevision 
             Monthly = Math.Max(one.Monthly, other.Monthly),
         };
 
-    private static BackupPolicy? CurrentOf(StateSnapshot state, StackRevision revision, string volume) =>
-        state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(revision.Namespace, volume));
-
     private void Restore(RecordedBackupPolicy recorded)
     {
         var volume = recorded.Volume;
-        if (CurrentOf(state, revision, volume) is not { } current)
+        if (state.BackupPolicyNamed(revision.Namespace, volume) is not { } current)
             draft.Restore(StackChangeDto.BackupPolicy, volume, current: null);
         else if (current.Stack != revision.Stack)
             draft.Warn($"the backup policy of volume {volume} is kept: it no longer belongs to the stack");

@@ -124,7 +124,8 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
     private async Task SendToClientAsync(NodeStream stream, CancellationToken ct)
     {
         var buffer = new byte[BufferBytes];
-        while (await stream.ReadAsync(buffer, ct) is var count and > 0)
+        int count;
+        while ((count = await stream.ReadAsync(buffer, ct)) > 0)
             await socket.SendAsync(buffer.AsMemory(0, count), WebSocketMessageType.Binary, endOfMessage: true, ct);
     }
 }

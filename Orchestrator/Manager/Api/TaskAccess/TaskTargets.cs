@@ -21,8 +21,8 @@ internal static class TaskTargets
             ContainerChoice.Require(state, tasks, [], container);
         var accessible = tasks.Where(task => ContainerChoice.Has(state, task, container) && CanEnter(task, container));
         // Each of the first four keys is a preference: true sorts first.
-        return accessible.OrderByDescending(task => NodeOf(state, task) is { IsDown: false })
-            .ThenByDescending(task => task.Desired <= TaskState.Complete)
+        return accessible.OrderByDescending(task => state.Node(task.NodeId) is { IsDown: false })
+            .ThenByDescending(task => task.IsDesiredToRun())
             .ThenByDescending(task => IsContainerRunning(task, container))
             .ThenByDescending(task => task.Status.CurrentState == TaskState.Running)
             .ThenBy(task => task.Slot)
@@ -35,7 +35,7 @@ internal static class TaskTargets
     public static (Service Service, ServiceTask? Source) FindService(StateSnapshot state, string text)
     {
         var tasks = Candidates(state, text).ToList();
-        var source = tasks.Where(task => task.NodeId is not null).OrderBy(task => task.Desired > TaskState.Complete)
+        var source = tasks.Where(task => task.NodeId is not null).OrderBy(task => !task.IsDesiredToRun())
             .ThenBy(task => task.Slot).ThenByDescending(task => task.Meta.CreatedAt).FirstOrDefault();
         source ??= tasks.MinBy(task => task.Slot);
         return (Lookups.Service(state, source?.ServiceId.Value ?? text), source);
@@ -109,9 +109,6 @@ internal static class TaskTargets
 
     private static bool HasSlotOrNode(StateSnapshot state, ServiceTask task, string suffix) =>
         (task.Slot > 0 && task.Slot.ToString(CultureInfo.InvariantCulture) == suffix)
-        || (NodeOf(state, task) is { } node
+        || (state.Node(task.NodeId) is { } node
             && (node.Key == suffix || suffix.Equals(node.Description.Hostname, StringComparison.OrdinalIgnoreCase)));
-
-    private static Node? NodeOf(StateSnapshot state, ServiceTask task) =>
-        task.NodeId is { } node ? state.Node(node) : null;
 }

@@ -22,8 +22,7 @@ internal static class ContainerChoice
 
     /// <summary>An agent before version 0.3 would ignore the selection, and use the main container.</summary>
     public static string? NodeProblem(StateSnapshot state, ServiceTask task) =>
-        task.NodeId is { } id && state.Node(id)?.Description is { } node
-        && !node.Capabilities.HasFlag(AgentCapabilities.Pods)
+        state.Node(task.NodeId)?.Description is { } node && !node.Capabilities.HasFlag(AgentCapabilities.Pods)
             ? $"node {node.Hostname} cannot select a container: upgrade swarmnet on it"
             : null;
 

@@ -42,7 +42,7 @@ internal sealed class FailureEndpoints(ApiContext context)
         TaskId = task.Id.Value,
         Service = state.SpecOf(task).Name,
         Name = state.NameOf(task),
-        Node = task.NodeId is { } id && state.Node(id) is { } node ? RejectionDetails.NameOf(node) : null,
+        Node = state.Node(task.NodeId) is { } node ? RejectionDetails.NameOf(node) : null,
         Err = task.Status.State == TaskState.Complete
             ? "exited with code 0, but the restart policy expects it to keep running: keep the program in the "
                 + "foreground, or run it once with \"restart: on-failure\" in Compose or --restart-condition on-failure"

@@ -62,10 +62,8 @@ internal static class TaskList
     {
         if (state.Service(task.ServiceId) is not { } service)
             return false;
-        if (!checkers.TryGetValue(service.Id, out var keptTasks))
-            checkers[service.Id] = keptTasks = new UpToDate(state, service);
-        return task.Revision == service.TemplateRevision
-            || (task.Desired <= TaskState.Complete && keptTasks.Includes(task));
+        var keptTasks = checkers.GetOrAdd(service.Id, _ => new UpToDate(state, service));
+        return task.Revision == service.TemplateRevision || (task.IsDesiredToRun() && keptTasks.Includes(task));
     }
 
     private static TaskState ParseState(string text) => ApiEnums.Find<TaskState>(text, state => state.Name())

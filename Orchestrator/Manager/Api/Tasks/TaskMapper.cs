@@ -38,7 +38,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         JobIteration = task.Run == 0 ? null : new ObjectVersionDto { Index = task.Run },
         Status = Status(task, _blocked.ReasonOf(task)),
         DesiredState = Restarts.DesiredOf(state, task).Name(),
-        NetworksAttachments = Wire.ListOrNull([.. Networks(task)], network => network),
+        NetworksAttachments = Wire.OrNull([.. Networks(task)]),
         GenericResources = Wire.ListOrNull(task.Allocation?.Generic ?? [], ResourceMapper.Generic),
     };
 
@@ -112,9 +112,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     {
         if (!task.Status.IsPrimary)
             return ServiceOptions.Primary.Read(state.SpecOf(task).Labels) is null ? null : false;
-        if (!_primaries.TryGetValue(task.ServiceId, out var primary))
-            _primaries[task.ServiceId] = primary = Primaries.Of(state, task.ServiceId)?.Id;
-        return primary == task.Id;
+        return _primaries.GetOrAdd(task.ServiceId, id => Primaries.Of(state, id)?.Id) == task.Id;
     }
 
     private string Notice(ServiceTask task, string? stopBlocker)
@@ -142,8 +140,7 @@ internal sealed class TaskMapper(StateSnapshot state)
             || !WritableMounts.NeedSingleWriter(
                 state.SpecOf(task).Template, state.Service(task.ServiceId)?.Spec.Update?.Order))
             return null;
-        if (!_writers.TryGetValue(task.ServiceId, out var writers))
-            _writers[task.ServiceId] = writers = new(state, [.. state.TasksOf(task.ServiceId).Values]);
+        var writers = _writers.GetOrAdd(task.ServiceId, id => new(state, [.. state.TasksOf(id).Values]));
         if (writers.PredecessorOf(task) is not { } old
             || (old.ServiceId == task.ServiceId && old.SlotKey == task.SlotKey))
             return null;
@@ -156,11 +153,10 @@ internal sealed class TaskMapper(StateSnapshot state)
     /// <summary>The new secret and config versions that caused the task's replacement; otherwise null.</summary>
     private string? RotatedSecretsOrConfigs(ServiceTask task)
     {
-        if (task.Desired <= TaskState.Complete || SpecReferences.FilesOf(state.SpecOf(task)).IsEmpty)
+        if (task.IsDesiredToRun() || SpecReferences.FilesOf(state.SpecOf(task)).IsEmpty)
             return null;
-        if (!_replacements.TryGetValue(task.ServiceId, out var replacements))
-            _replacements[task.ServiceId] = replacements = state.TasksOf(task.ServiceId).Values
-                .Where(other => other.Restart is not null).ToLookup(other => other.Restart!.Replaces);
+        var replacements = _replacements.GetOrAdd(task.ServiceId, id => state.TasksOf(id).Values
+            .Where(other => other.Restart is not null).ToLookup(other => other.Restart!.Replaces));
         return replacements[task.Id].FirstOrDefault() is { } next && next.Revision != task.Revision
             ? Wire.OrNull(FileDifferences.Versions(state, state.SpecOf(task), state.SpecOf(next)))
             : null;
@@ -187,18 +183,9 @@ internal sealed class TaskMapper(StateSnapshot state)
                 };
     }
 
-    private StoredNetworkDto Network(SwarmNetwork network)
-    {
-        if (!_networks.TryGetValue(network.Id, out var dto))
-            _networks[network.Id] = dto = NetworkMapper.WriteStored(network);
-        return dto;
-    }
+    private StoredNetworkDto Network(SwarmNetwork network) =>
+        _networks.GetOrAdd(network.Id, _ => NetworkMapper.WriteStored(network));
 
-    private TaskSpecDto Template(ServiceTask task)
-    {
-        var key = (task.ServiceId, task.Revision);
-        if (!_templates.TryGetValue(key, out var template))
-            _templates[key] = template = TaskTemplateMapper.ToDto(state.SpecOf(task).Template);
-        return template;
-    }
+    private TaskSpecDto Template(ServiceTask task) => _templates.GetOrAdd(
+        (task.ServiceId, task.Revision), _ => TaskTemplateMapper.ToDto(state.SpecOf(task).Template));
 }

@@ -17,7 +17,7 @@ internal static class TaskWrites
             ServicePrivileges.RequireTaskAccess(manager, state, task);
             if (Restarts.IsFinal(state, task))
                 throw ApiException.Conflict($"task {state.NameOf(task)} has ended, and is not restarted");
-            if (task.Desired > TaskState.Complete)
+            if (!task.IsDesiredToRun())
                 return [];
             var budgets = new DisruptionCheck(state, manager.Time.GetUtcNow());
             var permit = StopPermit.Request(budgets, [task], StopCause.Deletion, out var waiting)

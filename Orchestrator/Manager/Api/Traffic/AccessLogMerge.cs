@@ -81,9 +81,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         }
         finally
         {
-            await lifetime.CancelAsync();
-            await Task.WhenAll(feeds.Values.Select(feed => feed.ReadLoop))
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAndWaitAsync(feeds.Values.Select(feed => feed.ReadLoop));
         }
     }
 
@@ -91,8 +89,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
     {
         foreach (var node in TrafficPoll.NodesOf(manager.State).Where(node => !node.IsDown))
         {
-            if (!feeds.TryGetValue(node.Id, out var feed))
-                feeds[node.Id] = feed = NewFeed(node);
+            var feed = feeds.GetOrAdd(node.Id, _ => NewFeed(node));
             if (!feed.ReadLoop.IsCompleted)
                 continue;
             await feed.ReadLoop; // rethrows an unexpected error

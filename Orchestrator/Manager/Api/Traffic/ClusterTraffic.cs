@@ -23,8 +23,7 @@ internal sealed class ClusterTraffic
         _ejected.UnionWith(traffic.Ejected);
         foreach (var row in traffic.Requests)
         {
-            if (!_edges.TryGetValue((row.Service, row.Caller), out var sum))
-                _edges[(row.Service, row.Caller)] = sum = new RateSum();
+            var sum = _edges.GetOrAdd((row.Service, row.Caller), _ => new RateSum());
             if (traffic.Window > TimeSpan.Zero)
                 sum.Add(row, traffic.Window.TotalSeconds);
         }
@@ -60,10 +59,12 @@ internal sealed class ClusterTraffic
         })
         .OrderBy(caller => $"{caller.Kind} {caller.Name}", StringComparer.Ordinal);
 
-    private static (string Kind, string Name) CallerOf(StateSnapshot state, string caller) =>
-        caller == RequestCounters.GatewayCaller ? (caller, caller)
-        : state.Service(new ServiceId(caller)) is { } service ? ("service", service.Spec.Name)
-        : (OtherCaller, OtherCaller);
+    private static (string Kind, string Name) CallerOf(StateSnapshot state, string caller)
+    {
+        if (caller == RequestCounters.GatewayCaller)
+            return (caller, caller);
+        return state.Service(new(caller)) is { } service ? ("service", service.Spec.Name) : (OtherCaller, OtherCaller);
+    }
 
     /// <summary>Rates are added instead of counts, because each node has its own window.</summary>
     private sealed class RateSum

@@ -67,7 +67,7 @@ internal static class VolumeDiagnosis
         // A record matches by its key, which is NAME/NODE/ENGINE-NAME, or by its ID.
         bool HasRecord(EngineVolume found, Volume current) =>
             state.Volumes.ContainsKey($"{found.CopyOf}/{node.Key}/{found.Name}")
-            || state.Volumes.StartingWith($"{current.Name}/").Any(record => record.Value.Id == found.Id);
+            || state.CopiesOf(current.Name).Any(copy => copy.Id == found.Id);
     }
 
     private static string NameOf(Volume volume) => Namespaces.Qualify(volume.Namespace, volume.DisplayName);

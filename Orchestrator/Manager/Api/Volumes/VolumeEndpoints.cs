@@ -81,7 +81,8 @@ internal sealed class VolumeEndpoints(ApiContext context)
             VolumeJson.Wire.NodeVolumeMovesDto);
     }
 
-    private ManagerContext RequireMoveSupport(HttpContext http) => RequireManager(http, Formats.Pods, "volume moves");
+    private ManagerContext RequireMoveSupport(HttpContext http) =>
+        context.RequireManager(http, Formats.Pods, "volume moves");
 
     private Task RemoveAsync(HttpContext http) => WriteAsync(http, (writes, node) => SelectsCopy(http, node)
         ? writes.Remove(node, onlyStale: true, http.Argument("copy"))
@@ -111,8 +112,8 @@ internal sealed class VolumeEndpoints(ApiContext context)
     {
         var manager = RequireManager(http);
         var (state, name) = (manager.State, EngineNameOf(http, manager));
-        var volume = new VolumeView(state).Describe(state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value))
-            .FirstOrDefault() ?? throw VolumeErrors.NotFound(name);
+        var volume = new VolumeView(state).Describe(state.CopiesOf(name)).FirstOrDefault()
+            ?? throw VolumeErrors.NotFound(name);
         if (new PendingReports(state, manager.Time.GetUtcNow()).UnreportedNodes is { Length: > 0 } nodes)
             volume.UnreportedNodes = [.. nodes.Select(node => node.Description.Hostname)];
         return Respond.JsonAsync(http, WithBackupStatus(state, [volume]).Single(), VolumeJson.Wire.ClusterVolumeDto);
@@ -145,13 +146,8 @@ internal sealed class VolumeEndpoints(ApiContext context)
         return problem is null ? EngineNames.Of(manager.Namespace, name) : throw ApiException.Bad(problem);
     }
 
-    private ManagerContext RequireManager(
-        HttpContext http, int format = Formats.Volumes, string feature = "volume commands")
-    {
-        var manager = context.RequireManager(http);
-        ClusterFormat.Require(manager, format, feature);
-        return manager;
-    }
+    private ManagerContext RequireManager(HttpContext http) =>
+        context.RequireManager(http, Formats.Volumes, "volume commands");
 
     /// <summary>Rejects an empty value, which may come from an unset shell variable and would mean all nodes.</summary>
     private static Node? NodeOf(HttpContext http, StateSnapshot state, string key = "node")

@@ -147,8 +147,8 @@ internal static class VolumeWarnings
     private static string SharingWarning(StateSnapshot state, string qualifiedName)
     {
         var name = EngineNames.DisplayName(qualifiedName);
-        // Volume records are keyed by NAME/NODE/...; a bound one pins its tasks, like a local PersistentVolume.
-        var pinned = state.Volumes.StartingWith($"{qualifiedName}/").FirstOrDefault(pair => pair.Value.IsBound).Value;
+        // A bound copy pins its tasks, like a local PersistentVolume.
+        var pinned = state.CopiesOf(qualifiedName).FirstOrDefault(copy => copy.IsBound);
         var problem = pinned is not null && !VolumeFailover.IsClusterDefault(state)
             ? $"volume {name} is on node {pinned.Hostname}: all replicas run there and write to the same files"
             : $"volume {name} is local: replicas on one node share its files, and other nodes get separate copies";

@@ -37,9 +37,7 @@ internal sealed class DeployWebhookEndpoints(ApiContext context)
         await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.ServiceHookDto);
     }
 
-    private async Task RemoveAsync(HttpContext http)
-    {
-        await DeployWebhookWrites.RemoveAsync(context.RequireManager(http), http.RouteText("id"), http.RequestAborted);
-        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
-    }
+    private Task RemoveAsync(HttpContext http) => DeployWebhookWrites
+        .RemoveAsync(context.RequireManager(http), http.RouteText("id"), http.RequestAborted)
+        .ThenEmptyAsync(http, StatusCodes.Status204NoContent);
 }

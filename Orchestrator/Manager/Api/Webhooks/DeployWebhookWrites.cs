@@ -33,7 +33,7 @@ internal static class DeployWebhookWrites
     }
 
     public static Task RemoveAsync(ManagerContext manager, string id, CancellationToken ct) =>
-        manager.CommitAsync(state => [Change.Delete(Lookups.DeployWebhook(state, id))], ct);
+        manager.CommitAsync(state => [Change.Delete(Lookups.Find(state, StoredKinds.DeployWebhooks, id))], ct);
 
     /// <returns>null if no webhook has this secret, or its service was removed</returns>
     public static DeployWebhook? Find(StateSnapshot state, AccessToken secret) =>

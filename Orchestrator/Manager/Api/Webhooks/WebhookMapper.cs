@@ -21,7 +21,7 @@ internal static class WebhookMapper
         Progress = new WebhookProgress { Cursor = EventCursor.After(state.Index) }, // it receives only future events
         Target = TargetOf(dto),
         Heartbeat = dto.Heartbeat is { } interval ? TimeSpan.FromTicks(interval / TimeSpan.NanosecondsPerTick) : null,
-        Nats = dto.Nats is { } nats ? FromDto(nats) : TargetOf(dto) == WebhookTarget.Nats ? new NatsSettings() : null,
+        Nats = dto.Nats is not null || TargetOf(dto) == WebhookTarget.Nats ? FromDto(dto.Nats ?? new()) : null,
     };
 
     public static WebhookTarget TargetOf(HookSpecDto dto)

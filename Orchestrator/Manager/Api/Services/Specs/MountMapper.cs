@@ -27,7 +27,7 @@ internal static class MountMapper
 
     public static MountDto ToDto(Mount mount) => new()
     {
-        Type = ApiEnums.Of(mount.Type),
+        Type = Wire.Name(mount.Type),
         Source = Wire.OrNull(mount.Source),
         Target = Wire.OrNull(mount.Target),
         ReadOnly = mount.ReadOnly,

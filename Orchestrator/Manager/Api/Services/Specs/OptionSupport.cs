@@ -73,14 +73,9 @@ internal static class OptionSupport
     /// <param name="feature">the feature's name in the plural, such as <c>shared networks</c></param>
     public static void RequireNodes(IEnumerable<Node> nodes, AgentCapabilities capability, string feature)
     {
-        if (FindOlderNode(nodes, capability) is { } older)
+        if (nodes.FirstOrDefault(node => node.IsOutdatedFor(capability)) is { } older)
             throw UpgradeRequired(feature, $"node {older.Description.Hostname}");
     }
-
-    /// <summary>Finds a node that is up and has overlay networking, but lacks the capability.</summary>
-    public static Node? FindOlderNode(IEnumerable<Node> nodes, AgentCapabilities capability) => nodes.FirstOrDefault(
-        node => node is { IsDown: false, Description.Networking: not null }
-            && !node.Description.Capabilities.HasFlag(capability));
 
     public static ApiException UpgradeRequired(string feature, string host) => ApiException.Unavailable(
         $"{feature} are not available yet: {host} runs an older version of swarmnet; upgrade it",

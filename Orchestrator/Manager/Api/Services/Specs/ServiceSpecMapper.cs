@@ -1,5 +1,6 @@
 using System.Net;
 using Orchestrator.Contracts;
+using Orchestrator.Core.Transport;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
@@ -45,17 +46,17 @@ internal static class ServiceSpecMapper
     public static PortConfigDto Port(PortConfig port) => new()
     {
         Name = Wire.OrNull(port.Name),
-        Protocol = ApiEnums.Of(port.Protocol),
+        Protocol = Wire.Name(port.Protocol),
         TargetPort = port.Target,
         PublishedPort = port.Published,
-        PublishMode = ApiEnums.Of(port.Mode),
+        PublishMode = Wire.Name(port.Mode),
         PublishedPortEnd = port.PublishedEnd == 0 ? null : port.PublishedEnd,
         HostIp = Wire.OrNull(port.HostIp),
     };
 
     private static EndpointSpec Endpoint(EndpointSpecDto dto) => new()
     {
-        Mode = ApiEnums.EndpointModeOf(dto.Mode, "EndpointSpec.Mode") ?? EndpointMode.VirtualIp,
+        Mode = ApiEnums.Parse<EndpointMode>(dto.Mode, "EndpointSpec.Mode", ApiEnums.Of) ?? EndpointMode.VirtualIp,
         Ports = Wire.List(dto.Ports, Port),
     };
 
@@ -75,7 +76,7 @@ internal static class ServiceSpecMapper
     {
         if (!IPAddress.TryParse(text, out var address))
             return text ?? "";
-        address = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+        address = ClientAddress.Unmap(address);
         return address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? "" : address.ToString();
     }
 
@@ -113,17 +114,17 @@ internal static class ServiceSpecMapper
     {
         Parallelism = dto.Parallelism,
         Delay = Wire.Time(dto.Delay, $"{field}.Delay"),
-        FailureAction = ApiEnums.FailureActionOf(dto.FailureAction, $"{field}.FailureAction"),
+        FailureAction = ApiEnums.Parse<FailureAction>(dto.FailureAction, $"{field}.FailureAction", Wire.Name),
         Monitor = dto.Monitor == 0 ? null : Wire.Time(dto.Monitor, $"{field}.Monitor"),
         MaxFailureRatio = dto.MaxFailureRatio,
-        Order = ApiEnums.OrderOf(dto.Order, $"{field}.Order"),
+        Order = ApiEnums.Parse<UpdateOrder>(dto.Order, $"{field}.Order", ApiEnums.Of),
     };
 
     private static UpdateConfigDto Policy(UpdatePolicy policy) => new()
     {
         Parallelism = policy.Parallelism,
         Delay = Wire.Nanoseconds(policy.Delay),
-        FailureAction = policy.FailureAction is { } action ? ApiEnums.Of(action) : null,
+        FailureAction = policy.FailureAction is { } action ? Wire.Name(action) : null,
         Monitor = Wire.Nanoseconds(policy.Monitor) ?? 0,
         MaxFailureRatio = policy.MaxFailureRatio,
         Order = policy.Order is { } order ? ApiEnums.Of(order) : "",

@@ -28,7 +28,7 @@ internal static class SpecValidator
         ContainerValidator.Check(spec.Template.Container, before?.Template.Container);
         ResourceValidator.Check(spec.Template.Resources);
         Placement(spec.Template.Placement, stored);
-        Affinities(spec, stored);
+        ValidateExpressions(spec, stored);
         if (OptionRules.Validate(spec) is { } problem)
             throw ApiException.Bad(problem);
         MisplacedAccessRules(spec, before);
@@ -57,10 +57,7 @@ internal static class SpecValidator
 
     public static void Name(string name)
     {
-        var valid = name.Length is > 0 and <= Limits.NameLength
-            && char.IsAsciiLetterOrDigit(name[0]) && char.IsAsciiLetterOrDigit(name[^1])
-            && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
-        if (!valid)
+        if (!TextChecks.IsName(name, Limits.NameLength, punctuation: "-_"))
             throw ApiException.Bad($"name must be valid as a DNS name component: letters, digits, - and _, at most "
                 + $"{Limits.NameLength} characters, a letter or digit at both ends");
     }
@@ -121,9 +118,7 @@ internal static class SpecValidator
                 + "be patterns, as in node.labels.zone==eu-*");
     }
 
-    public static void ValidateExpressions(ServiceSpec spec) => Affinities(spec, []);
-
-    private static void Affinities(ServiceSpec spec, HashSet<string> stored)
+    public static void ValidateExpressions(ServiceSpec spec, HashSet<string> stored)
     {
         if (!PlacementLabels.HasAffinities(spec) && !PlacementLabels.HasConstraints(spec))
             return;

@@ -63,7 +63,8 @@ internal static class TaskTemplateMapper
 
     private static RestartPolicy Restart(RestartPolicyDto dto) => new()
     {
-        Condition = ApiEnums.ConditionOf(dto.Condition, "TaskTemplate.RestartPolicy.Condition"),
+        Condition = ApiEnums.Parse<RestartCondition>(
+            dto.Condition, "TaskTemplate.RestartPolicy.Condition", ApiEnums.Of),
         Delay = Wire.Time(dto.Delay, "TaskTemplate.RestartPolicy.Delay"),
         MaxAttempts = dto.MaxAttempts,
         Window = Wire.Time(dto.Window, "TaskTemplate.RestartPolicy.Window"),

@@ -139,12 +139,8 @@ internal sealed class PathEndpoints(ApiContext context)
                 $"a stack with relative paths is limited to {MaxServices} services and {MaxMounts} mounts: split it");
     }
 
-    private ManagerContext RequireManager(HttpContext http)
-    {
-        var manager = context.RequireManager(http);
-        ClusterFormat.Require(manager, Formats.DataSafety, "bound paths");
-        return manager;
-    }
+    private ManagerContext RequireManager(HttpContext http) =>
+        context.RequireManager(http, Formats.DataSafety, "bound paths");
 
     private Task RespondAsync(HttpContext http, IEnumerable<PlacementRecord> records, IReadOnlyList<string> warnings) =>
         Respond.JsonAsync(

@@ -31,8 +31,8 @@ internal static class UnpinnedPaths
     public static IEnumerable<string> WarningsFor(StateSnapshot state, Node node)
     {
         var host = node.Description.Hostname;
-        var serviceIds = state.TasksOn(node.Id).Values.Where(task => task.Run == 0 && ShouldRun(task)) // Run 0: no job
-            .Select(task => task.ServiceId).Distinct();
+        var serviceIds = state.TasksOn(node.Id).Values.Where(task => task.Run == 0 && task.IsDesiredToRun())
+            .Select(task => task.ServiceId).Distinct(); // only a job's tasks have a run number
         foreach (var service in serviceIds.Select(state.Service).OfType<Service>())
         {
             if (UnpinnedPathOf(state, service) is not { } path || FirstTwoNodesOf(state, service.Id).Length > 1)
@@ -64,10 +64,5 @@ internal static class UnpinnedPaths
     }
 
     private static Node[] FirstTwoNodesOf(StateSnapshot state, ServiceId id) =>
-    [
-        .. state.TasksOf(id).Values.Where(ShouldRun).Select(task => task.NodeId).OfType<NodeId>().Distinct()
-            .Select(state.Node).OfType<Node>().Take(2),
-    ];
-
-    private static bool ShouldRun(ServiceTask task) => task.Desired <= TaskState.Complete; // not Shutdown or later
+        [.. state.ActiveTasksOf(id).Select(task => task.NodeId).Distinct().Select(state.Node).OfType<Node>().Take(2)];
 }
