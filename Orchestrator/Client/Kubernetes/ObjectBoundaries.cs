@@ -2,8 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Client.Kubernetes;
 
-/// <summary>Finds where a Kubernetes object ends in <see cref="ConcatenatedFiles"/>. A "mark" is a place where the next
-/// object may start: a <c>---</c>, a brace, or a top-level key: apiVersion, kind, metadata or items.</summary>
+/// <summary>Finds where a Kubernetes object ends in the output of <c>cat *.yaml</c>, which may have no separators. If a
+/// file lacks its final newline, the next file even starts in the same line: <c>port: 80apiVersion: v1</c>.</summary>
+/// <remarks>A "mark" is a place where the next object may start: a <c>---</c>, a brace, or one of the top-level keys
+/// apiVersion, kind, metadata and items.</remarks>
 internal static partial class ObjectBoundaries
 {
     /// <summary><c>kind:</c> or <c>{</c> at the start of a line, but not a template's <c>{{</c>.</summary>
@@ -12,13 +14,13 @@ internal static partial class ObjectBoundaries
     /// <summary>A value of up to 99 characters, and then up to 9 blank or comment lines.</summary>
     private const string ValueToNextKey = @": .{1,99}\n(?> *(?:#.*)?\n){0,9}";
 
-    /// <summary><c>80apiVersion: v1</c> if a typical top-level key comes next, but not an indented key.</summary>
-    private const string AttachedApiVersion = $"(?<! )apiVersion(?={ValueToNextKey}(?:kind|data|items|metadata):)";
+    /// <summary><c>80apiVersion: v1</c>: no space comes before the key, and a top-level key follows it.</summary>
+    private const string MidLineApiVersion = $"(?<! )apiVersion(?={ValueToNextKey}(?:kind|data|items|metadata):)";
 
-    private const string AttachedKind = $"(?<! )kind(?={ValueToNextKey}(?:apiVersion|metadata):)";
+    private const string MidLineKind = $"(?<! )kind(?={ValueToNextKey}(?:apiVersion|metadata):)";
 
     /// <summary><c>80{"kind"</c>, but not a nested value such as <c>a: {"kind"</c> or <c>a: '{"kind"</c>.</summary>
-    private const string AttachedJson = """(?<![ \[,:]| ["'])\{(?=\s{0,16}"(?:apiVersion|kind)")""";
+    private const string MidLineJson = """(?<![ \[,:]| ["'])\{(?=\s{0,16}"(?:apiVersion|kind)")""";
 
     /// <returns>its end, and whether that is a guess, as no <c>---</c> or closing brace confirms it</returns>
     public static (int End, bool IsGuessed) EndOfObject(string text, int start)
@@ -60,8 +62,9 @@ internal static partial class ObjectBoundaries
     private static bool IsComplete(HashSet<string> keys) =>
         keys.Contains("apiVersion") && keys.Contains("kind") && keys.Overlaps(["metadata", "items"]);
 
-    /// <summary>A key starts an object if it and the next two marks are three different keys, one of them apiVersion.
-    /// A single repeated key does not, and is later reported as a duplicate.</summary>
+    /// <summary>Tells the start of another object from a key that this one repeats by mistake, which is later reported
+    /// as a duplicate. Every object has apiVersion, kind, and metadata or items. So this mark and the next two must be
+    /// three different keys, one of them apiVersion.</summary>
     private static bool StartsObject(Match mark)
     {
         if (mark.Value == "{")
@@ -72,7 +75,7 @@ internal static partial class ObjectBoundaries
         return keys.Count == 3 && keys.Contains("apiVersion");
     }
 
-    [GeneratedRegex($"{MarkAtLineStart}|{AttachedApiVersion}|{AttachedKind}|{AttachedJson}", RegexOptions.Multiline)]
+    [GeneratedRegex($"{MarkAtLineStart}|{MidLineApiVersion}|{MidLineKind}|{MidLineJson}", RegexOptions.Multiline)]
     private static partial Regex Mark();
 
     [GeneratedRegex(@"\G(?>\s+|#.*|---(?=\s))*")]

@@ -18,40 +18,45 @@ public static class AccessRules
     /// <summary>For an update: a removed rule is added back, and a changed rule keeps its new value.</summary>
     public static ServiceSpec KeepRemoved(ServiceSpec spec, ServiceSpec earlier) => Merge(spec, earlier, rule =>
     {
-        var (current, old) = (rule.ValueIn(spec), rule.ValueIn(earlier));
         // If /admin has lost its own rule, that is a removal, even if /admin now inherits the service's rule.
         var hasLostOverride = rule.HasOverrideIn(earlier) && !rule.HasOverrideIn(spec);
-        return hasLostOverride ? old ?? current : current ?? old;
+        return ValueOf(rule, spec, earlier, prefersEarlier: hasLostOverride);
     });
 
     /// <summary>Returns to the earlier auth servers and sign-in URLs. A removed rule is added back too.</summary>
     public static ServiceSpec KeepAuthServers(ServiceSpec spec, ServiceSpec earlier) => Merge(spec, earlier, rule =>
     {
-        var (current, old) = (rule.ValueIn(spec), rule.ValueIn(earlier));
         var namesAuthServer = rule.Option == RouteOptions.ForwardAuth || rule.Option == RouteOptions.SignIn;
-        return namesAuthServer ? old ?? current : current ?? old;
+        return ValueOf(rule, spec, earlier, prefersEarlier: namesAuthServer);
     });
 
-    /// <summary>For a rollback: a removed or changed rule gets its earlier value, and an added rule stays. A change
-    /// also stays if it narrowed an allow-list, or if it was made separately, by an update that replaced no tasks. For
-    /// example, a rollback must not restore a password that was revoked later.</summary>
+    /// <summary>For a rollback: a removed or changed rule normally gets its earlier value.</summary>
     /// <param name="history">the specs from <paramref name="earlier"/> on, oldest first</param>
     public static ServiceSpec Restore(ServiceSpec spec, ServiceSpec earlier, IReadOnlyList<ServiceSpec> history)
     {
+        // An update that replaced no tasks is separate from the one that is rolled back.
         var separateUpdates = history.Zip(history.Skip(1))
             .Where(step => TemplateIdentity.AreSameVersion(step.First, step.Second)).ToList();
-        return Merge(spec, earlier, rule =>
-        {
-            var (current, old) = (rule.ValueIn(spec), rule.ValueIn(earlier));
-            var changedSeparately =
-                separateUpdates.Exists(step => rule.ValueIn(step.First) != rule.ValueIn(step.Second));
-            // A login that a separate update has replaced stays removed: visitors now have other credentials.
-            if (current is null)
-                return changedSeparately && IsReplacedLogin(rule, spec, earlier) ? null : old;
-            if (old is null || old == current || changedSeparately)
-                return current;
-            return IsNarrowedAllowList(rule, spec, earlier) ? current : old;
-        });
+        return Merge(spec, earlier, rule => ValueAfterRollback(rule, spec, earlier,
+            changedSeparately: separateUpdates.Exists(step => rule.ValueIn(step.First) != rule.ValueIn(step.Second))));
+    }
+
+    /// <summary>The rule's value in the preferred spec, or in the other one if the preferred spec lacks it.</summary>
+    private static string? ValueOf(ScopedOption rule, ServiceSpec spec, ServiceSpec earlier, bool prefersEarlier) =>
+        prefersEarlier ? rule.ValueIn(earlier) ?? rule.ValueIn(spec) : rule.ValueIn(spec) ?? rule.ValueIn(earlier);
+
+    private static string? ValueAfterRollback(
+        ScopedOption rule, ServiceSpec spec, ServiceSpec earlier, bool changedSeparately)
+    {
+        var (current, old) = (rule.ValueIn(spec), rule.ValueIn(earlier));
+        // An added or unchanged rule stays.
+        if (old is null || old == current)
+            return current;
+        // A removed rule returns, unless a separate update has given visitors another kind of login instead.
+        if (current is null)
+            return changedSeparately && IsReplacedLogin(rule, spec, earlier) ? null : old;
+        // A changed rule is reverted, unless that could restore revoked access, such as a password or an address.
+        return changedSeparately || IsNarrowedAllowList(rule, spec, earlier) ? current : old;
     }
 
     /// <summary>Whether the rule is a login, and its scope has a kind of login that it did not have earlier.</summary>
@@ -77,11 +82,13 @@ public static class AccessRules
         var merged = spec;
         foreach (var option in AccessOptions)
             merged = MergeOption(merged, earlier, option, choose);
-        // The remaining options belong to forward authentication. The sign-in URL changes only with its auth server.
+
+        // Forward authentication has two more options: the sign-in URL and the identity headers.
         var authServers = GatewayOptions.AuthAddressesOf(merged.Labels).ToList();
         if (authServers.Count == 0)
             return merged;
-        if (!authServers.SequenceEqual(GatewayOptions.AuthAddressesOf(spec.Labels)))
+        var hasRestoredAuthServer = !authServers.SequenceEqual(GatewayOptions.AuthAddressesOf(spec.Labels));
+        if (hasRestoredAuthServer) // a sign-in URL belongs to its auth server, so it returns only with that server
             merged = MergeOption(merged, earlier, RouteOptions.SignIn, choose);
         return MergeOption(merged, earlier, RouteOptions.AuthHeaders, scope => HeadersOfBoth(scope, spec, earlier));
     }

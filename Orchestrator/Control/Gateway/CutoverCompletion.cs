@@ -6,8 +6,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Ends the moves of HTTP routes between services that <see cref="RouteCutovers"/> has begun. The new owner
-/// gets the traffic of its pending routes once it is ready. The old service then drops its former ones. Pure.</summary>
+/// <summary>Ends the moves of HTTP routes between services that <see cref="RouteCutovers"/> has begun. Pure.</summary>
+/// <remarks>During a move, the route is "pending" for its new owner, which gets no requests yet. It is "former" for the
+/// old service, which still serves it. Once the new owner is ready, its pending routes are cleared, which switches the
+/// traffic. A later step then clears the old service's former routes.</remarks>
 internal static class CutoverCompletion
 {
     /// <summary>The stack's next step: clears the former routes or the pending routes of one service.</summary>
@@ -19,14 +21,11 @@ internal static class CutoverCompletion
         var inCutover = RouteIndexKeys.ServicesWithPrefix(state, RouteIndexKeys.OnCutovers);
         foreach (var service in inCutover.Where(new StackObjects(state, stack).Owns))
         {
-            if (service.FormerRoutes is { } former && !HasPendingCutover(state, service, former))
-                return new(EndFormer(context, service, former), null);
-            if (service.PendingRoutes.IsEmpty)
+            if (service.FormerRoutes is { } former && !ServesForOtherService(state, service, former))
+                return new(ClearFormer(context, service, former), null);
+            if (!IsTakingOverRoutes(state, service, stack))
                 continue;
-            // A version from before the deployment was not meant to serve the pending routes.
-            if (Revisions.WasRolledBack(service) || HasReturnedToOlderVersion(state, service, stack))
-                continue;
-            var rollout = new ServiceRollout(context, service, DateTimeOffset.MinValue);
+            var rollout = new ServiceRollout(context, service, since: DateTimeOffset.MinValue); // every crash counts
             var status = rollout.Decide();
             if (status.Stage == RolloutStage.Ready && AllTasksListen(rollout))
                 return new([Change.Update(service with { PendingRoutes = [] })], null);
@@ -47,13 +46,15 @@ internal static class CutoverCompletion
         return deadline > now ? new(RolloutStage.Pending, reason, deadline) : new(RolloutStage.Failed, reason);
     }
 
-    private static bool HasPendingCutover(StateSnapshot state, Service service, FormerRoutes former) =>
+    /// <summary>Whether the old service still gets the requests of a pending route: through a former route, or through
+    /// a broader one, as <c>example.com</c> gets those of a pending <c>example.com/api</c>.</summary>
+    private static bool ServesForOtherService(StateSnapshot state, Service service, FormerRoutes former) =>
         former.Routes.Any(route => RouteCutovers.AwaitsNewOwner(state, service, route))
         || RouteCutovers.CoversPendingRoute(state, former);
 
-    /// <summary>Clears the former routes. If no other service has taken any of them, for example because the new owner
-    /// was removed, they return to this service's spec, provided that the spec is then valid.</summary>
-    private static ImmutableArray<Change> EndFormer(ReconcileContext context, Service service, FormerRoutes former)
+    /// <summary>If no other service has taken any of the routes, for example because the new owner was removed, they
+    /// return to this service's spec, provided that the spec is then valid.</summary>
+    private static ImmutableArray<Change> ClearFormer(ReconcileContext context, Service service, FormerRoutes former)
     {
         var (state, cleared) = (context.State, service with { FormerRoutes = null });
         if (former.Routes.IsEmpty || !former.Routes.All(route => RouteCutovers.IsOrphaned(state, service, route)))
@@ -64,14 +65,19 @@ internal static class CutoverCompletion
             : [Change.Update(cleared)];
     }
 
-    /// <summary>Detects a rollback after a later change, such as scaling, has overwritten the update status. The tasks
-    /// then differ from those of the last deployment, and match a revision that lacked the pending route.</summary>
-    private static bool HasReturnedToOlderVersion(StateSnapshot state, Service service, string stack)
+    /// <summary>After a rollback, the routes stay pending: the earlier version was not meant to serve them.</summary>
+    private static bool IsTakingOverRoutes(StateSnapshot state, Service service, string stack) =>
+        !service.PendingRoutes.IsEmpty && !Revisions.WasRolledBack(service)
+        && !RunsVersionWithoutPendingRoute(state, service, stack);
+
+    /// <summary>Recognizes a rollback by the task template. The update status may no longer show the rollback, because
+    /// a later change, such as scaling, overwrites it.</summary>
+    private static bool RunsVersionWithoutPendingRoute(StateSnapshot state, Service service, string stack)
     {
         var lastDeployment = new StackRevisions(state, stack).All.LastOrDefault(revision => !revision.IsExternal);
         var deployed = DeployedVersions.SpecIn(lastDeployment, service);
         if (deployed is null || FileVersions.AreSameExceptRotations(deployed, service.Spec))
-            return false;
+            return false; // nothing shows that the service has left the deployed template
         return state.RevisionsOf(service.Id).Any(old => FileVersions.AreSameExceptRotations(old.Spec, service.Spec)
             && !RouteNames.Of(old.Spec).Contains(service.PendingRoutes[0]));
     }

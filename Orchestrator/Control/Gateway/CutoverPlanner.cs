@@ -54,29 +54,33 @@ public sealed class CutoverPlanner
     /// <summary>Whether another service gets the route's requests now, and can keep them until the cutover.</summary>
     private bool IsPending(HttpRoute route, ServiceId newOwner)
     {
-        if (RouteNames.Matching(route).FirstOrDefault(IsServedNow) is not { } receivingRoute)
+        // Matching lists the route's own name, and then the broader ones. The gateway uses the first that is served.
+        if (RouteNames.Matching(route).FirstOrDefault(IsServedAnywhere) is not { } currentRoute)
             return false; // no service gets these requests
-        var receivers = _oldServicesByRoute[receivingRoute];
-        if (receivers.Contains(newOwner))
+        var servicesInStack = _oldServicesByRoute[currentRoute];
+        if (servicesInStack.Contains(newOwner))
             return false;
         // If the route itself moves, only a service of this stack can keep it, as a former route.
-        if (receivingRoute == GatewayOptions.NameOf(route))
-            return receivers.Any();
+        if (currentRoute == GatewayOptions.NameOf(route))
+            return servicesInStack.Any();
         // A broader route can keep the requests only if it still exists after the deployment.
-        return RouteNames.OwnerOf(_after, receivingRoute) is not null;
+        return RouteNames.OwnerOf(_after, currentRoute) is not null;
     }
 
-    /// <summary>Outside the stack, an owner with pending routes does not count: it may not serve this one.</summary>
-    private bool IsServedNow(string routeName) => _oldServicesByRoute.Contains(routeName)
+    /// <summary>A service outside the stack counts only if it is in no cutover of its own. Otherwise this route could
+    /// be one of its pending routes, which it does not serve yet.</summary>
+    private bool IsServedAnywhere(string routeName) => _oldServicesByRoute.Contains(routeName)
         || RouteNames.OwnerOf(_before, routeName) is { PendingRoutes.IsEmpty: true };
 
-    /// <summary>By service: the names of the pending routes whose requests it gets through a broader route.</summary>
+    /// <summary>By service: the names of the pending routes whose requests it gets through a broader route. Only the
+    /// stack's own services are considered, because the deployment marks no others.</summary>
     private ILookup<ServiceId, string> CoveredRoutes(IEnumerable<HttpRoute> pending) => (
         from route in pending
-        let receivingRoute = RouteNames.Matching(route).FirstOrDefault(_oldServicesByRoute.Contains)
-        where receivingRoute is not null && receivingRoute != GatewayOptions.NameOf(route)
-        from service in _oldServicesByRoute[receivingRoute]
-        select (service, route)).ToLookup(pair => pair.service, pair => GatewayOptions.NameOf(pair.route));
+        let name = GatewayOptions.NameOf(route)
+        let closestInStack = RouteNames.Matching(route).FirstOrDefault(_oldServicesByRoute.Contains)
+        where closestInStack is not null && closestInStack != name
+        from service in _oldServicesByRoute[closestInStack]
+        select (service, name)).ToLookup(pair => pair.service, pair => pair.name);
 
     /// <summary>The routes that have left the service's spec, but that it serves until the cutover. These are the ones
     /// that move within the stack, or all of them if the service is pruned.</summary>
@@ -91,8 +95,8 @@ public sealed class CutoverPlanner
         var former = removed.Where(route => isPruned || stackRoutes.Contains(GatewayOptions.NameOf(route))).ToList();
         if (former.Count == 0 && covered.IsEmpty)
             return null;
-        // A route without a port (0) uses the inferred one. The port is inferred only while the service's own spec has
-        // such a route, so otherwise the former routes must store it.
+        // Port 0 means that the port is inferred from the tasks. That inference ends when the last route with port 0
+        // leaves the spec, so the former routes must then store the port that was inferred so far.
         var port = TargetPorts.HasRouteWithoutPort(service.Spec) ? 0 : InferredPortOf(old);
         return new FormerRoutes
         {

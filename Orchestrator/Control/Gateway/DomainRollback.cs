@@ -7,6 +7,7 @@ namespace Orchestrator.Control.Gateway;
 /// <summary>Adjusts a service's network policy and proxy options (the labels <c>swarmnet.domain*</c> and
 /// <c>swarmnet.http.*</c>) for a rollback. A rollback restores only the task template, but the labels must suit the
 /// restored tasks. As many current labels as possible are kept. Pure.</summary>
+/// <remarks>For example, if an update changed both the image and the domain's port, the port is restored too.</remarks>
 internal static class DomainRollback
 {
     /// <param name="target">the revision whose task template is restored</param>
@@ -22,37 +23,37 @@ internal static class DomainRollback
     {
         // Labels can change without new tasks, so several revisions share the restored template. The newest applies.
         var template = TemplateIdentity.Canonical(target.Spec);
-        var earlier = state.RevisionsOf(target.ServiceId)
+        var lastWithTemplate = state.RevisionsOf(target.ServiceId)
             .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
         // 1. Always restore the routing that the tasks rely on.
         var adjusted = RestoreRouting(state, target, spec);
         // 2. If the result cannot work, discard it and restore all proxy options, with the canary options.
-        if (!ProxyOptionsWork(state, adjusted, earlier))
-            adjusted = RouteLabels.CopyFrom(earlier, spec, GatewayRules.DependsOnProxy);
+        if (!ProxyOptionsWork(state, adjusted, lastWithTemplate))
+            adjusted = RouteLabels.CopyFrom(lastWithTemplate, spec, GatewayRules.DependsOnProxy);
         if (NetworkPolicyWorks(state, adjusted))
             return adjusted;
-        // 3. The current network policy cannot work with the earlier tasks, so restore the earlier policy.
-        adjusted = RouteLabels.CopyFrom(earlier, adjusted, IsNetworkPolicy);
-        // 4. A policy needs an overlay network, which the earlier tasks may have joined only through a proxy option.
+        // 3. The current network policy cannot work with the restored tasks, so restore their policy.
+        adjusted = RouteLabels.CopyFrom(lastWithTemplate, adjusted, IsNetworkPolicy);
+        // 4. A policy needs an overlay network, which the restored tasks may have joined only through a proxy option.
         return NetworkPolicyWorks(state, adjusted)
             ? adjusted
-            : RouteLabels.CopyFrom(earlier, adjusted, GatewayRules.DependsOnProxy);
+            : RouteLabels.CopyFrom(lastWithTemplate, adjusted, GatewayRules.DependsOnProxy);
     }
 
-    /// <summary>Restores the headers, redirects, ports, routes and access rules of the target's tasks.</summary>
+    /// <summary>Restores the routing from the last spec in which the target's tasks had domains, if any did.</summary>
     private static ServiceSpec RestoreRouting(StateSnapshot state, ServiceRevision target, ServiceSpec spec)
     {
         var service = state.Service(target.ServiceId);
-        // This is the last spec under which those tasks had domains, if they ever had any.
-        var earlier = EffectiveSpecs.NewestSpecOf(state, target.ServiceId, target.Number);
-        var history = state.RevisionsOf(target.ServiceId).Select(revision => revision.Spec)
-            .SkipWhile(other => !ReferenceEquals(other, earlier)).ToList();
-        if (service is not null && history.Count > 1) // the next spec is from the update that ended this routing
-            spec = new RoutingRevert(before: earlier, after: history[1]).ForRollback(state, service, spec);
-        spec = EarlierPorts.Restore(spec, earlier);
+        var lastRouted = EffectiveSpecs.NewestSpecOf(state, target.ServiceId, target.Number);
+        var specsSinceThen = state.RevisionsOf(target.ServiceId).Select(revision => revision.Spec)
+            .SkipWhile(other => !ReferenceEquals(other, lastRouted)).ToList();
+        // Undo the next update's changes to headers and redirects, and return the routes it took from other services.
+        if (service is not null && specsSinceThen is [_, var nextSpec, ..])
+            spec = new RoutingRevert(before: lastRouted, after: nextSpec).ForRollback(state, service, spec);
+        spec = EarlierPorts.Restore(spec, lastRouted);
         if (service is not null && GatewayOptions.Domains.IsSet(spec))
-            spec = EarlierPaths.WithStripPrefixOf(RestoreRoutes(state, service, spec, earlier), earlier);
-        return AccessRules.Restore(spec, earlier, history);
+            spec = EarlierPaths.WithStripPrefixOf(RestoreRoutes(state, service, spec, lastRouted), lastRouted);
+        return AccessRules.Restore(spec, lastRouted, history: specsSinceThen); // allow-lists and logins
     }
 
     /// <summary>Adds back the removed paths and hosts. If the hosts would be rejected, for example because another
@@ -76,7 +77,7 @@ internal static class DomainRollback
     {
         if (state.Service(target.ServiceId) is not { } service)
             return spec;
-        // The template revision is the one that the update stored.
+        // The update stored the revision TemplateRevision, so the one before it has the labels before the update.
         var beforeUpdate = state.Revision(service.Id, service.TemplateRevision - 1)?.Spec;
         if (beforeUpdate is null || !TemplateIdentity.AreSameVersion(beforeUpdate, target.Spec))
             return spec;

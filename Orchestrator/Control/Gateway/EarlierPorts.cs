@@ -8,11 +8,12 @@ namespace Orchestrator.Control.Gateway;
 /// <remarks>A route with port 0 uses the port that <see cref="TargetPorts"/> infers.</remarks>
 public static class EarlierPorts
 {
-    /// <summary>The routes whose current port or TLS setting would be wrong for this task, with the right ones. An
-    /// up-to-date task has such routes only while it serves one that is moving to another service.</summary>
-    /// <param name="service">with a spec that still includes the moving routes</param>
+    /// <summary>The port and TLS setting for each route whose current ones would be wrong for this task.</summary>
+    /// <param name="service">with the spec that the gateway enforces; see <see cref="EffectiveSpecs"/></param>
     public static ImmutableArray<RouteTarget> TargetsOf(StateSnapshot state, Service service, ServiceTask task)
     {
+        // Former routes have left the spec, but are served until another service has taken them over. They may need an
+        // earlier port even for an up-to-date task.
         var hasOnlyCurrentPorts = task.Revision == service.TemplateRevision && service.FormerRoutes is null;
         if (hasOnlyCurrentPorts || !GatewayOptions.Domains.IsSet(service.Spec))
             return [];
@@ -36,19 +37,23 @@ public static class EarlierPorts
             RouteOptions.BackendTls.Read(RouteOverrides.LabelsAt(owner.Spec, route.Host, route.Path)));
     }
 
-    /// <summary>Finds the route of another spec that leads to the same listener of the program. The first match wins:
-    /// 1. The route with the same name, which is its host and path.
-    /// 2. The namesake of a route that shares this route's port. If a=80 became a=90,b=90, then b=90 matches a=80.
-    /// 3. Any route, if each spec uses only one port.</summary>
+    /// <summary>Finds the route of another spec that leads to the same listener of the program. In the examples,
+    /// <c>a=80</c> is a route with the name (host and path) a and the port 80.</summary>
     /// <returns>null if only the route's own spec has the listener, as for b=90 if a=80 became a=80,b=90</returns>
     internal static HttpRoute? Counterpart(HttpRoute route, ServiceSpec ownSpec, ServiceSpec otherSpec)
     {
         var (routes, otherRoutes) = (GatewayOptions.Domains.Of(ownSpec), GatewayOptions.Domains.Of(otherSpec));
         var othersByName = otherRoutes.ToLookup(GatewayOptions.NameOf);
+        // 1. The other spec has the same route: if a=80 became a=90, then a=90 matches a=80.
+        if (othersByName[GatewayOptions.NameOf(route)].FirstOrDefault() is { } sameRoute)
+            return sameRoute;
+        // 2. Routes with one port share a listener: if a=80 became a=90,b=90, then b=90 matches a=80, as a=90 does.
         var samePort = routes.Where(own => own.Port == route.Port).ToList();
-        var namesakes = samePort.Prepend(route).SelectMany(own => othersByName[GatewayOptions.NameOf(own)]);
+        if (samePort.SelectMany(own => othersByName[GatewayOptions.NameOf(own)]).FirstOrDefault() is { } sameListener)
+            return sameListener;
+        // 3. Each spec has only one listener: if a=80 became b=90, then b=90 matches a=80.
         var eachHasOnePort = samePort.Count == routes.Length && otherRoutes.DistinctBy(r => r.Port).Count() == 1;
-        return namesakes.FirstOrDefault() ?? (eachHasOnePort ? otherRoutes[0] : null);
+        return eachHasOnePort ? otherRoutes[0] : null;
     }
 
     /// <summary>For a rollback: restores the ports of the service mesh and of the gateway, and backend TLS.</summary>
@@ -74,32 +79,32 @@ public static class EarlierPorts
         static bool IsBackendTls(RouteOverride item) => item.Option == RouteOptions.BackendTls;
     }
 
-    /// <summary>Restores the port of each entry in the domain label, a list of <c>HOST/PATH=PORT</c>.</summary>
+    /// <summary>Restores the port of each entry in the domain label, a list of <c>HOST/PATH=PORT</c>. This edits the
+    /// label's text instead of formatting the parsed routes, so the entries keep their spelling.</summary>
     private static ServiceSpec RestoreRoutePorts(ServiceSpec spec, ServiceSpec earlier)
     {
         var domains = GatewayOptions.Domains;
-        var nameOf = domains.Type.ItemKey!;
         var (entries, oldEntries) = (EntriesOf(spec), EntriesOf(earlier));
-        var oldByName = oldEntries.ToLookup(nameOf, StringComparer.Ordinal);
+        var oldByName = oldEntries.ToLookup(NameOfEntry, StringComparer.Ordinal);
         var restored = Array.ConvertAll(
-            entries, entry => oldByName[nameOf(entry)].FirstOrDefault() ?? WithPortOfCounterpart(entry));
+            entries, entry => oldByName[NameOfEntry(entry)].FirstOrDefault() ?? WithOldPort(entry, spec, earlier));
         if (restored.SequenceEqual(entries))
             return spec;
         var text = restored.SequenceEqual(oldEntries) ? domains.TextIn(earlier) : string.Join(',', restored);
         return RouteLabels.WithOption(spec, domains, text);
 
         string[] EntriesOf(ServiceSpec owner) => OptionTypes.SplitItems(domains.TextIn(owner)!, allowsCommas: false);
-
-        // For a route that the earlier spec does not have.
-        string WithPortOfCounterpart(string entry)
-        {
-            var name = nameOf(entry);
-            if (domains.Of(spec).FirstOrDefault(route => GatewayOptions.NameOf(route) == name) is not { } added)
-                return entry;
-            var oldPort = Counterpart(added, spec, earlier)?.Port ?? added.Port;
-            if (oldPort == added.Port)
-                return entry;
-            return oldPort > 0 ? $"{name}={oldPort}" : name;
-        }
     }
+
+    /// <summary>Gives an entry that the earlier spec lacks the port of its <see cref="Counterpart"/>, if any.</summary>
+    private static string WithOldPort(string addedEntry, ServiceSpec spec, ServiceSpec earlier)
+    {
+        var name = NameOfEntry(addedEntry);
+        var route = GatewayOptions.Domains.Of(spec).FirstOrDefault(item => GatewayOptions.NameOf(item) == name);
+        if (route is null || Counterpart(route, spec, earlier) is not { } old || old.Port == route.Port)
+            return addedEntry;
+        return old.Port > 0 ? $"{name}={old.Port}" : name;
+    }
+
+    private static string NameOfEntry(string entry) => GatewayOptions.Domains.Type.ItemKey!(entry);
 }

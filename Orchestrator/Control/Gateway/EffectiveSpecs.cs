@@ -7,9 +7,10 @@ namespace Orchestrator.Control.Gateway;
 
 /// <summary>Computes the spec that the gateway (the ingress proxy) enforces. During a rolling update, old tasks still
 /// get requests, so the routing that they rely on stays in effect, even if the spec has dropped it. Pure.</summary>
-/// <remarks>Suppose that an update changes the image, and replaces the route a.com/v1 with a.com/v2 and drops its
-/// login. Then /v1 and the login stay until the old tasks have stopped. A dropped host, and the old headers and
-/// redirects, stay only until the first new task serves. New tasks are those of the template revision.</remarks>
+/// <remarks>Suppose that an update changes the image, replaces the route a.com/v1 with a.com/v2, and removes basic
+/// authentication. Then /v1 and the authentication stay until the old tasks have stopped. A dropped host, and the old
+/// headers and redirects, stay only until the first new task serves. The new tasks have the revision that introduced
+/// the current task template, <c>TemplateRevision</c>.</remarks>
 public static class EffectiveSpecs
 {
     public static Service Of(StateSnapshot state, Service service)
@@ -28,26 +29,29 @@ public static class EffectiveSpecs
     /// options of a route that the spec lacks would be dropped.</summary>
     private static ServiceSpec KeepRoutingOf(ulong revision, StateSnapshot state, Service service, ServiceSpec spec)
     {
-        var earlier = NewestSpecOf(state, service.Id, revision);
+        var specOfOldTasks = NewestSpecOf(state, service.Id, revision);
         var isRevisionBeforeUpdate = revision == service.UpdateStatus?.From;
         if (isRevisionBeforeUpdate && !HasServingNewTask(state, service))
-            return KeepAllRouting(state, service, spec, earlier);
-        spec = EarlierPaths.WithRoutes(state, service, spec, earlier);
-        return AccessRules.KeepRemoved(spec, earlier);
+            return KeepAllRouting(state, service, spec, specOfOldTasks);
+        spec = EarlierPaths.WithRoutes(state, service, spec, specOfOldTasks);
+        return AccessRules.KeepRemoved(spec, specOfOldTasks);
     }
 
-    /// <summary>While only old tasks serve, they also keep their headers, redirects, hosts and strip-prefix.</summary>
+    /// <summary>While only old tasks serve, they keep more than their paths and access rules.</summary>
     private static ServiceSpec KeepAllRouting(
-        StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier)
+        StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec specOfOldTasks)
     {
+        // 1. Undo the update's changes to headers and redirects.
         var specOfUpdate = state.Revision(service.Id, service.TemplateRevision)!.Spec;
-        spec = new RoutingRevert(before: earlier, after: specOfUpdate).WhileOldTasksServe(spec);
-        var hosts = CertificateSources.HostsOf(spec);
-        spec = EarlierPaths.WithRoutes(state, service, spec, earlier, includesHosts: true);
-        if (CertificateSources.HostsOf(spec).Except(hosts).Any())
-            spec = RouteLabels.WithCertificatesOf(state, spec, earlier);
-        spec = AccessRules.KeepRemoved(spec, earlier);
-        return EarlierPaths.WithStripPrefixOf(spec, earlier);
+        spec = new RoutingRevert(before: specOfOldTasks, after: specOfUpdate).WhileOldTasksServe(spec);
+        // 2. Add back the removed paths and hosts, and the certificates of those hosts.
+        var hostsBefore = CertificateSources.HostsOf(spec);
+        spec = EarlierPaths.WithRoutes(state, service, spec, specOfOldTasks, includesHosts: true);
+        if (CertificateSources.HostsOf(spec).Except(hostsBefore).Any())
+            spec = RouteLabels.WithCertificatesOf(state, spec, specOfOldTasks);
+        // 3. Add back the options of the routes: access rules and strip-prefix.
+        spec = AccessRules.KeepRemoved(spec, specOfOldTasks);
+        return EarlierPaths.WithStripPrefixOf(spec, specOfOldTasks);
     }
 
     /// <summary>The spec that applies to this revision's tasks: the newest one with the same task template, because an
@@ -74,7 +78,7 @@ public static class EffectiveSpecs
         if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } from }
             && state.Revision(service.Id, from) is not null && !HasServingNewTask(state, service))
             revisions.Add(from);
-        // New tasks need only the stored spec, unless they still serve a route that is moving to another service.
+        // New tasks need only the stored spec, unless they serve former routes until another service takes those over.
         if (service.FormerRoutes is null)
             revisions.Remove(service.TemplateRevision);
         return revisions.OrderDescending();

@@ -4,9 +4,9 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Stops the excluded tasks of a global service: those that run on a node that the spec no longer allows. They
-/// get no replacement, so they stop gradually. Jobs and drained nodes are left to <see cref="GlobalTasks"/>.</summary>
-/// <remarks>A task is excluded by an update of the constraints, or by a change of its node.</remarks>
+/// <summary>A task of a global service is excluded if it runs on a node that the spec no longer allows. Either an
+/// update has changed the constraints, or the node has changed, as by losing a label. Such tasks get no replacement, so
+/// they are stopped gradually. Jobs and drained nodes are left to <see cref="GlobalTasks"/>.</summary>
 internal static class ExcludedTasks
 {
     public static bool IsExcluded(StateSnapshot state, ServiceTask task, ServiceSpec spec) =>
@@ -15,34 +15,6 @@ internal static class ExcludedTasks
     /// <summary>If the node still meets the task's own constraints, then an update has excluded the task.</summary>
     public static bool IsCausedByUpdate(StateSnapshot state, ServiceTask excluded) =>
         NodeEligibility.Allows(state.Node(excluded.PinnedNode!.Value)!, state.SpecOf(excluded));
-
-    /// <summary>Call this after the rolling update step, so that the updated tasks receive traffic first.</summary>
-    public static void Stop(TaskPlan plan, Service service, UpdateProgress progress)
-    {
-        var state = plan.State;
-        var spec = state.Revision(service.Id, progress.Revision.OfNewSlot())!.Spec;
-        var excluded = plan.Active.Where(task => IsExcluded(state, task, spec)).ToList();
-        if (excluded.Count == 0)
-            return;
-        var hasEligibleNode = GlobalTasks.HasEligibleNode(state, service.Id, spec);
-        var unusedParallelism = UnusedParallelism(plan, progress, excluded, hasEligibleNode);
-        // A disruption budget cannot count a task as unavailable before this reconciliation has stored it.
-        var isBudgetOutdated = plan.Active.Any(task => state.Task(task.Id) is null && !WaitsForOldTask(task, progress));
-        foreach (var task in excluded.OrderBy(task => task.Status.IsServing).ThenBy(task => task.Status.IsPrimary))
-        {
-            var hasBudget = DisruptionCheck.HasBudget(state, task);
-            if (hasBudget && isBudgetOutdated)
-                continue;
-            var reason = ReasonOf(state, task, spec)!;
-            if (IsCausedByUpdate(state, task))
-            {
-                if (unusedParallelism > 0 && plan.TryEvict(task, StopCause.Update, reason))
-                    unusedParallelism--;
-            }
-            else if (hasEligibleNode || !hasBudget) // a task with a budget stays if the service can run nowhere else
-                plan.TryEvict(task, StopCause.Constraints, reason);
-        }
-    }
 
     /// <summary>As with a replicated service, an update stops no task if no node meets the new constraints.</summary>
     /// <returns>why the update cannot proceed; null if it can, or if no node met the old constraints either</returns>
@@ -61,13 +33,42 @@ internal static class ExcludedTasks
         return $"no available node meets the new constraints: {NodeEligibility.RejectionOf(formerNode, service.Spec)}";
     }
 
+    /// <summary>Call this after the rolling update step, so that the updated tasks receive traffic first.</summary>
+    public static void Stop(TaskPlan plan, Service service, UpdateProgress progress)
+    {
+        var state = plan.State;
+        // The spec that a new task would get. While an update is paused or waits, that is still the old one.
+        var spec = state.Revision(service.Id, progress.Revision.OfNewSlot())!.Spec;
+        var excluded = plan.Active.Where(task => IsExcluded(state, task, spec)).ToList();
+        if (excluded.Count == 0)
+            return;
+        var hasEligibleNode = GlobalTasks.HasEligibleNode(state, service.Id, spec);
+        var stopsLeftForUpdate = UnusedParallelism(plan, progress, excluded, hasEligibleNode);
+        var usesDisruptionBudget = DisruptionCheck.HasBudget(state, excluded[0]); // the same for all of these tasks
+        if (usesDisruptionBudget && HasUnstoredTask(plan, progress))
+            return;
+        // After a change of the nodes, a disruption budget keeps the tasks if the service can run nowhere else.
+        var mayStopForNodeChange = hasEligibleNode || !usesDisruptionBudget;
+
+        foreach (var task in excluded.OrderBy(task => task.Status.IsServing).ThenBy(task => task.Status.IsPrimary))
+        {
+            var reason = ReasonOf(state, task, spec)!;
+            if (IsCausedByUpdate(state, task))
+            {
+                if (stopsLeftForUpdate > 0 && plan.TryEvict(task, StopCause.Update, reason))
+                    stopsLeftForUpdate--;
+            }
+            else if (mayStopForNodeChange)
+                plan.TryEvict(task, StopCause.Constraints, reason);
+        }
+    }
+
     /// <summary>How many of the tasks that the update has excluded may stop now.</summary>
     private static int UnusedParallelism(
         TaskPlan plan, UpdateProgress progress, List<ServiceTask> excluded, bool hasEligibleNode)
     {
-        var isUpdatingOtherNodes = plan.Active.Except(excluded)
-            .Any(task => progress.Pace.IsUpdating(task) && !WaitsForOldTask(task, progress));
-        if (isUpdatingOtherNodes)
+        // The new tasks on the other nodes come first.
+        if (plan.Active.Except(excluded).Any(task => progress.Pace.IsUpdating(task) && MayBeAwaited(task, progress)))
             return 0;
         // Only the failure action "continue" lets an update stop the service everywhere.
         if (!hasEligibleNode && progress.Update.Policy.FailureAction != FailureAction.Continue)
@@ -75,13 +76,21 @@ internal static class ExcludedTasks
         return progress.Update.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(plan.State, task));
     }
 
-    /// <summary>Nodes may share storage, so the first task on a new node waits for the excluded task to stop if it has
-    /// writable mounts. The stop must then not wait for that new task.</summary>
-    private static bool WaitsForOldTask(ServiceTask task, UpdateProgress progress) =>
-        !task.MayStart && task.Restart is null && progress.Update.IsSingleWriter(task);
+    /// <summary>Whether this reconciliation has created a task. A disruption budget sees only stored tasks, so it would
+    /// not count that one as unavailable. The stops therefore wait for the next reconciliation.</summary>
+    private static bool HasUnstoredTask(TaskPlan plan, UpdateProgress progress) =>
+        plan.Active.Any(task => plan.State.Task(task.Id) is null && MayBeAwaited(task, progress));
+
+    /// <summary>Whether an excluded task may wait for this new task without a deadlock. Nodes may share storage, so the
+    /// first task on a new node, if it has writable mounts, itself waits until the excluded task has stopped.</summary>
+    private static bool MayBeAwaited(ServiceTask newTask, UpdateProgress progress)
+    {
+        var isFirstOnNode = newTask.Restart is null;
+        return newTask.MayStart || !isFirstOnNode || !progress.Update.IsSingleWriter(newTask);
+    }
 
     private static string? ReasonOf(StateSnapshot state, ServiceTask task, ServiceSpec spec) =>
-        task is { Run: 0, Status.State: TaskState.Running, PinnedNode: { } nodeId }
+        task is { Run: 0, Status.State: TaskState.Running, PinnedNode: { } nodeId } // run 0: not a job
         && state.Node(nodeId) is { Spec.Availability: not Availability.Drain } node
             ? NodeEligibility.RejectionOf(node, spec)
             : null;

@@ -28,8 +28,8 @@ internal static class JobDependencies
     public static bool HasFailed(StateSnapshot state, Service job) =>
         (job.Job is { } status ? status.Newest?.Outcome : OutcomeOfTasks(state, job)) == JobOutcome.Failed;
 
-    /// <summary>The service's own jobs, and indirect ones, as in Compose. If web depends on api, and api's update waits
-    /// for a migration, then web's update waits for it too. So it does for the jobs that a job waits for.</summary>
+    /// <summary>The service's direct and indirect jobs, as in Compose. The search continues through jobs and through
+    /// services that are being updated: if web depends on api, whose update awaits a migration, web does too.</summary>
     private static List<Service> RequiredBy(StateSnapshot state, Service service)
     {
         var (jobs, seen, pending) = (new List<Service>(), new HashSet<ServiceId>(), new Stack<Service>([service]));
@@ -50,28 +50,29 @@ internal static class JobDependencies
     private static bool IsUpdatingTemplate(Service service) =>
         service.UpdateStatus?.State == UpdateState.Updating && service.UpdateChangesTemplate();
 
-    /// <summary>Whether the job was rolled back, although the dependent needs its new version. The old version may then
-    /// complete, but that must not let the dependent's update proceed.</summary>
+    /// <summary>Whether the job was rolled back, although the dependent needs the job's new version. The old version
+    /// may then complete, but that must not let the dependent's update proceed.</summary>
     private static bool WasRolledBackFor(StateSnapshot state, Service job, Service dependent)
     {
         if (job.UpdateStatus is not { State: UpdateState.RollbackStarted or UpdateState.RollbackCompleted } rollback)
             return false;
-        // An automatic rollback, which clears PreviousRevision, always counts. A manual one counts only if it came
-        // after the dependent got its new version.
-        return job.PreviousRevision is null || rollback.StartedAt > NewVersionStoredAt(state, dependent);
+        var hasFailedUpdate = job.PreviousRevision is null; // an automatic rollback or an abort clears it
+        // A manual rollback does not concern an update of the dependent that was requested after it.
+        return hasFailedUpdate || rollback.StartedAt > UpdateRequestedAt(state, dependent);
     }
 
-    /// <summary>When the service got the version that it is being updated to. This can be before the update's start,
-    /// because rotating a secret or config starts the update again.</summary>
-    private static DateTimeOffset? NewVersionStoredAt(StateSnapshot state, Service service)
+    /// <summary>When the service got its current task template, ignoring rotations of secrets and configs. A rotation
+    /// adds a revision and resets <c>StartedAt</c>. After a new image at 10:00 and a rotation at 10:05, the result is
+    /// still 10:00. If the update changes nothing but a secret or config, the result is <c>StartedAt</c>.</summary>
+    private static DateTimeOffset? UpdateRequestedAt(StateSnapshot state, Service service)
     {
         var update = service.UpdateStatus!;
-        if (state.Revision(service.Id, update.From ?? 0) is { } beforeUpdate && HasNewVersion(beforeUpdate))
-            return update.StartedAt; // the whole update is only a rotation
-        var firstWithNewVersion = state.RevisionsOf(service.Id).Reverse().TakeWhile(HasNewVersion).LastOrDefault();
-        return firstWithNewVersion?.Meta.CreatedAt ?? update.StartedAt;
+        if (state.Revision(service.Id, update.From ?? 0) is { } beforeUpdate && HasCurrentTemplate(beforeUpdate))
+            return update.StartedAt;
+        var sinceRequest = state.RevisionsOf(service.Id).Reverse().TakeWhile(HasCurrentTemplate); // newest first
+        return sinceRequest.LastOrDefault()?.Meta.CreatedAt ?? update.StartedAt;
 
-        bool HasNewVersion(ServiceRevision item) => FileVersions.AreSameExceptRotations(item.Spec, service.Spec);
+        bool HasCurrentTemplate(ServiceRevision item) => FileVersions.AreSameExceptRotations(item.Spec, service.Spec);
     }
 
     /// <summary>The outcome of a job that is an ordinary service, and so has no runs.</summary>

@@ -5,40 +5,43 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Chooses the revision for a task that is created by a restart, a move or scaling. That is normally the
-/// template revision. While an update is not advancing, such a task must not spread the new template either.</summary>
-/// <remarks>A slot is one replica's position. <c>From</c> is the revision before the update.</remarks>
+/// <summary>Chooses the revision for a task that a restart, a move or scaling creates. That is normally the current
+/// one, <c>TemplateRevision</c>. But while an update is not advancing, such tasks must not spread its template.
+/// A new slot (replica) then gets the revision from before the update, <c>From</c>, and the successor of a task keeps
+/// that task's revision.</summary>
 internal sealed class RevisionChoice(TaskPlan plan, Service service, UpdateContext update)
 {
-    /// <summary>The revision from before the update, if the update is blocked or retries a failed task.</summary>
-    private ulong? PreviousIfWaiting => update.IsBlocked || update.IsRetrying ? update.Status?.From : null;
+    private enum Stage { AdvancingOrDone, Waiting, UpdatePaused, RollbackPaused }
 
-    private bool TestsCanaries => update.Status is { State: UpdateState.Updating, Canary: > 0 };
+    private Stage CurrentStage => update.Status switch
+    {
+        { From: not null } when update.IsBlocked || update.IsRetrying => Stage.Waiting, // for a job, a node or a retry
+        { State: UpdateState.Updating, Canary: > 0 } => Stage.Waiting, // for the canaries to be promoted
+        { State: UpdateState.Paused } => Stage.UpdatePaused,
+        { State: UpdateState.RollbackPaused } => Stage.RollbackPaused,
+        _ => Stage.AdvancingOrDone,
+    };
 
     /// <summary>A migration never falls back to its earlier version, which may undo the new schema.</summary>
     private bool MayFallBack => !OneShots.IsMigration(plan.State, service);
 
-    public ulong OfNewSlot()
-    {
-        var isPausedOrCanary = update.Status is { State: UpdateState.Paused } || TestsCanaries;
-        return (isPausedOrCanary ? update.Status!.From : PreviousIfWaiting) ?? service.TemplateRevision;
-    }
+    /// <summary>In a paused rollback, a new slot gets the current revision: <c>From</c> is the rejected one.</summary>
+    public ulong OfNewSlot() => CurrentStage is Stage.Waiting or Stage.UpdatePaused
+        ? update.Status!.From ?? service.TemplateRevision
+        : service.TemplateRevision;
 
     public ulong OfSuccessor(ServiceTask replaced)
     {
-        // Jobs and Kubernetes' OnDelete strategy have no rolling update.
-        if (replaced.Run > 0)
+        if (replaced.Run > 0) // a job has no rolling update: all tasks of a run have the run's revision
             return service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Revision ?? replaced.Revision;
-        if (WorkloadUpdates.IsOnDelete(service.Spec) && !update.IsOutdated(replaced) && !IsBrokenNewTask(replaced))
+        if (IsUpdatedOnlyOnDelete(replaced))
             return IsRestartOfPod(replaced) ? replaced.Revision : service.TemplateRevision;
-
-        if (PreviousIfWaiting is not null)
-            return replaced.Revision;
-        // In a paused update, a failed slot returns to the previous revision. The other slots keep theirs.
-        if (update.Status is { State: UpdateState.Paused, From: { } previous }
-            && IsBrokenNewTask(replaced) && MayFallBack)
-            return previous;
-        return update.Status is { IsPaused: true } || TestsCanaries ? replaced.Revision : service.TemplateRevision;
+        if (CurrentStage == Stage.AdvancingOrDone)
+            return service.TemplateRevision;
+        // In a paused update, a slot whose new task is broken returns to the revision from before the update.
+        if (CurrentStage == Stage.UpdatePaused && IsBrokenNewTask(replaced) && MayFallBack)
+            return update.Status!.From ?? replaced.Revision;
+        return replaced.Revision;
     }
 
     /// <summary>Whether the update failed before this new task ran, and the task is alone in its slot. The slot then
@@ -61,6 +64,12 @@ internal sealed class RevisionChoice(TaskPlan plan, Service service, UpdateConte
         var splitsTraffic = CanarySplit.IsCanaryStage(service) && CanarySplit.IsRequested(service.Spec);
         return task.Revision == status.From && (MinReadyPeriods.AppliesTo(service.Spec) || splitsTraffic);
     }
+
+    /// <summary>With Kubernetes' strategy OnDelete, a pod gets the new template only when it is deleted. The rules of a
+    /// rolling update still apply to a broken new pod, and to an outdated one. With this strategy, a pod counts as
+    /// outdated only after a forced update.</summary>
+    private bool IsUpdatedOnlyOnDelete(ServiceTask task) =>
+        WorkloadUpdates.IsOnDelete(service.Spec) && !update.IsOutdated(task) && !IsBrokenNewTask(task);
 
     private bool IsBrokenNewTask(ServiceTask task) =>
         update.HasNewRevision(task) && (TaskExits.HasFailed(task) || IsAbandoned(task));

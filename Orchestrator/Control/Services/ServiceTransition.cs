@@ -11,9 +11,7 @@ namespace Orchestrator.Control.Services;
 /// <summary>Decides how a new spec affects a service's rolling update and the target of a manual rollback.
 /// - A change that keeps the task template, such as scaling, joins an unfinished update.
 /// - Otherwise a new update or rollback begins. No update begins for a job, or if no task is outdated.</summary>
-/// <remarks>A test of <c>state.Format</c> is a feature gate: it leaves a field unset until all managers can store it.
-/// In ascending order, the formats are UpdateProgress, Images, Lifecycle and Version05. An update status without
-/// <c>From</c> was written before Lifecycle, and cannot be joined.</remarks>
+/// <remarks>A test of <c>state.Format</c> leaves a field unset until all managers are new enough to store it.</remarks>
 /// <param name="next">has the new spec, and the revision whose task template the tasks should run</param>
 internal sealed class ServiceTransition(
     StateSnapshot state, Service old, Service next, UpdateState updateState, bool isStackDeploy)
@@ -39,7 +37,7 @@ internal sealed class ServiceTransition(
             ManualMaintenance = state.Format < Formats.Version05
                 ? []
                 : MaintenancePages.ManualAfter(old, next.Spec, isManual: !IsRollback && !isStackDeploy),
-            UpdateStatus = joinedUpdate is null ? NewUpdate(message, now) : ResumedIfFailed(joinedUpdate, now),
+            UpdateStatus = joinedUpdate is null ? NewStatus(message, now) : ResumedIfFailed(joinedUpdate, now),
         };
     }
 
@@ -47,11 +45,14 @@ internal sealed class ServiceTransition(
     /// paused update, the update stays paused, and the rollback target stays the same.</summary>
     private UpdateStatus? UpdateToJoin()
     {
+        // From is the revision before the update. An update that an old manager began lacks it, and cannot be joined.
         if (ChangesTemplate || old.UpdateStatus is not { From: not null } update)
             return null;
         if (!update.IsInProgress && !update.IsPaused)
             return null;
-        if (isStackDeploy || CanaryAnalysis.Applies(old)) // a new update would promote the canary
+        // A new update of the same template has no canary limit, so it would promote the canaries. Neither a stack
+        // deploy nor a change during a canary analysis may do that.
+        if (isStackDeploy || CanaryAnalysis.Applies(old))
             return update;
         // Resubmitting the unchanged spec starts a new update, which is how users get a paused one going again.
         // Restrictions are derived from the caller's permissions, so they do not count as a change.
@@ -71,36 +72,34 @@ internal sealed class ServiceTransition(
         return resumed with { State = UpdateState.Updating, StartedAt = now, HasFailed = false };
     }
 
-    private UpdateStatus? NewUpdate(string message, DateTimeOffset now)
+    /// <returns>null if neither an update nor a rollback begins</returns>
+    private UpdateStatus? NewStatus(string message, DateTimeOffset now)
     {
-        if (old.Spec.Mode.IsJob)
+        if (old.Spec.Mode.IsJob || (!IsRollback && state.Format < Formats.UpdateProgress))
             return null;
-        if (IsRollback)
-            return Initial(UpdateReason.Requested);
-        if (state.Format < Formats.UpdateProgress)
-            return null;
-        var status = Initial(UpdateReason.None);
-        if (state.Format < Formats.Lifecycle)
+        var reason = IsRollback ? UpdateReason.Requested : UpdateReason.None;
+        var status = Revisions.InitialStatus(state, old, next.TemplateRevision, updateState, message, now, reason);
+        if (IsRollback || state.Format < Formats.Lifecycle) // older formats have neither Canary nor Slots
             return status;
         if (ChangesTemplate)
             return status with { Canary = ServiceOptions.UpdateCanary.Of(next.Spec) };
-        var outdatedReplicas = status.Slots;
-        return outdatedReplicas > 0 ? status : null; // as in Docker, scaling is not an update
-
-        UpdateStatus Initial(UpdateReason reason) =>
-            Revisions.InitialStatus(state, old, next.TemplateRevision, updateState, message, now, reason);
+        var hasOutdatedReplicas = status.Slots > 0;
+        return hasOutdatedReplicas ? status : null; // as in Docker, scaling alone is not an update
     }
 
-    /// <summary>The old revision normally becomes the rollback target. There are two exceptions.</summary>
+    /// <summary>The revision that is replaced normally becomes the rollback target. There are two exceptions.</summary>
     private bool KeepsRollbackTarget()
     {
+        // 1. Its own update is paused, so that revision has failed or is unproven.
         if (old.UpdateStatus is { State: UpdateState.Paused, From: not null })
-            return true; // never roll back to a paused update
+            return true;
+        // 2. After "deploy v1, deploy v2, scale", a rollback should still return to v1 and not just undo the scaling.
+        // So a change that keeps the task template also keeps a target that has another template.
         if (IsRollback || ChangesTemplate)
             return false;
-        // After "deploy v1, deploy v2, scale", a rollback should still return to v1 and not just undo the scaling. So
-        // the target stays if it has another task template than the current one.
-        return old.PreviousRevision is { } number && state.Revision(old.Id, number) is { } target
-            && TemplateIdentity.Find(state, old.Id, target.Spec)?.Number != old.TemplateRevision;
+        if (old.PreviousRevision is not { } number || state.Revision(old.Id, number) is not { } target)
+            return false;
+        var templateRevisionOfTarget = TemplateIdentity.Find(state, old.Id, target.Spec)?.Number;
+        return templateRevisionOfTarget != old.TemplateRevision;
     }
 }

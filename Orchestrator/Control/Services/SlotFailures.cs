@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>Finds the slots (replicas) in which a rolling update has failed: their new task has ended early, or has
-/// missed the deadline to become ready.</summary>
+/// missed the deadline to start serving.</summary>
 /// <remarks>The replacement of a failed task inherits the time of the failure, so a new leader counts the same slots. A
 /// task's <c>Meta.UpdatedAt</c> stands for the time of its last state change. <c>plan.IsDue</c> tests whether a time
 /// has come, and otherwise requeues the service.</remarks>
@@ -29,7 +29,8 @@ internal sealed class SlotFailures(TaskPlan plan, Service service, UpdateContext
         return task.Restart?.UpdateFailedAt is { } inherited && inherited >= update.StartedAt ? inherited : null;
     }
 
-    /// <summary>The failure time that the task's replacement inherits. Also set while retries are left.</summary>
+    /// <summary>The failure time that the task's replacement inherits. Unlike <see cref="FailureAt"/>, it is also set
+    /// while retries are left, because their deadline is measured from the first failure.</summary>
     public DateTimeOffset? FailureToRecord(ServiceTask task) => update.Retries?.FirstFailure(task) ?? FailureAt(task);
 
     public ServiceTask[] OneTaskPerFailedSlot() =>
@@ -54,42 +55,44 @@ internal sealed class SlotFailures(TaskPlan plan, Service service, UpdateContext
         _ => "",
     };
 
-    /// <summary>The task ended or restarted within the monitor period, or missed the deadline to be ready.</summary>
+    /// <summary>The task ended or restarted within the monitor period, or missed the deadline to serve.</summary>
     private bool EndedEarlyOrTimedOut(ServiceTask task)
     {
         if (task.Status.IsServing || task.Status.State == TaskState.Orphaned)
             return false;
-        var runTime = task.Meta.UpdatedAt - task.RunningSince;
-        var outlastedMonitor = !task.Status.AwaitsMinReady && runTime >= update.MonitorPeriod;
         // A pod that restarts in place never reaches a terminal state, so its restart counts as the failure.
-        if (task is { Status.Restarts: > 0, Suspension: null } && !outlastedMonitor)
+        if (task is { Status.Restarts: > 0, Suspension: null } && !HasOutlastedMonitor(task))
             return true;
         if (!task.Status.State.IsTerminal())
             return HasMissedDeadline(task);
         var hasCompletedForGood = task.Status.State == TaskState.Complete && Restarts.IsFinal(plan.State, task);
-        return TaskExits.CountsAsFailure(task) && !outlastedMonitor && !hasCompletedForGood;
+        return TaskExits.CountsAsFailure(task) && !HasOutlastedMonitor(task) && !hasCompletedForGood;
     }
+
+    /// <summary>By its last state change, the task had run for both minReadySeconds and the monitor period.</summary>
+    private bool HasOutlastedMonitor(ServiceTask task) => !task.Status.AwaitsMinReady
+        && task.RunningSince is { } start && task.Meta.UpdatedAt - start >= update.MonitorPeriod;
 
     private bool HasMissedDeadline(ServiceTask task)
     {
-        var deadline = ServiceOptions.UpdateDeadline.Of(service.Spec);
-        // A task that is prepared (Ready) waits for its predecessor to stop, and fails only if that takes too long.
+        var timeout = ServiceOptions.UpdateDeadline.Of(service.Spec);
+        // In Docker's state Ready, a task is set up but not started. It fails only if its predecessor does not stop.
         if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
-            return StoppingBySlot.TryGetValue(task.SlotKey, out var old) && plan.IsDue(StopDueAt(old) + deadline);
-        var waitStart = UnreadySince(task);
-        return plan.IsDue((waitStart > update.StartedAt ? waitStart : update.StartedAt!.Value) + deadline);
+            return StoppingBySlot.TryGetValue(task.SlotKey, out var old) && plan.IsDue(GracePeriodEndOf(old) + timeout);
+        var (waitStart, updateStart) = (WaitStartOf(task), update.StartedAt!.Value);
+        return plan.IsDue((waitStart > updateStart ? waitStart : updateStart) + timeout);
     }
 
-    /// <summary>When the wait for the task's readiness began. A restart delay does not count.</summary>
-    private DateTimeOffset UnreadySince(ServiceTask task)
+    /// <summary>Since when the task has been expected to serve. A restart delay does not count.</summary>
+    private DateTimeOffset WaitStartOf(ServiceTask task)
     {
-        // A running task may have been ready until its last change. A slot's first task in an ordered service may have
+        // A running task may have served until its last change. A slot's first task in an ordered service may have
         // waited for the lower slots until then.
         if (task.Status.State == TaskState.Running || (plan.IsOrdered && OrderedStart.IsFirst(task)))
             return task.Meta.UpdatedAt;
         return Restarts.EarliestStartOf(task);
     }
 
-    private DateTimeOffset StopDueAt(ServiceTask stopping) => stopping.Meta.UpdatedAt
+    private DateTimeOffset GracePeriodEndOf(ServiceTask stopping) => stopping.Meta.UpdatedAt
         + (plan.State.SpecOf(stopping).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod);
 }

@@ -1,6 +1,7 @@
 namespace Orchestrator.Control.Services;
 
-/// <summary>How many more replicas a <see cref="RollingUpdate"/> may begin to replace now.</summary>
+/// <summary>How many more replicas a <see cref="RollingUpdate"/> may begin to replace now. This limit comes from
+/// the update's own settings. A disruption budget is a separate limit, which is checked for each stop.</summary>
 /// <param name="Parallelism">the unused parallelism: its limit minus the replicas in progress; may be negative</param>
 /// <param name="Repairs">how many unready tasks may be replaced beyond that limit, to break a deadlock</param>
 /// <param name="Canaries">how many more outdated replicas may be updated before the canaries must be promoted</param>
@@ -30,18 +31,21 @@ internal readonly record struct UpdateBudget(long Parallelism, long Repairs, lon
     {
         if (replica.Phase != ReplacementPhase.NotRunning)
             return new(Parallelism - 1, Repairs, replica.Cause == StopCause.Update ? Canaries - 1 : Canaries);
-        // A replica that is not running counts only if it writes to a volume: a database could lose its quorum if a
-        // second replica stopped. A StatefulSet pod that waits for lower ordinals to start never counts, because the
-        // update would stall behind it.
-        var counts = progress.Update.IsSingleWriter(replica.Old) && !progress.Pace.AwaitsOrderedStart(replica.Old);
-        return counts ? this with { Parallelism = Parallelism - 1 } : this;
+        // A task that is not running never waits for parallelism, and normally uses none. A volume's writer does use
+        // it, because a database could lose its quorum if a running replica stopped too. The exception is a
+        // StatefulSet pod that waits for lower ordinals, which may need the update in order to start.
+        var usesParallelism = progress.Update.IsSingleWriter(replica.Old)
+            && !progress.Pace.AwaitsOrderedStart(replica.Old);
+        return usesParallelism ? this with { Parallelism = Parallelism - 1 } : this;
     }
 
-    /// <summary>Counts the replicas being updated or moved, except those for which no node has capacity.</summary>
+    /// <summary>Counts the replicas whose new task the update still waits for, and those that are moving.</summary>
     private static int CountInProgress(TaskPlan plan, UpdateProgress progress, TaskReplacement[] replicas)
     {
         var moves = replicas.Where(r => r is { Cause: not StopCause.Update, Replacement.Status.IsServing: false });
         var inProgress = plan.Active.Where(progress.Pace.IsUpdating).Concat(moves.Select(replica => replica.Old));
+        // A surplus replica has no old task and fits no node, like a third replica with a host port on two nodes. It
+        // does not count, because the update has not made it unavailable.
         var surplusSlots = UpdateDeadlocks.SurplusSlots(plan, progress, replicas);
         return inProgress.Select(task => task.SlotKey).Except(surplusSlots).Count();
     }

@@ -2,10 +2,12 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>Decides how long an updated slot (replica) counts against the update's parallelism, and so how fast the
 /// update proceeds. <c>plan.IsDue</c> tests whether a time has come, and otherwise requeues the service.</summary>
+/// <remarks>A service may have a min-ready period, like Kubernetes' minReadySeconds. Until the first new task has
+/// served for that period, the old tasks keep running as fallbacks. <c>update.Fallbacks</c> is set only then.</remarks>
 internal sealed class UpdatePace(TaskPlan plan, Service service, UpdateContext update, SlotFailures failures)
 {
     /// <summary>How long the first new task must run before more slots are updated, so that a version that crashes on
-    /// start replaces only a few tasks. With <see cref="FallbackTasks"/>, minReadySeconds applies instead.</summary>
+    /// start replaces only a few tasks. While there are fallbacks, the min-ready period has this purpose.</summary>
     private static readonly TimeSpan MinRunTime = TimeSpan.FromSeconds(1);
 
     private bool? _needsMinRunTime;
@@ -20,17 +22,17 @@ internal sealed class UpdatePace(TaskPlan plan, Service service, UpdateContext u
             return false;
         if (failures.FailureAt(task) is not null || Restarts.IsFinal(plan.State, task) || AwaitsOrderedStart(task))
             return false; // waiting for this slot would not advance the update
-        if (!task.Status.IsServing || MustStabilize(task))
+        if (!task.Status.IsServing || MustOutlastMonitor(task))
             return true;
         if (update.Fallbacks is { } fallbacks && !fallbacks.AllowsNextSlot(task.SlotKey))
-            return true;
+            return true; // too many slots would run both an old and a new task
         return IsInUpdateDelay(task);
     }
 
     /// <summary>Whether the new task may still turn out to be broken, so its old task should keep serving.</summary>
     public bool IsUnproven(ServiceTask task)
     {
-        if (update.Fallbacks is not null || MustStabilize(task))
+        if (update.Fallbacks is not null || MustOutlastMonitor(task)) // with fallbacks, no new task is proven yet
             return true;
         // A Kubernetes manifest's minReadySeconds is stored as the update's delay.
         var hasMinReadySeconds = update.Policy.Delay > TimeSpan.Zero && WorkloadUpdates.AppliesTo(service.Spec);
@@ -40,8 +42,11 @@ internal sealed class UpdatePace(TaskPlan plan, Service service, UpdateContext u
     /// <summary>Whether the task waits for lower slots, as in a StatefulSet. The update must not wait for it.</summary>
     public bool AwaitsOrderedStart(ServiceTask task) => plan.IsOrdered && OrderedStart.AwaitsTurn(task);
 
-    private bool MustStabilize(ServiceTask task) => update.Retries is { } retries && retries.MustStabilize(task);
+    /// <summary>The update of a Kubernetes workload retries failed tasks instead of pausing. A new task must then first
+    /// serve for the whole monitor period, if its slot has failed before, or if no new task has done so yet.</summary>
+    private bool MustOutlastMonitor(ServiceTask task) => update.Retries is { } retries && retries.MustStabilize(task);
 
+    /// <summary>The delay is the configured one, but at least <see cref="MinRunTime"/> while that applies.</summary>
     private bool IsInUpdateDelay(ServiceTask task)
     {
         var usesMinRunTime = update.Policy.Delay < MinRunTime && update.Fallbacks is null && NeedsMinRunTime;

@@ -4,7 +4,7 @@ using Orchestrator.Control.Stacks;
 namespace Orchestrator.Control.Services;
 
 /// <summary>Tells the reconciler which tasks a rolling update, a rollback or a move to another node must replace now.
-/// Its properties answer the related questions. Everything is derived from the tasks: no counters are stored.</summary>
+/// Everything is derived from the tasks: no counters are stored.</summary>
 /// <remarks>As in Swarm, a slot is one replica's position. A task with <c>Run</c> above 0 belongs to a job. A canary is
 /// a new task that is tested before the other slots are updated, and its baseline is an old task beside it.</remarks>
 internal sealed class UpdateProgress
@@ -27,21 +27,22 @@ internal sealed class UpdateProgress
         Order = new HandoverOrder(plan, service, this);
     }
 
-    public UpdateContext Update { get; }
+    public UpdateContext Update { get; } // the update's status and settings
 
-    public UpdateCanaries Canaries { get; }
+    public UpdateCanaries Canaries { get; } // how many more canaries are allowed, and which tasks are baselines
 
-    public SlotFailures Failures { get; }
+    public SlotFailures Failures { get; } // the slots in which the update has failed
 
-    public UpdatePace Pace { get; }
+    public UpdatePace Pace { get; } // the new tasks that the update must still wait for
 
-    public RevisionChoice Revision { get; }
+    public RevisionChoice Revision { get; } // the revision for a restarted, moved or added task
 
-    public HandoverOrder Order { get; }
+    public HandoverOrder Order { get; } // whether an old task stops before or after its replacement starts
 
     public bool MustBeReplaced(ServiceTask task) => CauseOf(task) is not null;
 
     /// <summary>Why the task must be replaced now: the update, or a move to another node. Otherwise null.</summary>
+    /// <remarks>If a migration postpones the move, this also requeues the service, to check again later.</remarks>
     public StopCause? CauseOf(ServiceTask task)
     {
         if (IsDueForUpdate(task))
@@ -66,11 +67,13 @@ internal sealed class UpdateProgress
     /// <summary>Whether the task is outdated, and nothing keeps the update from replacing it now.</summary>
     public bool IsDueForUpdate(ServiceTask task)
     {
-        var isHalted = Update.Status is { IsPaused: true } || Update.IsBlocked;
+        var isHalted = Update.Status is { IsPaused: true } || Update.IsBlocked; // blocked: it awaits a job or a node
         if (task.Run != 0 || isHalted || !Update.IsOutdated(task))
             return false;
+        if (Update.IsNodeBlocked(task)) // a global service's task, whose node would accept no replacement
+            return false;
         var awaitsRetryOfOtherSlot = _slotsAllowedInRetry is not null && !_slotsAllowedInRetry.Contains(task.SlotKey);
-        return !Update.IsNodeBlocked(task) && !Canaries.AwaitsAnalysis(task) && !awaitsRetryOfOtherSlot;
+        return !Canaries.AwaitsAnalysis(task) && !awaitsRetryOfOtherSlot;
     }
 
     private bool ViolatesConstraints(ServiceTask task)
@@ -99,16 +102,19 @@ internal sealed class UpdateProgress
         task.Eviction is null && Canaries.CanBeBaseline(task) && !ViolatesConstraints(task);
 
     /// <summary>The in-memory key that pairs a task with its replacement: normally its slot. The reconciler keeps only
-    /// one task per key. So while a baseline must stay, as in a pause, its canary gets a key of its own.</summary>
-    public TaskSlot SlotOf(ServiceTask task)
+    /// one task per key, so a canary that runs beside its baseline gets a negative number, which no slot has.</summary>
+    public TaskSlot SlotOf(ServiceTask task) =>
+        IsCanaryBesideBaseline(task) ? task.SlotKey with { Number = -1 - task.Slot } : task.SlotKey;
+
+    /// <summary>Whether the task is a canary whose slot also has a baseline that must stay, as in a pause.</summary>
+    private bool IsCanaryBesideBaseline(ServiceTask task)
     {
         if (!Canaries.NeedsBaselineTasks || !Update.HasNewRevision(task))
-            return task.SlotKey;
+            return false;
         // After the update has failed, a canary is kept only while it runs and is not being evicted.
         if (Update.Status!.HasFailed && task is not { Status.State: TaskState.Running, Eviction: null })
-            return task.SlotKey;
-        var hasBaseline = _plan.Active.Any(
+            return false;
+        return _plan.Active.Any(
             other => other.SlotKey == task.SlotKey && Canaries.CanBeBaseline(other) && !IsDueForUpdate(other));
-        return hasBaseline ? task.SlotKey with { Number = -1 - task.Slot } : task.SlotKey; // no real slot is negative
     }
 }

@@ -5,12 +5,14 @@ namespace Orchestrator.Control.Stacks;
 
 /// <summary>Records a deployment whose client sends its changes one by one, instead of in one transaction. The revision
 /// is unfinished from <see cref="Begin"/> to <see cref="Finish"/>, and only then gets its snapshot. Pure.</summary>
+/// <remarks>A revision's <c>RollbackTo</c> is the target of <c>stack rollback</c>, and null for a deployment.</remarks>
 /// <param name="state">the view of the stack's namespace</param>
 public sealed class StepwiseRevisions(StateSnapshot state, string stack)
 {
     private readonly StackRevisions _stored = new(state, stack);
 
-    /// <summary>Adds an unfinished revision. If the same command is repeated, it resumes that revision.</summary>
+    /// <summary>Adds an unfinished revision, or resumes an interrupted one. A deployment resumes any deployment, and a
+    /// rollback resumes only a rollback to the same target.</summary>
     /// <param name="request">the new revision, without its number and objects</param>
     public IEnumerable<Change> Begin(StackRevision request)
     {
@@ -21,10 +23,11 @@ public sealed class StepwiseRevisions(StateSnapshot state, string stack)
         return _stored.ChangesToStore([.. history, added]);
     }
 
-    /// <summary>Finishes the revision after the client's last change. Without changes, no revision is stored.</summary>
+    /// <summary>Ends the unfinished revision after the client's last change. If the stack's objects have changed, the
+    /// revision is stored. Otherwise it is dropped, and a retry of the last revision updates that one.</summary>
     public IEnumerable<Change> Finish(StackRevision request)
     {
-        // Another command has begun since this rollback did, and has already ended its revision.
+        // A rollback has nothing to finish if another command has begun meanwhile, which ended the rollback's revision.
         if (request.RollbackTo is not null && _stored.Unfinished?.RollbackTo != request.RollbackTo)
             return [];
         var history = _stored.Finished.ToList();
@@ -33,11 +36,11 @@ public sealed class StepwiseRevisions(StateSnapshot state, string stack)
         var last = history.LastOrDefault();
         if (!StackRevisions.HaveSameObjects(last ?? new() { Stack = stack }, snapshot))
             history.Add(WithDeployment(snapshot));
-        else if (last is not null && IsRetry(last, snapshot)) // a retry reuses the revision
+        else if (last is not null && IsRetry(last, snapshot))
             history[^1] = WithDeployment(last with { HasFailed = false, Services = snapshot.Services });
         return _stored.ChangesToStore(history);
 
-        // Managers of version 0.4 cannot store a Deployment.
+        // A Deployment tracks the revision's rollout. Managers of version 0.4 cannot store one.
         StackRevision WithDeployment(StackRevision revision) => state.Format < Formats.Version05
             ? revision
             : DeploymentLifecycle.WithDeployment(
@@ -45,7 +48,8 @@ public sealed class StepwiseRevisions(StateSnapshot state, string stack)
     }
 
     /// <summary>The finished revisions, and one more if the stack has changed since the last of them. That one is the
-    /// unfinished revision, which ends here, or else a new external revision.</summary>
+    /// unfinished revision, which ends here. If there is none, a command such as <c>service update</c> made the
+    /// changes, and an "external" revision records them.</summary>
     internal List<StackRevision> HistoryUpToNow(DateTimeOffset now)
     {
         var history = _stored.FinishedWithFailureMarked(now);
@@ -53,11 +57,13 @@ public sealed class StepwiseRevisions(StateSnapshot state, string stack)
             return history;
         var current = _stored.Unfinished is null ? _stored.ExternalSnapshot(now) : _stored.Snapshot(_stored.Unfinished);
         var wasInterrupted = _stored.Unfinished is { RollbackTo: null }; // its client never finished the deployment
+        // No Deployment tracks this revision, so a failure is inferred from its services, as for those of version 0.4.
         var hasFailed = wasInterrupted || _stored.Legacy.HasFailedUpdate(current);
         return [.. history, hasFailed ? current with { HasFailed = true } : current];
     }
 
-    /// <summary>The last attempt never became ready, and a service was updated again with the same spec.</summary>
+    /// <summary>For two revisions with equal objects: the first never became ready, and one of its services was updated
+    /// again. Such an update raises the service's own revision number, although the spec stays the same.</summary>
     private static bool IsRetry(StackRevision last, StackRevision current) => last.Deployment is not { WasReady: true }
         && last.Services.Zip(current.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
 }

@@ -12,7 +12,7 @@ internal sealed class HelmRelease
 {
     private readonly ChartHooks _hooks;
     private readonly Dictionary<string, ServiceDto> _deployed;
-    private readonly StackPlan _unordered; // the plan before its hook jobs get their dependencies
+    private readonly StackPlan _basePlan; // its hook jobs are not yet selected and ordered
     private readonly string _digest;
     private readonly ReleaseKind _kind;
 
@@ -24,47 +24,51 @@ internal sealed class HelmRelease
             .ToDictionary(service => service.Spec.Name!, StringComparer.Ordinal);
         _digest = ManifestDigest.Of(stack); // now, because the caller later pins the images in these specs
         _kind = KindOf(stack);
-        _unordered = _kind == ReleaseKind.FirstInstall ? stack : _hooks.KeepStoredData(stack, state);
+        // Secrets and configs that are hooks keep their stored data, because a chart generates a password only once.
+        _basePlan = _kind == ReleaseKind.FirstInstall ? stack : _hooks.KeepStoredData(stack, state);
     }
 
     private enum ReleaseKind { FirstInstall, RepeatedInstall, Upgrade }
 
-    private bool HasHookJobs => _unordered.Services.Any(_hooks.IsHookJob);
+    private bool HasHookJobs => _basePlan.Services.Any(_hooks.IsHookJob);
 
     public StackPlan Plan()
     {
         if (!HasHookJobs)
-            return _unordered;
+            return _basePlan;
         return _kind == ReleaseKind.Upgrade ? PlanUpgrade(rerunsHooks: false) : PlanInstall();
     }
 
-    /// <summary>Whether these manifests are already deployed, so that <see cref="Plan"/> would run no hook again,
-    /// although something has changed that the digest does not cover, such as a secret's value or the image behind a
-    /// tag. The caller must then use <see cref="PlanUpgrade"/> instead, and rerun the hooks.</summary>
+    /// <summary>Whether <see cref="Plan"/> would skip hooks that must run. The digest covers neither a secret's value
+    /// nor the image behind a tag, so after such a change the manifests look deployed already. The caller must then use
+    /// <see cref="PlanUpgrade"/>, and rerun the hooks.</summary>
     /// <param name="changes">the changes of <see cref="Plan"/>, with their images resolved</param>
     public bool NeedsUpgrade(StackChanges changes) =>
-        HasHookJobs && IsAlreadyDeployed() && ManifestDigest.MissesAnyOf(changes);
+        HasHookJobs && RepeatsLastRelease() && ManifestDigest.MissesAnyOf(changes);
 
     public StackPlan PlanUpgrade(bool rerunsHooks) =>
-        _unordered with { Services = [.. OrderOf(HelmHook.Upgrade, _digest, rerunsHooks).Services()] };
+        _basePlan with { Services = [.. OrderOf(HelmHook.Upgrade, releaseId: _digest, rerunsHooks).Services()] };
 
     private StackPlan PlanInstall()
     {
         var services = OrderOf(HelmHook.Install, releaseId: HelmHook.Install, rerunsHooks: false).Services()
             .Select(service => HookOrder.WithLabel(service, WorkloadLabels.Install, _digest));
-        return _unordered with { Services = [.. services] };
+        return _basePlan with { Services = [.. services] };
     }
 
+    /// <summary>A hook runs once per release ID: an install hook only once, and an upgrade hook per digest.</summary>
     private HookOrder OrderOf(string action, string releaseId, bool rerunsHooks) =>
-        new(_unordered, _hooks, action, new HookRunIds(_deployed, releaseId, rerunsHooks));
+        new(_basePlan, _hooks, action, new HookRunIds(_deployed, releaseId, rerunsHooks));
 
-    private bool IsAlreadyDeployed() => _kind == ReleaseKind.Upgrade
-        ? OrderOf(HelmHook.Upgrade, _digest, rerunsHooks: false).HasUpToDateJob
+    /// <summary>An upgrade is repeated if one of its hook jobs has already been started for this digest.</summary>
+    private bool RepeatsLastRelease() => _kind == ReleaseKind.Upgrade
+        ? OrderOf(HelmHook.Upgrade, releaseId: _digest, rerunsHooks: false).HasUpToDateJob
         : _kind == ReleaseKind.RepeatedInstall;
 
     private ReleaseKind KindOf(StackPlan stack)
     {
-        // Services that are no longer in the manifests have the labels of an older release, and do not count.
+        // An origin is the Kind/name of a service's manifest. A service whose manifest is gone has the labels of an
+        // older release, and does not count.
         var origins = stack.Services.Select(service => StackNames.OriginOf(service.Spec.Labels)).ToHashSet();
         var kept = _deployed.Values.Where(item => origins.Contains(StackNames.OriginOf(item.Spec.Labels))).ToList();
         if (_deployed.Count == 0 || kept.Exists(_hooks.IsUnfinishedInstallHook))

@@ -4,8 +4,9 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>Updates a workload that an <c>apply</c> or <c>delete</c> does not name, but whose translation it changes,
-/// as a new Ingress does. The difference between the two translations is applied to the live spec. Pure.</summary>
+/// <summary>Updates a workload that an <c>apply</c> or <c>delete</c> affects without naming it. For example, a new
+/// Ingress adds a domain to a Deployment's service. This is a three-way merge: the service is planned from the
+/// manifests before and after the command, and only the difference is applied to the live spec. Pure.</summary>
 internal static class ServiceMerge
 {
     /// <param name="named">the <c>Kind/name</c> of the objects that the command applies or deletes</param>
@@ -13,13 +14,16 @@ internal static class ServiceMerge
     public static PlannedService? Of(
         ServiceDto live, PlannedService before, PlannedService after, IReadOnlySet<string> named)
     {
+        var (oldSpec, newSpec) = (before.Spec, after.Spec);
         // A job keeps its template, because a new one would run it again.
-        var newSpec = IsOneTimeJob(live) ? after.Spec with { TaskTemplate = before.Spec.TaskTemplate } : after.Spec;
-        // If the command applies the autoscaler, compare it with the live service instead of the stored autoscaler.
-        var appliesAutoscaler = newSpec.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler) is { } autoscaler
-            && named.Contains(new KubeName(KubeKind.Autoscaler, autoscaler).Origin);
-        var oldSpec = appliesAutoscaler ? SpecMerge.WithLabelsOf(live.Spec, before.Spec, IsAutoscaling) : before.Spec;
-        // To enforce a higher MinReplicas, the spec must be sent without a replica count.
+        if (IsOneTimeJob(live))
+            newSpec = newSpec with { TaskTemplate = oldSpec.TaskTemplate };
+        // Applying an unchanged autoscaler must undo "service update --autoscale off", so the live settings count.
+        if (newSpec.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler) is { } autoscaler
+            && named.Contains(new KubeName(KubeKind.Autoscaler, autoscaler).Origin))
+            oldSpec = SpecMerge.WithLabelsOf(live.Spec, oldSpec, IsAutoscaling);
+
+        // MinReplicas raises the replica count only if the spec is sent without one, so the live count is not merged.
         var raisesMinReplicas = newSpec.Mode is { Replicated.Replicas: null }
             && after.MinReplicas > (before.MinReplicas ?? 0);
         if (!raisesMinReplicas && SpecMerge.AreSame(oldSpec, newSpec))

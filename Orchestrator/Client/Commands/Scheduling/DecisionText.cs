@@ -3,20 +3,17 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Scheduling;
 
-/// <summary>Formats a placement decision: the feasible nodes, best first, then those that filters rejected.</summary>
-/// <remarks>The API and the output have released names for the usual scheduler terms. A node "fits" if it is feasible,
-/// which means that it passes all filters. "Alike" nodes are tied for the best score. A "refusal" is a filter's
-/// rejection of a node, and "Wakes" describes the events that requeue the task. An "unmet wish" is a violated soft
-/// constraint. A "branch" is the node's topology domain for a spread label, such as its zone.</remarks>
+/// <summary>Formats a placement decision: the nodes that fit the task, best first, and then those that the scheduler's
+/// filters rejected.</summary>
 internal static class DecisionText
 {
-    /// <summary>The limit for the feasible nodes, and for each filter's rejected nodes. The rest are counted.</summary>
+    /// <summary>The limit for the nodes that fit, and for each filter's rejected nodes. The rest are counted.</summary>
     private const int MaxShown = 5;
 
     public static void Write(TextWriter output, PlacementDecisionDto decision)
     {
         if (decision.Fitting > 0)
-            WriteFeasible(output, decision);
+            WriteRanking(output, decision);
         foreach (var rejectedByOneFilter in decision.Refusals)
             WriteRejected(output, rejectedByOneFilter);
     }
@@ -34,7 +31,7 @@ internal static class DecisionText
 
     public static string Percent(double percent) => percent.ToString("0.#", CultureInfo.InvariantCulture) + " %";
 
-    private static void WriteFeasible(TextWriter output, PlacementDecisionDto decision)
+    private static void WriteRanking(TextWriter output, PlacementDecisionDto decision)
     {
         output.WriteLine();
         output.WriteLine(
@@ -61,7 +58,8 @@ internal static class DecisionText
     private static IEnumerable<Column> ScoreColumns(IReadOnlyList<string> spreadLabels) =>
     [
         new("FAILURES", score => Numbers.Text(score.Failures)),
-        new("UNMET WISHES", score => Numbers.Text(score.UnmetWishes)),
+        new("UNMET WISHES", score => Numbers.Text(score.UnmetWishes)), // violated soft constraints
+        // For each spread label: the service's tasks in the node's topology domain, such as its zone.
         .. spreadLabels.Select((label, index) =>
             new Column($"TASKS IN {label}", score => Numbers.Text(score.TasksInBranches![index]), IsAlwaysShown: true)),
         new("TASKS OF SERVICE", score => Numbers.Text(score.TasksOfService)),
@@ -81,7 +79,7 @@ internal static class DecisionText
     private static void WriteRejected(TextWriter output, FilterRefusalsDto rejected)
     {
         output.WriteLine();
-        output.WriteLine($"{rejected.Summary}; retried when {rejected.Wakes}");
+        output.WriteLine($"{rejected.Summary}; retried when {rejected.Wakes}"); // the events that requeue the task
         var table = new TextTable("NODE", "WHY", "WHAT WOULD HELP");
         foreach (var node in rejected.Shown.Take(MaxShown))
             table.Add(node.Name, node.Detail ?? "", node.Remedy ?? "");

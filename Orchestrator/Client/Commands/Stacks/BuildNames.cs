@@ -28,32 +28,32 @@ internal sealed class BuildNames(
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
         var builtNow = plan.Services.Select(service => service.Build?.Image).OfType<string>().ToHashSet();
-        var builtEarlier = await PrivateTagsAsync(cli, ct);
-        if (builtNow.Count == 0 && builtEarlier.Count == 0)
+        var privateTags = await PrivateTagsAsync(cli, ct);
+        if (builtNow.Count == 0 && privateTags.Count == 0)
             return names;
-        if (await IdentityAsync(cli, ct) is not { } caller)
+        var caller = await OptionalCall.TryAsync(
+            () => cli.Api.GetIdentityAsync(null, null, null, ct), PathClient.IsUnsupported);
+        if (caller is null) // versions before 0.3 have no namespaces
             return names;
 
         var rules = new BuildNames(cli, plan, caller, await cli.Api.ListStackServicesAsync(plan.Name, ct));
         foreach (var image in plan.Services.SelectMany(service => ImagesOf(service.Spec)).Distinct())
         {
             var privateName = PrivateImages.NameOf(caller.Namespace, image);
+            // An image is private if this deployment builds it privately, or if it takes an earlier private build.
             var isPrivate = builtNow.Contains(image)
-                ? rules.IsDeployed(privateName) || rules.BuildsPrivately(image)
-                : builtEarlier.Contains(privateName) && await rules.UsesEarlierBuildAsync(image, privateName, ct);
+                ? rules.StackRunsAnyTagOf(privateName) || rules.CallerBuildsPrivately(image)
+                : privateTags.Contains(privateName) && await rules.UsesEarlierBuildAsync(image, privateName, ct);
             if (isPrivate)
                 names[image] = privateName;
         }
         return names;
     }
 
-    /// <summary>Whether the stack already runs this image, with any tag.</summary>
-    private bool IsDeployed(string image) => _deployedRepositories.Contains(PrivateImages.RepositoryOf(image));
-
     /// <summary>A deployer always builds privately. An administrator builds privately only outside the default
     /// namespace, and only an image with a generated name. An administrator's other builds keep their plain names,
     /// because scripts and other stacks refer to them.</summary>
-    private bool BuildsPrivately(string image)
+    private bool CallerBuildsPrivately(string image)
     {
         if (!caller.Permissions.Contains("create built-image"))
             return false;
@@ -61,31 +61,37 @@ internal sealed class BuildNames(
         return isDeployer || (HasGeneratedName(image) && caller.Namespace != TargetNamespaces.Default);
     }
 
-    /// <summary>For an image that is not built now, but whose private name exists in the cluster.</summary>
+    /// <summary>Chooses between the earlier private build and the plain name, which a registry supplies.</summary>
     private async Task<bool> UsesEarlierBuildAsync(string image, string privateName, CancellationToken ct)
     {
-        if (!IsDeployed(privateName) && !MayAdoptEarlierBuild(image))
+        if (!EarlierBuildBelongsToStack(image, privateName))
             return false;
         // No registry has an image with a generated name, or with a name that is already private in the file.
         if (HasGeneratedName(image) || NameAndTag(image) == privateName)
             return true;
-        if (ImageFlags.IsAlwaysStated(cli) && await IsInRegistryAsync(image, ct))
+        if (ImageFlags.IsAlwaysStated(cli) && await IsInRegistryAsync(image, ct)) // an explicit --resolve-image always
             return false;
-        if (!plan.BuildableImages.Contains(image))
+        if (!SkipsBuildOf(image))
             cli.Error.WriteLine($"Warning: {image} is the image that a deployment built. To take the tag from its "
                 + $"registry, add {ImageFlags.Resolve} {ImageFlags.Always}");
         return true;
     }
 
-    /// <summary>An earlier build that the stack does not run may be another stack's. It is used only if the Compose
-    /// file has a build section for the image, and the stack does not run the plain name. In the default namespace,
-    /// only a deployer uses it.</summary>
-    private bool MayAdoptEarlierBuild(string image)
+    /// <summary>Another stack's build must not stand in for an image that this one takes from a registry.</summary>
+    private bool EarlierBuildBelongsToStack(string image, string privateName)
     {
-        if (!plan.BuildableImages.Contains(image) || IsDeployed(image))
+        if (StackRunsAnyTagOf(privateName))
+            return true;
+        if (!SkipsBuildOf(image) || StackRunsAnyTagOf(image))
             return false;
-        return caller.Namespace != TargetNamespaces.Default || BuildsPrivately(image);
+        // In the default namespace, an administrator's builds have plain names, so the private one is not among them.
+        return caller.Namespace != TargetNamespaces.Default || CallerBuildsPrivately(image);
     }
+
+    private bool StackRunsAnyTagOf(string image) => _deployedRepositories.Contains(PrivateImages.RepositoryOf(image));
+
+    /// <summary>The Compose file has a build section for the image, but this deployment does not build it.</summary>
+    private bool SkipsBuildOf(string image) => plan.BuildableImages.Contains(image);
 
     private async Task<bool> IsInRegistryAsync(string image, CancellationToken ct)
     {
@@ -118,8 +124,4 @@ internal sealed class BuildNames(
         return (images ?? []).Where(image => image.TaggedAt is not null)
             .Select(image => image.Name).Where(name => PrivateImages.OwnerOf(name) is not null).ToHashSet();
     }
-
-    /// <returns>null before version 0.3, which has no namespaces</returns>
-    private static Task<IdentityDto?> IdentityAsync(Invocation cli, CancellationToken ct) =>
-        OptionalCall.TryAsync(() => cli.Api.GetIdentityAsync(null, null, null, ct), PathClient.IsUnsupported);
 }

@@ -4,30 +4,34 @@ using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.ServiceNames;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks.Backups;
+using Orchestrator.Client.Commands.Stacks.Paths;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Turns the changes of one namespace into API requests, which are either submitted to a manager as one batch
-/// or sent one by one. The plan lists the objects that the files declare. The changes are their diff with the cluster,
-/// in the same order.</summary>
+/// <summary>Turns the changes of one namespace into API requests. A request can be executed in two ways: normally its
+/// <c>Body</c> goes to a manager in one batch with the others, and otherwise its <c>SendAsync</c> is called.</summary>
+/// <remarks>The API calls Kubernetes Services "service names", and the changes list them under <c>Names</c>.</remarks>
 internal sealed class StackRequests
 {
     private readonly NamespaceDeploy _ns;
     private readonly FileRequests _secrets;
     private readonly FileRequests _configs;
+    private readonly PathPinning _pinning;
+    private readonly StackRequest? _pinRequest; // null if no bind mount pins a service to a node
     private readonly List<StackRequest> _all = [];
-    private readonly List<StackRequest> _services = [];
+    private readonly List<StackRequest> _services = []; // in the same order as Plan.Services and Changes.Services
     private readonly Dictionary<string, StackRequest> _byActionAndName = new(StringComparer.OrdinalIgnoreCase);
-    private bool _areMountsPrepared;
 
+    /// <summary>The order matters: a request finds its prerequisites among those that were added before it.</summary>
     public StackRequests(NamespaceDeploy ns)
     {
         _ns = ns;
         _secrets = new FileRequests(ns, SecretOrConfigClient.Secret, Changes.Secrets);
         _configs = new FileRequests(ns, SecretOrConfigClient.Config, Changes.Configs);
+        _pinning = new PathPinning(Cli, ns);
         Namespace = ns.IsNew || ns.Quota is not null ? WriteNamespace() : null;
 
         Add(Changes.Networks.Select(CreateNetwork));
@@ -38,7 +42,9 @@ internal sealed class StackRequests
         // A pruned service must stop early if another service will write to its volumes.
         var removedEarly = Changes.ReplacedWriters();
         Add(removedEarly.Select(service => RemoveService(service, DeploymentPhases.Change)));
-        AddAffinityRequest();
+        _pinRequest = PinServices();
+        if (_pinRequest is not null)
+            Add([_pinRequest]);
         // Update Kubernetes Services before the workloads, whose tasks resolve their DNS names as soon as they start.
         AddKubeServices(isNew: false);
         AddServices();
@@ -70,17 +76,16 @@ internal sealed class StackRequests
         _ns.Changes = Changes with { Services = [.. services] };
     }
 
-    /// <summary>Creates the bind mounts' folders for a batch, whose dry run has chosen a node for each mount.</summary>
-    /// <returns>the requests to submit; they set no node affinity unless a service changes</returns>
+    /// <summary>Prepares the bind mounts for a batch whose dry run has succeeded.</summary>
+    /// <returns>the requests to submit; they pin nothing unless a service changes</returns>
     public async Task<IEnumerable<StackRequest>> PrepareSubmissionAsync(CancellationToken ct)
     {
-        var affinityRequest = _all.Find(request => request.Body is PathBindRequestDto);
-        await PrepareMountsOnceAsync(_ => Task.FromResult(DeploymentBatch.ResultOf(affinityRequest!).Paths!), ct);
-        return Changes.Services.Any(change => change.IsChange) ? _all : _all.Where(x => x != affinityRequest);
+        await _pinning.PrepareFromDryRunAsync(_pinRequest, ct);
+        return Changes.Services.Any(change => change.IsChange) ? _all : _all.Where(x => x != _pinRequest);
     }
 
     /// <summary>The requests will be sent one by one instead, so the bind mounts must be prepared again.</summary>
-    public void AbandonSubmission() => _areMountsPrepared = false;
+    public void AbandonSubmission() => _pinning.Reset();
 
     private void Add(IEnumerable<StackRequest> requests)
     {
@@ -96,11 +101,11 @@ internal sealed class StackRequests
     /// <summary>Two services cannot swap domains directly, so one first moves its routes to a temporary path.</summary>
     private void AddServices()
     {
-        var temporaryDomains = DomainSwaps.Park([.. Changes.Services.Select(
+        var temporaryDomainsByService = DomainSwaps.Park([.. Changes.Services.Select(
             change => new DomainSwaps.Update(change.Name, change.Current?.Spec.Labels, change.Desired.Labels))]);
         foreach (var (index, planned) in _ns.Plan.Services.Index())
         {
-            if (temporaryDomains.TryGetValue(Changes.Services[index].Name, out var domains))
+            if (temporaryDomainsByService.TryGetValue(Changes.Services[index].Name, out var domains))
                 Add([SetTemporaryDomains(Changes.Services[index].Current!, domains)]);
             _services.Add(WriteService(planned, index));
             Add([_services[index]]);
@@ -113,6 +118,7 @@ internal sealed class StackRequests
     private StackRequest WriteNamespace()
     {
         var cli = _ns.ExistingCli; // scoped to the default namespace if this one does not exist yet
+        // "swarmnet apply" puts its objects in the stack StackNames.Applied.
         var isQuotaUpdateByApplyCommand = _ns is { IsNew: false, Plan.Name: StackNames.Applied };
         var body = new NamespaceDto { Name = _ns.Name, Quota = _ns.Quota ?? new QuotaDto() };
         return new(cli, _ns.IsNew ? "create namespace" : "update namespace", body.Name, SendAsync)
@@ -152,32 +158,17 @@ internal sealed class StackRequests
         }
     }
 
-    /// <summary>Gives each bind mount an affinity to the node that has its data (API: "bind paths").</summary>
-    private void AddAffinityRequest()
+    private StackRequest? PinServices()
     {
-        if (StackPaths.BindRequest(Cli, Changes) is { } body)
-            Add([new StackRequest(Cli, "bind paths", _ns.Plan.Name, PrepareMountsAsync)
-            {
-                Subject = "bind mounts", Body = body,
-                // Affinity is optional with an older manager, without the permission, and if no service changes.
-                Tolerates = error => PathClient.IsUnsupported(error) || error.Status == 403
-                    || _services.TrueForAll(service => service.Result?.Change is { Changes.Count: 0 }),
-            }]);
-    }
-
-    private Task PrepareMountsAsync(CancellationToken ct) =>
-        PrepareMountsOnceAsync(request => Cli.Api.BindPathsAsync(request, ct), ct);
-
-    /// <summary>Sets the bind mounts' node affinity, and creates their folders on this host. This must happen once,
-    /// before any task starts, so only the first call has an effect.</summary>
-    private async Task PrepareMountsOnceAsync(
-        Func<PathBindRequestDto, Task<BoundPathsDto>> setAffinity, CancellationToken ct)
-    {
-        if (_areMountsPrepared)
-            return;
-        _areMountsPrepared = true;
-        var foldersOnThisHost = await StackPaths.BindAsync(Cli, Changes, setAffinity);
-        await BindFolders.CreateAsync(Cli, foldersOnThisHost, ct);
+        if (_pinning.RequestBody() is not { } body)
+            return null;
+        return new(Cli, "bind paths", _ns.Plan.Name, _pinning.SendAndPrepareAsync)
+        {
+            Subject = "bind mounts", Body = body,
+            // Pinning is optional with an older manager, without the permission, and if no service changes.
+            Tolerates = error => PathClient.IsUnsupported(error) || error.Status == 403
+                || _services.TrueForAll(service => service.Result?.Change is { Changes.Count: 0 }),
+        };
     }
 
     private StackRequest SetTemporaryDomains(ServiceDto service, string domains)
@@ -218,8 +209,8 @@ internal sealed class StackRequests
 
         async Task SendAsync(CancellationToken ct)
         {
-            await PrepareMountsAsync(ct); // does nothing if the affinity request has been sent
-            var isSent = await new ServiceSender(Cli, Changes.Services[index])
+            await _pinning.SendAndPrepareAsync(ct); // does nothing if the pin request has been sent
+            var isSent = await new ServiceSender(Cli, Changes.Services[index]) // as updated by ApplyResults
                 .SendAsync(FileIds.Fill(spec, _secrets.Ids, _configs.Ids), isStale: earlierUpdates.Length > 0, ct);
             _services[index].Result = new() { Skipped = !isSent };
         }
@@ -242,8 +233,6 @@ internal sealed class StackRequests
             Subject = $"removing service {service.Spec.Name}", Phase = phase,
             OutputLines = [$"Removing service {service.Spec.Name}"],
         };
-
-    // Kubernetes Services. The API calls them "service names", and the changes list them under Names.
 
     private void AddKubeServices(bool isNew)
     {

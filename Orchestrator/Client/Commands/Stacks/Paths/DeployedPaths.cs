@@ -9,7 +9,7 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 /// local files). <see cref="PathNames"/> names the volume or secret after the path: <c>STACK_path.data</c> in general,
 /// <c>STACK_file.data</c> for a single file's volume, and <c>STACK_empty.data</c> for an empty upload.</summary>
 internal sealed class DeployedPaths(
-    string stack, BoundPathsDto bindings, List<ServiceSpecDto> services, IEnumerable<string> volumes)
+    string stack, BoundPathsDto pins, List<ServiceSpecDto> services, IEnumerable<string> volumes)
 {
     private readonly HashSet<string> _mountSources =
         [.. services.SelectMany(spec => spec.Mounts()).Select(mount => mount.Source ?? "")];
@@ -24,8 +24,8 @@ internal sealed class DeployedPaths(
         select (spec, secret))
         .ToLookup(upload => upload.secret.SecretName, upload => (upload.spec.Name, upload.secret.File!));
 
-    /// <summary>The node to which each bind-mounted path is bound. Also says whether uploads are supported.</summary>
-    public BoundPathsDto Bindings => bindings;
+    /// <summary>The bind mounts that pin their services to a node. Also says whether uploads are supported.</summary>
+    public BoundPathsDto Pins => pins;
 
     public bool HasUploadsOrVolumes => _uploadsBySecret.Count > 0 || MountedVolumePaths.Any();
 
@@ -38,13 +38,13 @@ internal sealed class DeployedPaths(
 
     public static async Task<DeployedPaths> ReadAsync(Invocation cli, string stack, CancellationToken ct)
     {
-        var bindings = await cli.Api.ListPathsAsync(ct);
+        var pins = await cli.Api.ListPathsAsync(ct);
         var services = await cli.Api.ListStackServicesAsync(stack, ct);
         // A custom role may lack permission to list volumes. Then only the volumes that the services mount are known.
-        var volumes = bindings.AcceptsUploads
+        var volumes = pins.AcceptsUploads
             ? await OptionalCall.TryAsync(() => cli.Api.ListVolumesAsync(null, ct), e => e.Status == 403)
             : null;
-        return new(stack, bindings, [.. services.Select(item => item.Spec)], volumes?.Select(item => item.Name) ?? []);
+        return new(stack, pins, [.. services.Select(item => item.Spec)], volumes?.Select(item => item.Name) ?? []);
     }
 
     public static bool IsUpload(SecretReferenceDto secret) =>
@@ -52,15 +52,25 @@ internal sealed class DeployedPaths(
 
     public bool HasService(string name) => services.Exists(spec => spec.Name == name);
 
-    /// <summary>Also true for a volume that no service mounts.</summary>
-    public bool HasVolume(string volume) => _volumes.Contains(volume) || _mountSources.Contains(volume);
+    // Queries by the name of a volume.
+
+    /// <summary>Whether the volume exists, even if no service mounts it.</summary>
+    public bool HasVolume(string volume) => _volumes.Contains(volume) || IsMounted(volume);
+
+    public bool IsMounted(string volume) => _mountSources.Contains(volume);
+
+    public IEnumerable<string?> NamesOfServicesWriting(string volume) => services
+        .Where(spec => spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly)).Select(spec => spec.Name);
+
+    // Queries by or for a project path.
 
     public bool HasVolumeForPath(string path) => VolumeOf(path) is not null;
 
+    /// <returns>the name of the path's own volume; null if none exists</returns>
     public string? VolumeOf(string path) =>
         Array.Find([PathNames.FileVolumeOf(stack, path), PathNames.VolumeOrSecretOf(stack, path)], HasVolume);
 
-    /// <returns>the project path whose volume the service mounts at this target; null if there is none</returns>
+    /// <returns>the project path whose volume the service mounts at this path in its container; null if none</returns>
     public string? VolumePathAt(string service, string target)
     {
         var mount = services.Find(spec => spec.Name == service)?.Mounts()
@@ -72,11 +82,6 @@ internal sealed class DeployedPaths(
             return path;
         return Path.Join(path == PathNames.ProjectRoot ? "." : path, mount.VolumeOptions.Subpath);
     }
-
-    public bool IsMounted(string volume) => _mountSources.Contains(volume);
-
-    public IEnumerable<string?> NamesOfServicesWriting(string volume) => services
-        .Where(spec => spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly)).Select(spec => spec.Name);
 
     /// <param name="service">null for all services</param>
     public IEnumerable<FileTargetDto> UploadsOf(string path, string? service = null) =>
@@ -96,28 +101,28 @@ internal sealed class DeployedPaths(
         return [.. candidates.Where(HasVolumeForPath).Where(path => paths.Any(own => PathNames.Overlap(own, path)))];
     }
 
-    /// <summary>The deployed bind mounts that correspond to the plan's project paths.</summary>
+    /// <summary>Finds the plan's project paths that are already deployed as bind mounts. A deployed spec has only the
+    /// absolute source, which may come from another checkout. So if the plan does not have that source, the path is
+    /// matched by its suffix: <c>./data</c> matches <c>/srv/shop/data</c>.</summary>
     public IEnumerable<BoundPathDto> BindMounts(StackPlan plan)
     {
-        var sources = plan.Services.SelectMany(service => service.Spec.Mounts())
+        var plannedSources = plan.Services.SelectMany(service => service.Spec.Mounts())
             .Select(mount => mount.Source).ToHashSet();
         return
             from spec in services
             from mount in spec.Mounts()
             where mount is { Type: "bind", Source: not null }
-            let relative = sources.Contains(mount.Source)
+            let path = plannedSources.Contains(mount.Source)
                 ? plan.ProjectPaths.GetValueOrDefault(mount.Source!)
                 : MatchBySuffix(plan, spec.Name, mount)
-            where relative is not null
+            where path is not null
             select new BoundPathDto
             {
-                Service = spec.Name!, Source = mount.Source!.TrimEnd('/'), Name = relative, Writable = !mount.ReadOnly,
+                Service = spec.Name!, Source = mount.Source!.TrimEnd('/'), Name = path, Writable = !mount.ReadOnly,
             };
     }
 
-    /// <summary>Finds the project path of a deployed bind mount; null if none matches. Releases before 0.4 and Docker's
-    /// client store only the absolute path, so it is matched by suffix: <c>./data</c> matches <c>/app/data</c>. A path
-    /// that is planned at the same mount target wins, and then the longest suffix.</summary>
+    /// <summary>The path that is planned at the same mount target wins, then the longest suffix, else null.</summary>
     private static string? MatchBySuffix(StackPlan plan, string? service, MountDto deployed) => (
         from candidate in CandidatePaths(plan, service, deployed.Target!)
         let suffix = SuffixOf(candidate.Path)

@@ -4,13 +4,12 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>Decides which project paths, such as <c>./data</c>, stay bind mounts of the nodes' own files. These are the
-/// bind paths. The others are converted to a volume, or to an upload (a secret that holds the local files).</summary>
+/// <summary>Decides which project paths, such as <c>./data</c>, stay bind mounts of the nodes' own files. The others
+/// are converted to a volume, or to an upload (a secret that holds the local files). Above all, a deployed path keeps
+/// its kind of mount, so that its data stays in use.</summary>
 /// <param name="mayBind">the user has the permission to mount host paths</param>
 internal sealed class PathSelection(Invocation cli, StackPlan plan, DeployedPaths deployed, bool mayBind)
 {
-    private readonly HashSet<string> _bindPaths = [];
-
     /// <param name="earlier">the bind-mounted paths of earlier deployments, each with its service</param>
     public List<ProjectMount> MountsToConvert(IEnumerable<BoundPathDto> earlier)
     {
@@ -18,50 +17,55 @@ internal sealed class PathSelection(Invocation cli, StackPlan plan, DeployedPath
         var paths = mounts.ConvertAll(mount => mount.ProjectPath);
         var volumePaths = deployed.OverlappingVolumePaths(paths);
 
-        // 1. Deployed bind mounts stay, so that their data stays in use. A removed service's read-only ones left none.
-        var kept = earlier.Where(path => path.Writable || deployed.HasService(path.Service));
-        _bindPaths.UnionWith(kept.Select(path => path.Name).Where(name => name.Length > 0));
-        // A project path that no container mounts is the "device" in a volume's driver_opts, which the node mounts.
-        _bindPaths.UnionWith(plan.ProjectPaths.Values.Except(paths));
+        // These paths need the nodes' own files.
+        var onNodes = PathsStillOnNodes(earlier).Concat(VolumeDevices(paths)).ToHashSet();
+        AddNewPathsOnNodes(onNodes, mounts.Where(mount => IsNew(mount.ProjectPath, volumePaths)));
 
-        // 2. A new path is a bind path if its files are expected on the nodes.
-        AddNewBindPaths(mounts.Where(mount => !HasUploadOrVolume(mount.ProjectPath, volumePaths)));
-
-        // 3. So is a path that contains or lies inside a bind path, because both must show the same files.
-        _bindPaths.UnionWith(paths.FindAll(path => StaysBindMount(path, volumePaths)));
-
-        // 4. The rule applies once more: if ./a/b has added its parent ./a in step 3, ./a/c stays a bind mount too.
-        return mounts.FindAll(mount => !StaysBindMount(mount.ProjectPath, volumePaths));
+        // A parent or child of such a path must show the same files, so it stays a bind mount too. So do the parents
+        // and children of those: if ./a/b is on the nodes, then ./a stays a bind mount, and therefore ./a/c as well.
+        var unconverted = paths.FindAll(path => !IsAlreadyConverted(path, volumePaths));
+        var relatives = unconverted.FindAll(path => OverlapsAny(path, onNodes));
+        var bindMountPaths = unconverted.FindAll(path => OverlapsAny(path, relatives));
+        return mounts.FindAll(mount => !bindMountPaths.Contains(mount.ProjectPath));
     }
 
-    /// <summary>Also true if the volume is that of a parent or child path, or if no service mounts it.</summary>
-    private bool HasUploadOrVolume(string path, List<string> volumePaths) =>
-        deployed.MountsUploadOrVolume(path) || volumePaths.Exists(other => PathNames.Overlap(other, path));
+    /// <summary>Omits the read-only paths of removed services, which cannot have left data on a node.</summary>
+    private IEnumerable<string> PathsStillOnNodes(IEnumerable<BoundPathDto> earlier) => earlier
+        .Where(path => path.Writable || deployed.HasService(path.Service))
+        .Select(path => path.Name).Where(name => name.Length > 0);
 
-    /// <summary>A path that services already mount as an upload or from a volume stays so, to keep its data.</summary>
-    private bool StaysBindMount(string path, List<string> volumePaths)
+    /// <summary>A project path that no container mounts is the "device" in a volume's driver_opts.</summary>
+    private IEnumerable<string> VolumeDevices(List<string> mounted) => plan.ProjectPaths.Values.Except(mounted);
+
+    /// <summary>The path has no upload, and no volume exists for it, for a parent or for a child.</summary>
+    private bool IsNew(string path, List<string> volumePaths) =>
+        !deployed.MountsUploadOrVolume(path) && !OverlapsAny(path, volumePaths);
+
+    /// <summary>A deployed service mounts the path's own upload or volume, or the volume of a parent.</summary>
+    private bool IsAlreadyConverted(string path, List<string> volumePaths)
     {
-        var enclosingVolumes = volumePaths.Where(outer => PathNames.RelativePath(outer, path) is not null);
-        if (deployed.MountsUploadOrVolume(path) || enclosingVolumes.Any(deployed.MountsUploadOrVolume))
-            return false;
-        return _bindPaths.Any(bindPath => PathNames.Overlap(bindPath, path));
+        var parentsWithVolume = volumePaths.Where(outer => PathNames.RelativePath(outer, path) is not null);
+        return parentsWithVolume.Prepend(path).Any(deployed.MountsUploadOrVolume);
     }
 
-    private void AddNewBindPaths(IEnumerable<ProjectMount> newMounts)
+    private static bool OverlapsAny(string path, IEnumerable<string> others) =>
+        others.Any(other => PathNames.Overlap(other, path));
+
+    private void AddNewPathsOnNodes(HashSet<string> onNodes, IEnumerable<ProjectMount> newMounts)
     {
         var bindsAll = BindsAllNewPaths();
         foreach (var mount in newMounts)
         {
-            if (_bindPaths.Contains(mount.ProjectPath))
+            if (onNodes.Contains(mount.ProjectPath))
                 continue;
             if (bindsAll || HasTemplate(mount) || (mayBind && IsAssumedOnEveryNode(mount)))
-                _bindPaths.Add(mount.ProjectPath);
+                onNodes.Add(mount.ProjectPath);
             else if (MayHaveOldData(mount))
             {
                 cli.Error.WriteLine($"Warning: {mount.ProjectPath} stays a path on the nodes, where the removed "
                     + $"service {mount.Service.Spec.Name} may have left data. To start without that data, use a named "
                     + "volume.");
-                _bindPaths.Add(mount.ProjectPath);
+                onNodes.Add(mount.ProjectPath);
             }
         }
     }
@@ -78,7 +82,7 @@ internal sealed class PathSelection(Invocation cli, StackPlan plan, DeployedPath
     /// <summary>Whether a removed service of the same name had writable bind mounts, and so may have left data at this
     /// path on a node. A path that looks like configuration files is assumed to hold no data.</summary>
     private bool MayHaveOldData(ProjectMount mount) =>
-        mount.IsWritable && deployed.Bindings.RemovedWriters.Contains(mount.Service.Spec.Name)
+        mount.IsWritable && deployed.Pins.RemovedWriters.Contains(mount.Service.Spec.Name)
         && !VolumeRules.IsConfiguration(plan, [mount], LocalTree.Read(cli.Context, mount.Source, []));
 
     private static List<ProjectMount> ProjectMountsOf(StackPlan plan) => (
