@@ -22,8 +22,6 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
     /// <summary>The new copy starts with the files of the old one, to keep data that the dump lacks.</summary>
     private bool IsDumpIntoClone => run.CopiesFiles;
 
-    private bool IsDumpIntoEmptyCopy => run.LoadsIntoNewVolume && !IsDumpIntoClone;
-
     /// <param name="updated">the run, with the warnings of the restic command that has ended</param>
     public ImmutableArray<Change> AfterSuccess(
         BackupRun updated, ResticResult result, IReadOnlyList<VolumeSnapshots> listings) => run.Phase switch
@@ -68,9 +66,9 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         var evictions = Suspensions.EvictMountingTasks(state, active, now);
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeLocks.UsersOf(state, copy).Any()))
             return evictions; // waits until the evicted tasks have ended
-        if (IsDumpIntoClone)
-            return changes.Enter(BackupPhase.Restoring, changes.Runs);
-        return IsDumpIntoEmptyCopy ? StartTaskForDump() : CutOverToRestoredFiles();
+        if (!run.LoadsIntoNewVolume) // restores files instead of a dump
+            return CutOverToRestoredFiles();
+        return IsDumpIntoClone ? changes.Enter(BackupPhase.Restoring, changes.Runs) : StartTaskForDump();
     }
 
     private ImmutableArray<Change> CutOverToRestoredFiles()

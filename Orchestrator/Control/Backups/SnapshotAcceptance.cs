@@ -36,13 +36,12 @@ public sealed class SnapshotAcceptance
         MarkEmptied();
     }
 
-    private IEnumerable<ResticSnapshot> GoodSnapshots => _snapshots.Where(s => !IsReplaced(s));
+    private IEnumerable<ResticSnapshot> GoodSnapshots => _snapshots.Where(s => !IsSuspect(s));
 
     /// <summary>Prefers this cluster's snapshots over those of the clusters that it was restored from.</summary>
     private ResticSnapshot? LastGood => GoodSnapshots.OrderBy(_owners.RankOf).LastOrDefault();
 
-    /// <summary>Whether the snapshot is suspect: it was taken after the volume had been replaced.</summary>
-    public bool IsReplaced(ResticSnapshot snapshot) => _suspectIds.Contains(snapshot.Id);
+    public bool IsSuspect(ResticSnapshot snapshot) => _suspectIds.Contains(snapshot.Id);
 
     /// <summary>A separate check of good snapshots: the volume was not replaced, but has lost all its files.</summary>
     public bool IsEmptied(ResticSnapshot snapshot) => _emptiedIds.Contains(snapshot.Id);
@@ -52,7 +51,7 @@ public sealed class SnapshotAcceptance
     public string LineageIdAfterRestoreOf(ResticSnapshot snapshot)
     {
         // A safety snapshot allows undoing a restore. It is tagged as suspect only so that it is never the default.
-        var hasSuspectData = IsReplaced(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot);
+        var hasSuspectData = IsSuspect(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot);
         return SnapshotNames.LineageIdOf(hasSuspectData ? snapshot : LastGood ?? snapshot);
     }
 
@@ -93,11 +92,9 @@ public sealed class SnapshotAcceptance
     /// decides. Without such a run, the copy must not be newer than the snapshot.</summary>
     private bool StillContainsDataOf(Volume copy, ResticSnapshot legacy)
     {
-        if (!_owners.IsInAncestry(legacy) || HasSuspectSnapshots(copy))
+        var suspectLineageIds = _snapshots.Where(IsSuspect).Select(SnapshotNames.LineageIdOf);
+        if (!_owners.IsInAncestry(legacy) || suspectLineageIds.Contains(copy.LineageId))
             return false;
         return _succeededRuns is [.., var run] ? run.LineageId == copy.LineageId : copy.Meta.CreatedAt <= legacy.Time;
     }
-
-    private bool HasSuspectSnapshots(Volume copy) =>
-        _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageIdOf(s) == copy.LineageId);
 }

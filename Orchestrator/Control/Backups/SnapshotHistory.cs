@@ -58,13 +58,13 @@ public sealed class SnapshotHistory
             return "is from a backup that failed";
         if (SnapshotNames.IsSafetySnapshot(snapshot))
             return "was taken just before a restore";
-        if (_acceptances[volume].IsReplaced(snapshot))
+        if (_acceptances[volume].IsSuspect(snapshot))
             return $"was taken after volume {volume} was replaced";
         foreach (var sibling in ListedSiblingsOf(snapshot))
         {
             if (SiblingSnapshotOf(snapshot, sibling) is not { } match)
                 return $"has no snapshot of volume {sibling} from the same stop";
-            if (_acceptances[sibling].IsReplaced(match))
+            if (_acceptances[sibling].IsSuspect(match))
                 return $"was taken after volume {sibling} was replaced";
         }
         var emptied = SnapshotNames.SiblingsOf(snapshot).Prepend(volume).FirstOrDefault(name =>

@@ -2,29 +2,32 @@ using Orchestrator.Control.Scheduling;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>Gives the queues turns by weighted dominant resource fairness: the queue with the lowest
+/// <summary>Gives the queues (namespaces) turns by weighted dominant resource fairness: the queue with the lowest
 /// <see cref="QueueRank"/> schedules a batch of identical tasks, until no task is left. A queue above its guaranteed
-/// resources is borrowing. A holder is a queue's one task that holds a node (<see cref="NodeHolds"/>).</summary>
-/// <param name="holders">batches of one task each</param>
+/// resources is borrowing.</summary>
+/// <remarks>So that small tasks cannot starve a large one, each queue may reserve a node for one large pending task
+/// (<see cref="NodeHolds"/>). The reservation applies only from when that task is scheduled in this cycle. A large task
+/// is therefore scheduled just before the tasks that must not take its node.</remarks>
+/// <param name="largeTasks">the tasks with such a reservation, as batches of one task each</param>
 /// <param name="schedule">places a batch, and returns whether it reserved capacity for the last task instead</param>
 internal sealed class FairShareTurns(
-    SchedulingCycle cycle, QueueShares shares, List<TaskGroup> holders, Func<TaskGroup, bool> schedule)
+    SchedulingCycle cycle, QueueShares shares, List<TaskGroup> largeTasks, Func<TaskGroup, bool> schedule)
 {
     /// <summary>Every batch reads the service's placements again. To keep the cost linear, a batch has at least 1/32 as
     /// many tasks as the earlier batches of its group together.</summary>
     private const int BatchDivisor = 32;
 
-    /// <summary>The holders that are yet to be scheduled.</summary>
-    private readonly Dictionary<QueueShare, TaskGroup> _holders =
-        holders.ToDictionary(holder => shares.Of(holder.Request.Spec.Namespace));
+    /// <summary>The large tasks that are yet to be scheduled.</summary>
+    private readonly Dictionary<QueueShare, TaskGroup> _largeTasks =
+        largeTasks.ToDictionary(task => shares.Of(task.Request.Spec.Namespace));
 
-    /// <summary>The queues of those holders that started the turns at or below their fair share.</summary>
+    /// <summary>The queues in <see cref="_largeTasks"/> that started the turns at or below their fair share.</summary>
     private readonly List<QueueShare> _withinFairShare = [];
 
     public void ScheduleAll(List<TaskGroup> groups)
     {
-        QueueShare[] holdingQueues = [.. _holders.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal)];
-        _withinFairShare.AddRange(holdingQueues.Where(queue => queue.WeightedShare <= shares.FairWeightedShare));
+        QueueShare[] withLargeTask = [.. _largeTasks.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal)];
+        _withinFairShare.AddRange(withLargeTask.Where(queue => queue.WeightedShare <= shares.FairWeightedShare));
         var turns = new PriorityQueue<Backlog, TurnOrder>();
         foreach (var groupsOfQueue in groups.GroupBy(group => shares.Of(group.Request.Spec.Namespace)))
         {
@@ -33,32 +36,33 @@ internal sealed class FairShareTurns(
         }
         while (turns.TryDequeue(out var backlog, out var order))
         {
-            if (order == backlog.Order()) // otherwise its holder has raised the queue's share since it was enqueued
+            // Another queue's turn may have scheduled this queue's large task, which makes the queued order outdated.
+            if (order == backlog.Order())
                 TakeTurn(backlog, order.Rank, turns.TryPeek(out _, out var next) ? next : null);
             if (backlog.HasTasks)
                 turns.Enqueue(backlog, backlog.Order());
         }
-        foreach (var queue in holdingQueues.Where(_holders.ContainsKey))
-            ScheduleHolderOf(queue);
+        foreach (var queue in withLargeTask.Where(_largeTasks.ContainsKey))
+            ScheduleLargeTaskOf(queue);
     }
 
-    /// <summary>The queue's own holder goes first, unless it has a lower priority. Before the queue borrows, so do the
-    /// holders of other queues that are within their fair share.</summary>
+    /// <summary>A large task goes before its own queue's tasks, except those of higher priority. If its queue is within
+    /// its fair share, it also goes before any task for which another queue would borrow.</summary>
     private void TakeTurn(Backlog backlog, QueueRank rank, TurnOrder? nextQueue)
     {
-        if (_holders.TryGetValue(backlog.Queue, out var own) && own.Priority.Level >= backlog.Head.Priority.Level)
-            ScheduleHolderOf(backlog.Queue);
+        if (_largeTasks.TryGetValue(backlog.Queue, out var own) && own.Priority.Level >= backlog.Head.Priority.Level)
+            ScheduleLargeTaskOf(backlog.Queue);
         else if (rank.IsBorrowing && _withinFairShare.Find(queue => queue != backlog.Queue) is { } other)
-            ScheduleHolderOf(other);
+            ScheduleLargeTaskOf(other);
         else
             backlog.Advance(ScheduleBatch(backlog.Head, BatchSize(backlog, rank, nextQueue)));
     }
 
-    private void ScheduleHolderOf(QueueShare queue)
+    private void ScheduleLargeTaskOf(QueueShare queue)
     {
         _withinFairShare.Remove(queue);
-        _holders.Remove(queue, out var holder);
-        schedule(holder);
+        _largeTasks.Remove(queue, out var task);
+        schedule(task);
     }
 
     /// <summary>A batch ends where the queue would begin to borrow, or where the next queue would rank first.</summary>
@@ -84,7 +88,8 @@ internal sealed class FairShareTurns(
         if (cycle.IsPlaced(last) || isReserved)
             return batch.Count;
 
-        // A task without a reason was postponed: its group has a new volume, and waits until its stack is complete.
+        // Without a reason, the whole group was postponed. It mounts a new volume, whose node must also suit the
+        // services that a running stack deployment has yet to create.
         if (cycle.ReasonOf(last) is not { } reason)
             return group.Count;
 

@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Queues;
 /// <c>nominatedNodeName</c>, but evicts nothing. A <see cref="Candidate"/> is a node with its allocation.</remarks>
 internal sealed class NodeHolds
 {
-    private const int NodesPerHold = 10;
+    private const int NodesPerHold = 10; // at most a tenth of the nodes are held, but one hold is always allowed
 
     private static readonly TimeSpan MinPendingTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaxDuration = TimeSpan.FromHours(1);
@@ -21,7 +21,7 @@ internal sealed class NodeHolds
     private readonly SchedulingCycle _cycle;
     private readonly Dictionary<string, TaskId> _holderByNamespace = new(StringComparer.Ordinal);
     private readonly HashSet<string> _inCooldown = new(StringComparer.Ordinal);
-    private readonly List<(Candidate Node, ServiceSpec Spec, TaskAllocation? Allocation)> _heldNodes = [];
+    private readonly List<Reservation> _reservations = []; // of the holds that this cycle has started or renewed
 
     /// <summary>Reads the stored holds. An expired one is stored again until its cooldown ends, so that a new leader
     /// sees the cooldown too.</summary>
@@ -33,7 +33,7 @@ internal sealed class NodeHolds
             if (task.Nomination is not { IsHold: true } hold)
                 continue;
             var age = cycle.Now - hold.At;
-            if (age.Duration() < MaxDuration)
+            if (age.Duration() < MaxDuration) // the age is negative if the previous leader's clock was ahead
                 _holderByNamespace.TryAdd(NamespaceOf(task), task.Id);
             else if (age >= MaxDuration && age < MaxDuration + QueueCooldown)
             {
@@ -53,33 +53,40 @@ internal sealed class NodeHolds
             _holderByNamespace.Remove(NamespaceOf(task));
     }
 
-    /// <summary>Starts or renews the task's hold, and reserves the capacity in this cycle.</summary>
+    /// <summary>Starts or renews the task's hold. An existing hold ends if no node suits the task any more.</summary>
     /// <param name="pending">the identical pending tasks that include this one, and their requirements</param>
     public Nomination? TryHold(PendingGroup pending, ServiceTask task)
     {
         var existing = HasHold(task) ? task.Nomination : null;
-        Release(task); // an existing hold ends unless it is renewed below
+        Release(task); // the hold is added again below if it is renewed
         if (pending.Requested.IsEmpty)
             return null;
         var node = existing is null ? NodeForNewHold(pending) : NodeForRenewal(pending, existing);
         if (node is null)
             return null;
-        var (spec, afterJobs) = (pending.Group.Request.Spec, AllocatedAfterJobs(pending, node)!);
-        var devicesAndPorts = NodeAllocator.Choose(pending.Group, node.Node, afterJobs, skipped: 0, shared: []);
-        _cycle.Preemptions.ReserveCapacity(pending.Preemptor, node, afterJobs);
-        _heldNodes.Add((node, spec, devicesAndPorts));
-        _holderByNamespace.Add(spec.Namespace, task.Id);
+        Reserve(pending, node);
+        _holderByNamespace.Add(pending.Group.Request.Spec.Namespace, task.Id);
         var hold = new Nomination { Node = node.Node.Id, At = existing?.At ?? _cycle.Now, IsHold = true };
         _cycle.RequeueAt(hold.At + MaxDuration);
         return hold;
     }
 
-    public bool IsHeld(Candidate node) => _heldNodes.Exists(held => held.Node == node);
+    public bool IsHeld(Candidate node) => _reservations.Exists(held => held.Node == node);
 
     /// <summary>Whether one of the pending tasks would fit on a held node without the hold.</summary>
-    public bool Blocks(PendingGroup pending) => _heldNodes.Exists(held => pending.LacksOnlyResources(held.Node)
+    public bool Blocks(PendingGroup pending) => _reservations.Exists(held => pending.LacksOnlyResources(held.Node)
         && NodeFilters.FitsWith(
-            held.Node.Allocated.With(held.Spec, held.Allocation, sign: -1), pending.Group, held.Node));
+            held.Node.Allocated.With(held.Spec, held.DevicesAndPorts, sign: -1), pending.Group, held.Node));
+
+    /// <summary>Counts the task as allocated on the node, for this cycle. It may get devices and host ports that the
+    /// jobs still use. They are also recorded here, so that <see cref="Blocks"/> can subtract them.</summary>
+    private void Reserve(PendingGroup pending, Candidate node)
+    {
+        var afterJobs = AllocatedAfterJobs(pending, node)!;
+        var devicesAndPorts = NodeAllocator.Choose(pending.Group, node.Node, afterJobs, skipped: 0, shared: []);
+        _cycle.Preemptions.ReserveCapacity(pending.Preemptor, node, afterJobs);
+        _reservations.Add(new(node, pending.Group.Request.Spec, devicesAndPorts));
+    }
 
     private string NamespaceOf(ServiceTask task) => _cycle.State.SpecOf(task).Namespace;
 
@@ -107,8 +114,8 @@ internal sealed class NodeHolds
         return best;
     }
 
-    /// <summary>A hold is needed only if the node has a job whose end alone would not make room for the task. Smaller
-    /// tasks would then take the capacity that the job frees.</summary>
+    /// <summary>A hold is needed only if a job could end without making enough room for the task. Smaller tasks would
+    /// take the capacity that this job frees, while the task waits for further jobs to end.</summary>
     private bool NeedsHold(PendingGroup pending, Candidate node) => JobsOn(node).Any(job =>
         !ResourceAmount.Of(job.Spec).IsEmpty
         && !NodeFilters.FitsWith(job.SubtractFrom(node.Allocated), pending.Group, node));
@@ -133,4 +140,6 @@ internal sealed class NodeHolds
 
         static double Missing(long requested, long free) => requested == 0 ? 0 : 1 - ((double)free / requested);
     }
+
+    private sealed record Reservation(Candidate Node, ServiceSpec Spec, TaskAllocation? DevicesAndPorts);
 }

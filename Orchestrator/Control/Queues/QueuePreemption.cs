@@ -20,7 +20,6 @@ internal sealed class QueuePreemption(SchedulingCycle cycle, QueueShares shares,
     /// <summary>The maximum number of one queue's tasks that wait for their victims to stop.</summary>
     private const int MaxPreemptorsPerQueue = 64;
 
-    private readonly StateSnapshot _state = cycle.State;
     private readonly ReclaimPlanner _planner = new(cycle.State, cycle.Preemptions, shares);
     private readonly Dictionary<QueueShare, int> _preemptorCounts = [];
 
@@ -33,7 +32,7 @@ internal sealed class QueuePreemption(SchedulingCycle cycle, QueueShares shares,
     public bool TryReserve(PendingGroup pending)
     {
         var indexes = pending.Tasks.Indexes;
-        // QueueCycle schedules each task that has preempted earlier in a batch of its own.
+        // A task whose victims were evicted in an earlier cycle has a nomination. QueueCycle passes it here alone.
         if (indexes is [var only] && cycle.Tasks[only].Nomination is { IsHold: false })
             return TryRenewNomination(pending, only);
         var reserved = 0;
@@ -56,8 +55,8 @@ internal sealed class QueuePreemption(SchedulingCycle cycle, QueueShares shares,
         return reserved == indexes.Length;
     }
 
-    /// <summary>Reserves the nominated node again. If the task would no longer fit there, it loses its nomination, and
-    /// the next cycle treats it like any other pending task.</summary>
+    /// <summary>Reserves the nominated node again, unless the task would no longer fit there. A nomination that a cycle
+    /// does not renew is dropped, and the next cycle then treats the task like any other pending task.</summary>
     private bool TryRenewNomination(PendingGroup pending, int index)
     {
         var task = cycle.Tasks[index];
@@ -69,7 +68,7 @@ internal sealed class QueuePreemption(SchedulingCycle cycle, QueueShares shares,
         ApplyPlan(pending, plan, task, reason: "");
         cycle.Nominate(task.Id, task.Nomination);
         _nodesWithVictims.Add(node.Index);
-        ChargeAndKeepPending(pending, index, task.Status.Error);
+        CountAndKeepPending(pending, index, task.Status.Error);
         return true;
     }
 
@@ -78,17 +77,17 @@ internal sealed class QueuePreemption(SchedulingCycle cycle, QueueShares shares,
         var task = cycle.Tasks[index];
         if (_preemptorCounts.GetValueOrDefault(pending.Queue) >= MaxPreemptorsPerQueue || IsRebalancingMove(task))
             return false;
-        // The weighted dominant share that the victims' queues must keep; 0 if the task is within its guarantee.
-        if (_planner.MinDonorShareFor(pending) is not { } minShare)
+        if (_planner.MinDonorShareFor(pending) is not { } minShare) // the share that the victims' queues must keep
             return false;
-        if (!cycle.IsDueElseRequeue(pending.Since + ReclaimDelay) || PlanReclaim(pending, minShare) is not { } plan)
+        var hasWaitedEnough = cycle.IsDueElseRequeue(pending.Since + ReclaimDelay);
+        if (!hasWaitedEnough || PlanReclaim(pending, minShare) is not { } plan)
             return false;
         if (!plan.Victims.IsEmpty && AwaitsPredecessor(task))
             return false;
+        var entitlement = minShare > 0 ? "fair share" : "guarantee"; // a task within its guarantee sets no minimum
         // The victim's status must not name another namespace.
-        var entitlement = minShare > 0 ? "fair share" : "guarantee";
         ApplyPlan(pending, plan, task, $"preempted: another queue reclaimed its {entitlement}");
-        ChargeAndKeepPending(pending, index,
+        CountAndKeepPending(pending, index,
             $"queue {pending.Queue.Name} is reclaiming capacity: waiting for tasks "
             + $"on node {plan.Candidate.Node.Description.Hostname} to stop");
         return true;
@@ -99,7 +98,7 @@ internal sealed class QueuePreemption(SchedulingCycle cycle, QueueShares shares,
         var plannedBefore = cycle.Preemptions.Planned.Count;
         if (byPriority.TryReserveFor(cycle.Tasks[index]) is not { } waitingReason)
             return false;
-        ChargeAndKeepPending(pending, index, waitingReason);
+        CountAndKeepPending(pending, index, waitingReason);
         RecordPreemptions(plannedBefore);
         return true;
     }
@@ -109,8 +108,8 @@ internal sealed class QueuePreemption(SchedulingCycle cycle, QueueShares shares,
         if (holds.TryHold(pending, cycle.Tasks[index]) is not { } hold)
             return false;
         cycle.Nominate(cycle.Tasks[index].Id, hold);
-        ChargeAndKeepPending(pending, index,
-            $"holding node {_state.Node(hold.Node)!.Description.Hostname} until enough of its jobs have ended");
+        CountAndKeepPending(pending, index,
+            $"holding node {cycle.State.Node(hold.Node)!.Description.Hostname} until enough of its jobs have ended");
         return true;
     }
 
@@ -130,17 +129,21 @@ internal sealed class QueuePreemption(SchedulingCycle cycle, QueueShares shares,
 
     /// <summary>Whether the task replaces one that rebalancing has yet to stop. That justifies no preemption.</summary>
     private bool IsRebalancingMove(ServiceTask task) =>
-        _state.ReplacedTaskOf(task) is { Eviction.IsRebalancing: true, Desired: <= TaskState.Complete };
+        cycle.State.ReplacedTaskOf(task) is { Eviction.IsRebalancing: true } old && !IsDesiredToStop(old);
+
+    private static bool IsDesiredToStop(ServiceTask task) => task.Desired > TaskState.Complete; // Shutdown or Remove
 
     /// <summary>Whether the task should wait for the capacity of the task that it replaces, which is stopping and not
     /// overdue. The search for victims may miss that task's node: the search skips some nodes, and a host port, replica
     /// limit or anti-affinity rule may exclude the node until the old task has stopped.</summary>
     private bool AwaitsPredecessor(ServiceTask task)
     {
-        if (_state.ReplacedTaskOf(task) is not { NodeId: { } node, Eviction: null, Desired: > TaskState.Complete } old)
+        if (cycle.State.ReplacedTaskOf(task) is not { NodeId: { } node, Eviction: null } old || !IsDesiredToStop(old))
             return false;
-        return old.Status.State.HoldsResources() && _state.Node(node) is { IsSchedulable: true }
-            && !cycle.IsDueElseRequeue(PlacedTask.Of(_state, old).StopDeadline(_state));
+        if (!old.Status.State.HoldsResources() || cycle.State.Node(node) is not { IsSchedulable: true })
+            return false;
+        var isOverdue = cycle.IsDueElseRequeue(PlacedTask.Of(cycle.State, old).StopDeadline(cycle.State));
+        return !isOverdue;
     }
 
     private void ApplyPlan(PendingGroup pending, EvictionPlan plan, ServiceTask task, string reason)
@@ -158,13 +161,13 @@ internal sealed class QueuePreemption(SchedulingCycle cycle, QueueShares shares,
         {
             cycle.Nominate(preemption.For.Id, new Nomination { Node = preemption.Node.Id, At = cycle.Now });
             _nodesWithVictims.Add(cycle.Table.Find(preemption.Node.Key)!.Index);
-            foreach (var spec in preemption.Victims.Select(_state.SpecOf))
+            foreach (var spec in preemption.Victims.Select(cycle.State.SpecOf))
                 shares.Of(spec.Namespace).Evict(ResourceAmount.Of(spec));
         }
     }
 
-    /// <summary>Charges the task to its queue, but leaves it unscheduled until its capacity is free.</summary>
-    private void ChargeAndKeepPending(PendingGroup pending, int index, string pendingReason)
+    /// <summary>Counts the task toward its queue's share, but leaves it pending until its capacity is free.</summary>
+    private void CountAndKeepPending(PendingGroup pending, int index, string pendingReason)
     {
         pending.Queue.Admit(pending.Requested);
         cycle.Reject(index, pendingReason);

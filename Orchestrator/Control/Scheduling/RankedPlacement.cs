@@ -7,16 +7,17 @@ namespace Orchestrator.Control.Scheduling;
 /// 2. The group heap has the group-ranked nodes, which rank differently for this group because its service has tasks
 ///    or failures there, or an affinity matches. A node moves to this heap when it gets a task.
 /// Docker's <c>--placement-pref</c> arranges the nodes in a tree of topology domains, such as zones and their racks.
-/// Each leaf of the tree has both heaps.</remarks>
+/// Each leaf of the tree has both heaps. Groups share the tree too, so a domain still has an earlier group's heap and
+/// task count until this group first visits it. Every visit therefore begins with <c>ResetIfNewGroup</c>.</remarks>
 internal sealed class RankedPlacement
 {
     private readonly TaskGroupContext _group;
     private readonly NodeRanking _ranking;
     private readonly CandidateTable _table;
 
-    /// <summary>An upper bound on the nodes in the cached heaps that are not group-ranked. At 0 those heaps have
-    /// nothing to offer, so they are skipped instead of parking all their nodes one by one.</summary>
-    private int _maxCachedNodes = int.MaxValue;
+    /// <summary>At most this many nodes can still be taken from the cached heaps. It only saves time: if the service
+    /// runs on every node, it is 0, and those heaps are skipped instead of parking all their nodes.</summary>
+    private int _cachedNodesLeft = int.MaxValue;
 
     public RankedPlacement(TaskGroupContext group, NodeRanking ranking, CandidateTable table)
     {
@@ -31,7 +32,7 @@ internal sealed class RankedPlacement
     public Candidate? PlaceNext()
     {
         _ranking.Refresh(_group);
-        if (FindBest(_ranking.Root) is null)
+        if (LinkToBest(_ranking.Root) is null)
             return null;
         var leaf = _ranking.Root;
         while (leaf.BestChild is { } below && !leaf.IsLeaf)
@@ -48,14 +49,14 @@ internal sealed class RankedPlacement
 
     /// <summary>Sets the <c>BestChild</c> links that lead to the domain's best node.</summary>
     /// <returns>that node's rank, where lower is better; null if no node is left</returns>
-    private GroupRank? FindBest(TopologyDomain domain)
+    private GroupRank? LinkToBest(TopologyDomain domain)
     {
-        domain.BeginGroup(_group.Id);
+        domain.ResetIfNewGroup(_group.Id);
         if (domain.IsLeaf)
-            return FindBestInLeaf(domain);
+            return CleanAndPeek(domain);
         GroupRank? best = null;
         foreach (var child in domain.Children)
-            if (FindBest(child) is { } rank && (best is null || IsBetter(child, rank, domain.BestChild!, best.Value)))
+            if (LinkToBest(child) is { } rank && (best is null || IsBetter(child, rank, domain.BestChild!, best.Value)))
                 (best, domain.BestChild) = (rank, child);
         return best;
     }
@@ -64,7 +65,7 @@ internal sealed class RankedPlacement
         new TopologyRank(rank, domain.Tasks).CompareTo(new TopologyRank(otherRank, other.Tasks)) < 0;
 
     /// <summary>Discards unusable entries from the top of both heaps, and returns the better top's rank.</summary>
-    private GroupRank? FindBestInLeaf(TopologyDomain leaf)
+    private GroupRank? CleanAndPeek(TopologyDomain leaf)
     {
         while (CanUseCachedHeap(leaf) && !IsUsableFromCache(_table[leaf.CachedHeap.Top]))
             _ranking.ParkTop(leaf);
@@ -76,7 +77,7 @@ internal sealed class RankedPlacement
         return cachedTop is { } rank && rank.CompareTo(groupTop) < 0 ? rank : groupTop;
     }
 
-    /// <summary>Removes and returns the leaf's best node. Call <see cref="FindBestInLeaf"/> first.</summary>
+    /// <summary>Removes and returns the leaf's best node. Call <see cref="CleanAndPeek"/> first.</summary>
     private Candidate PopBest(TopologyDomain leaf)
     {
         var hasGroupTop = leaf.GroupHeap.TryPeek(out _, out var groupTop);
@@ -84,7 +85,7 @@ internal sealed class RankedPlacement
         {
             var best = _table[leaf.CachedHeap.Top];
             _ranking.ParkTop(leaf);
-            _maxCachedNodes--;
+            _cachedNodesLeft--;
             return best;
         }
         Invariant.Require(hasGroupTop, "a branch that has a best rank has a node");
@@ -93,10 +94,10 @@ internal sealed class RankedPlacement
 
     private void FillGroupHeaps(IReadOnlyList<Candidate> nodes)
     {
-        _maxCachedNodes = _ranking.Count - nodes.Count(_ranking.Contains);
+        _cachedNodesLeft = _ranking.Count - nodes.Count(_ranking.Contains);
         if (_group.Request.SpreadKeys.IsEmpty) // the root is the only leaf, so its heap is built in one pass
         {
-            _ranking.Root.BeginGroup(_group.Id);
+            _ranking.Root.ResetIfNewGroup(_group.Id);
             _ranking.Root.GroupHeap.EnqueueRange(nodes
                 .Where(candidate => _ranking.LeafOf(candidate) is not null && NodeFilters.Fits(_group, candidate))
                 .Select(candidate => (candidate, _group.RankOf(candidate))));
@@ -113,7 +114,7 @@ internal sealed class RankedPlacement
     {
         if (_ranking.LeafOf(candidate) is not { } leaf || !NodeFilters.Fits(_group, candidate))
             return;
-        leaf.BeginGroup(_group.Id);
+        leaf.ResetIfNewGroup(_group.Id);
         leaf.GroupHeap.Enqueue(candidate, _group.RankOf(candidate));
     }
 
@@ -121,7 +122,7 @@ internal sealed class RankedPlacement
     {
         foreach (var domain in _ranking.DomainsFromRootTo(candidate))
         {
-            domain.BeginGroup(_group.Id);
+            domain.ResetIfNewGroup(_group.Id);
             domain.Tasks += tasks;
         }
     }
@@ -130,7 +131,7 @@ internal sealed class RankedPlacement
 
     /// <summary>A required affinity or dependency (<c>RequiresMatch</c>) is met only in the group heap.</summary>
     private bool CanUseCachedHeap(TopologyDomain leaf) =>
-        _maxCachedNodes > 0 && leaf.CachedHeap.Count > 0 && !_group.RequiresMatch;
+        _cachedNodesLeft > 0 && leaf.CachedHeap.Count > 0 && !_group.RequiresMatch;
 
     /// <summary>A node is pushed to the group heap again when its rank changes, and its old entry stays.</summary>
     private bool IsOutdated(Candidate candidate, GroupRank queuedRank) =>

@@ -13,7 +13,8 @@ namespace Orchestrator.Control.Scheduling;
 /// 4. Before the next group, <see cref="RestoreUnused"/> reserves again for the tasks that were not placed.</remarks>
 internal sealed class RetainedResources(StateSnapshot state, CandidateTable table)
 {
-    /// <summary>Keyed by the service whose tasks may use the resources.</summary>
+    /// <summary>A reservation is listed under its task's service, and under those of the task's dependencies. They must
+    /// be placed on the node first, so the reservation must not block them.</summary>
     private readonly Dictionary<ServiceId, List<Reservation>> _byService = [];
 
     private readonly List<Reservation> _released = [];
@@ -44,11 +45,12 @@ internal sealed class RetainedResources(StateSnapshot state, CandidateTable tabl
         return null;
     }
 
-    /// <param name="isNext">whether this replacement is about to be placed, or waits for a task that is</param>
-    public void Release(ServiceId service, Func<ServiceTask, bool> isNext)
+    /// <summary>Frees reservations before tasks of the service are placed.</summary>
+    /// <param name="mayUse">whether those tasks may use the resources that are kept for the given replacement</param>
+    public void Release(ServiceId service, Func<ServiceTask, bool> mayUse)
     {
         foreach (var reservation in _byService.GetValueOrDefault(service) ?? [])
-            if (reservation is { IsReserved: true, Replacement.NodeId: null } && isNext(reservation.Replacement))
+            if (reservation is { IsReserved: true, Replacement: { } replacement } && mayUse(replacement))
             {
                 SetReserved(reservation, false);
                 _released.Add(reservation);
@@ -57,14 +59,14 @@ internal sealed class RetainedResources(StateSnapshot state, CandidateTable tabl
 
     public void RestoreUnused()
     {
-        foreach (var reservation in _released.Where(released => !_placedTasks.Contains(released.Replacement.Id)))
+        foreach (var reservation in _released.Where(released => !_placedTasks.Contains(released.Replacement!.Id)))
             SetReserved(reservation, true);
         _released.Clear();
     }
 
     public void MarkPlaced(ServiceTask task)
     {
-        if (_released.Count > 0)
+        if (_released.Count > 0) // otherwise RestoreUnused has nothing to look up
             _placedTasks.Add(task.Id);
     }
 
@@ -74,7 +76,7 @@ internal sealed class RetainedResources(StateSnapshot state, CandidateTable tabl
         if (!_byService.TryGetValue(group.Request.Service, out var reservations))
             return;
         foreach (var reservation in reservations)
-            if (reservation.IsReserved && reservation.Replacement.ServiceId == group.Request.Service)
+            if (reservation.IsReserved && reservation.Stopped.ServiceId == group.Request.Service)
                 group.CountReservedTask(reservation.Node);
     }
 
@@ -97,13 +99,13 @@ internal sealed class RetainedResources(StateSnapshot state, CandidateTable tabl
                 ReserveForReplacement(task, stopped, moves);
     }
 
-    /// <summary>A moving task that has not ended has no replacement yet, so it stands in for one on the target node.
-    /// Such a reservation is never released, because the task has a node.</summary>
+    /// <summary>Reserves on the target node for the tasks that a move is still stopping. They have no replacements yet,
+    /// so nothing releases these reservations.</summary>
     private void ReserveForStoppingTasks(VolumeMove move)
     {
         foreach (var task in state.TasksOn(move.Source).Values)
             if (task.Status.State.HoldsResources() && IsMovedBy(move, task))
-                Reserve(replacement: task, stopped: task, move.Target);
+                Reserve(replacement: null, stopped: task, move.Target);
     }
 
     /// <summary>Reserves on the old node, or on the target of a volume move. Until its cutover (the switch to the
@@ -117,9 +119,9 @@ internal sealed class RetainedResources(StateSnapshot state, CandidateTable tabl
             Reserve(replacement, stopped, stopped.NodeId);
     }
 
-    /// <summary>A move keeps its tasks down from when it locks the source volume until they start on the target.
-    /// The lock is tested instead of the phase for the sake of the check whether the tasks fit on the target. That
-    /// check schedules them in a simulated state without the lock, where they must not be reserved as well.</summary>
+    /// <summary>Tasks are down from when the move locks the source volume until they start on the target.</summary>
+    /// <remarks>The phase alone is not enough. <c>MoveGroup</c> tests whether the tasks fit on the target by placing
+    /// them in a simulated state with the same phase, but without the lock. They must not count twice there.</remarks>
     private bool KeepsTasksDown(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
         || (move.IsBeforeCutover && state.VolumesOn(move.Source).Any(
             copy => copy is { IsActive: true, Lock.StopsTasks: true } && copy.Lock.Operation == move.Id));
@@ -128,13 +130,13 @@ internal sealed class RetainedResources(StateSnapshot state, CandidateTable tabl
         && DisruptionCheck.WithDependencies(state, task).SelectMany(related => VolumeMounts.Of(state, related))
             .Any(mount => move.Volumes.Contains(mount.Name));
 
-    private void Reserve(ServiceTask replacement, ServiceTask stopped, NodeId? nodeId)
+    private void Reserve(ServiceTask? replacement, ServiceTask stopped, NodeId? nodeId)
     {
-        if (table.Find(nodeId) is not { } node || !NodeEligibility.Allows(node.Node, state.SpecOf(replacement)))
+        if (table.Find(nodeId) is not { } node
+            || !NodeEligibility.Allows(node.Node, state.SpecOf(replacement ?? stopped)))
             return;
         var retained = new Reservation(replacement, stopped, node);
         SetReserved(retained, true);
-        // Also listed under the services that the task depends on, so that its resources never block their placement.
         foreach (var related in DisruptionCheck.WithDependencies(state, stopped))
             (_byService.Entry(related.ServiceId) ??= []).Add(retained);
     }
@@ -146,7 +148,7 @@ internal sealed class RetainedResources(StateSnapshot state, CandidateTable tabl
         table.SetAllocated(node, node.Allocated.WithTask(state.SpecOf(stopped), stopped, isReserved ? +1 : -1));
     }
 
-    private sealed record Reservation(ServiceTask Replacement, ServiceTask Stopped, Candidate Node)
+    private sealed record Reservation(ServiceTask? Replacement, ServiceTask Stopped, Candidate Node)
     {
         public bool IsReserved { get; set; }
     }

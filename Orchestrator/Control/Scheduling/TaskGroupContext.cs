@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>What the filters and the ranking know about one group of identical pending tasks: its requirements, its
 /// service's tasks and failures on each node, its affinities, and its dependencies. A dependency is a service whose
-/// tasks (the sources) share their network or volumes with the group's tasks.</summary>
+/// network or volumes the group's tasks use.</summary>
 /// <remarks>Most nodes have nothing that is specific to the group, so their cached <see cref="NodeRank"/> applies. The
 /// others are "group-ranked", and need <see cref="RankOf"/>. Their counters are stored on the node, in
 /// <see cref="Candidate.Counters"/>, so a later group overwrites them: use one context at a time.</remarks>
@@ -57,6 +57,7 @@ internal sealed class TaskGroupContext
 
     public SchedulingRequest Request { get; }
 
+    /// <summary>The free addresses and the cluster-wide ports, as of this scheduling cycle.</summary>
     public CycleNetworks Networks { get; }
 
     public GroupAffinities Affinities { get; }
@@ -90,15 +91,15 @@ internal sealed class TaskGroupContext
         foreach (var task in failures.Values)
             if (task.Revision == Request.Revision && now - task.Status.Timestamp < FailureWindow
                 && _table.Find(task.NodeId) is { } candidate)
-                MarkGroupRanked(candidate).Failures++;
+                MarkGroupRanked(candidate).Counters.Failures++;
         return this;
     }
 
     /// <summary>Counts tasks of the service that hold resources on the node.</summary>
-    public void AddTasks(Candidate candidate, int count) => MarkGroupRanked(candidate).Tasks += count;
+    public void AddTasks(Candidate candidate, int count) => MarkGroupRanked(candidate).Counters.Tasks += count;
 
     /// <summary>Records a task that is being replaced. It counts for per-node limits, but not for spreading.</summary>
-    public void AddTerminating(Candidate candidate) => MarkGroupRanked(candidate).Terminating++;
+    public void AddTerminating(Candidate candidate) => MarkGroupRanked(candidate).Counters.Terminating++;
 
     public int TasksOn(Candidate candidate) => CountersOn(candidate).Tasks;
 
@@ -112,10 +113,10 @@ internal sealed class TaskGroupContext
     {
         // Skip one host port per earlier failure, because a port that another process has bound would fail every time.
         LastAllocation = Allocate(candidate, candidate.Allocated, skippedPorts: CountersOn(candidate).Failures);
-        var violationsBefore = Affinities.DefaultSoftViolations;
+        var violationsBefore = Affinities.ViolationsWithoutMatch;
         var changed = AddToAffinities(candidate);
         // If a soft affinity just got its first match, all nodes without a match now violate it and rank lower.
-        if (violationsBefore != Affinities.DefaultSoftViolations)
+        if (violationsBefore != Affinities.ViolationsWithoutMatch)
             return _groupRanked;
         return changed.Count == 0 ? [] : changed.Select(node => _table[node]).ToArray();
     }
@@ -128,18 +129,20 @@ internal sealed class TaskGroupContext
         AddToAffinities(candidate);
     }
 
-    /// <summary>Counts a task whose resources are already reserved on the node. Allocates nothing.</summary>
+    /// <summary>Counts a task whose resources were reserved before this context existed. Allocates nothing.</summary>
     public void CountReservedTask(Candidate candidate)
     {
         AddTasks(candidate, 1);
         AddToAffinities(candidate);
     }
 
+    /// <summary>Adds the group's criteria to the node's cached rank. Soft violations take precedence over the service's
+    /// task count, so they move from the cached rank, which is compared last, into the group rank.</summary>
     public GroupRank RankOf(Candidate candidate)
     {
         var (rank, failures) = (NodeRank.Of(Request, candidate), CountersOn(candidate).Failures);
-        // The tasks should be spread evenly over their sources. Exceeding that share counts as a soft violation.
-        var unevenSharing = Dependencies.HasOnlyFullSources(candidate) ? 1 : 0;
+        // Each task of a dependency should serve equally many of the group's tasks. More counts as a soft violation.
+        var unevenSharing = Dependencies.WouldExceedEvenShare(candidate) ? 1 : 0;
         return new GroupRank(
             Failures: failures >= FailureThreshold ? failures : 0,
             SoftViolations: rank.SoftViolations + Affinities.UnmetSoftCount(candidate) + unevenSharing,
@@ -147,9 +150,10 @@ internal sealed class TaskGroupContext
             CachedRank: rank with { SoftViolations = 0, LoadScore = rank.LoadScore + ReplicasPenalty(candidate) });
     }
 
-    /// <summary>Makes the cached rank of any other node comparable with <see cref="RankOf"/>.</summary>
-    public GroupRank ToGroupRank(NodeRank cached) =>
-        new(0, cached.SoftViolations + Affinities.DefaultSoftViolations, 0, cached with { SoftViolations = 0 });
+    /// <summary>The result of <see cref="RankOf"/> for a node that is not group-ranked, from its cached rank.</summary>
+    public GroupRank ToGroupRank(NodeRank cached) => new(
+        Failures: 0, SoftViolations: cached.SoftViolations + Affinities.ViolationsWithoutMatch, TasksOfService: 0,
+        CachedRank: cached with { SoftViolations = 0 });
 
     /// <summary>The spread strategy spreads by task count. So does the usage strategy if there are dependencies;
     /// otherwise it uses <see cref="ReplicasPenalty"/>.</summary>
@@ -187,14 +191,14 @@ internal sealed class TaskGroupContext
 
     private GroupCounters CountersOn(Candidate candidate) => IsGroupRanked(candidate) ? candidate.Counters : default;
 
-    /// <returns>the node's counters for this group, which start at zero</returns>
-    private ref GroupCounters MarkGroupRanked(Candidate candidate)
+    /// <summary>On the first call for a node, replaces an earlier group's counters with zeros.</summary>
+    private Candidate MarkGroupRanked(Candidate candidate)
     {
         if (!IsGroupRanked(candidate))
         {
             candidate.Counters = new(Id);
             _groupRanked.Add(candidate);
         }
-        return ref candidate.Counters;
+        return candidate;
     }
 }

@@ -27,7 +27,7 @@ internal sealed class TopologyDomain(int[] heapIndexes)
     public TopologyDomain Child(string value) => _children.Entry(value) ??= new(heapIndexes);
 
     /// <summary>Clears the group heap and the task count, if they belong to an earlier group.</summary>
-    public void BeginGroup(long group)
+    public void ResetIfNewGroup(long group)
     {
         if (_group == group)
             return;

@@ -13,16 +13,14 @@ namespace Orchestrator.Control.Volumes;
 /// - <c>LineageId</c>, which identifies the data. A move keeps it, but an empty volume gets a new one.
 /// - <c>Generation</c>, which is the time when the copy last became active or stale.</remarks>
 internal sealed class ActiveCopyMerger(
-    StateSnapshot state, VolumeChangeSet table, SortedDictionary<string, Change> evictions, DateTimeOffset now)
+    StateSnapshot state, VolumeChangeSet changeSet, SortedDictionary<string, Change> evictions, DateTimeOffset now)
 {
     public void Merge(Volume copy)
     {
-        var conflicting = table.CopiesOf(copy.Name)
+        var conflicting = changeSet.CopiesOf(copy.Name)
             .Where(stored => stored.Id == copy.Id || SameLocation(stored, copy) || CannotBothBeActive(stored, copy))
             .ToArray();
-        var isTableNewer = conflicting.Any(stored => stored.Generation >= copy.Generation || IsRemovalOf(stored, copy));
-        var hasActiveCopy = Array.Exists(conflicting, stored => stored.IsActive);
-        if (isTableNewer || (!hasActiveCopy && WasResetAfter(copy)))
+        if (IsSuperseded(copy, conflicting))
             return;
         foreach (var stored in conflicting)
             if (HasFailedOverFrom(stored, copy))
@@ -31,7 +29,7 @@ internal sealed class ActiveCopyMerger(
                 Replace(stored, copy);
         var inheritedSlots = conflicting.Where(old => !HasFailedOverFrom(old, copy)).SelectMany(old => old.Slots);
         var existing = Array.Find(conflicting, stored => SameLocation(stored, copy));
-        table.PutKeepingGeneration(copy with
+        changeSet.PutKeepingGeneration(copy with
         {
             Meta = existing?.Meta ?? copy.Meta,
             Lock = existing?.Lock,
@@ -43,21 +41,28 @@ internal sealed class ActiveCopyMerger(
         });
     }
 
+    /// <summary>Whether the records show that the copy was replaced, removed or reset after it became active.</summary>
+    private bool IsSuperseded(Volume copy, Volume[] conflicting)
+    {
+        if (conflicting.Any(stored => stored.Generation >= copy.Generation || IsRemovalOf(stored, copy)))
+            return true;
+        // A reset leaves no active copy, so that tasks start with an empty volume. Recovery must not undo it.
+        return copy.IsBound && !conflicting.Any(stored => stored.IsActive)
+            && changeSet.CopiesOf(copy.Name).Any(stored => WasReset(stored) && stored.Generation > copy.Generation);
+    }
+
     /// <summary>A pending removal may belong to an older volume with the same name, so the IDs must match. Until the
     /// cluster is upgraded to version 0.5, any pending removal counts.</summary>
     private bool IsRemovalOf(Volume stored, Volume copy) =>
         stored.RemovalId.Length > 0 && (stored.Id == copy.Id || state.Format < Formats.Version05);
 
-    /// <summary>Whether a user ran <c>volume reset</c> after the copy became active. That command marks the bound copy
-    /// as stale, so that tasks start with an empty volume. Recovery must not undo it.</summary>
-    private bool WasResetAfter(Volume copy) => copy.IsBound && table.CopiesOf(copy.Name).Any(stored =>
-        stored is { IsStale: true, IsIncomplete: false, IsPerNode: false } && stored.Generation > copy.Generation
-        && !WasReportedAsStale(stored));
-
-    /// <summary>If a copy became stale before its record was created, the record comes from a node's report. That does
-    /// not say whether a reset or a failover made the copy stale, so it is no proof of a reset.</summary>
-    private static bool WasReportedAsStale(Volume stale) =>
-        stale.Generation < stale.Meta.CreatedAt.ToUnixTimeMilliseconds();
+    /// <summary><c>volume reset</c> marks the bound copy's existing record as stale. If the copy was stale before its
+    /// record existed, the record is from a node's report, and a failover may have been the cause instead.</summary>
+    private static bool WasReset(Volume stored)
+    {
+        var wasStaleBeforeRecord = stored.Generation < stored.Meta.CreatedAt.ToUnixTimeMilliseconds();
+        return stored is { IsStale: true, IsIncomplete: false, IsPerNode: false } && !wasStaleBeforeRecord;
+    }
 
     /// <summary>Some replicas have left the stored copy, and have started without its data on another node.</summary>
     private static bool HasFailedOverFrom(Volume stored, Volume copy) =>
@@ -67,7 +72,7 @@ internal sealed class ActiveCopyMerger(
     private void TakeOverReplicas(Volume stored, Volume copy)
     {
         Evict(VolumeLocks.UsersOf(state, stored).Where(task => copy.Slots.Contains(state.NameOf(task))), copy);
-        table.PutKeepingGeneration(stored with { Slots = stored.Slots.RemoveRange(copy.Slots) });
+        changeSet.PutKeepingGeneration(stored with { Slots = stored.Slots.RemoveRange(copy.Slots) });
     }
 
     private void Replace(Volume stored, Volume copy)
@@ -78,9 +83,9 @@ internal sealed class ActiveCopyMerger(
         if (SameLocation(stored, copy))
             return; // the copy's record overwrites this one
         if (stored.Id == copy.Id)
-            table.Delete(stored); // it is this copy's old record, from before its host got a new node ID
+            changeSet.Delete(stored); // it is this copy's old record, from before its host got a new node ID
         else
-            table.PutKeepingGeneration(stored.AsStale().WithGeneration(copy.Generation));
+            changeSet.PutKeepingGeneration(stored.AsStale().WithGeneration(copy.Generation));
     }
 
     private void Evict(IEnumerable<ServiceTask> tasks, Volume copy)

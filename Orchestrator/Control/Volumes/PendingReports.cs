@@ -60,8 +60,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         var hasActiveCopy = copies.Exists(copy => copy.IsActive);
         if (hasActiveCopy && !copies.Exists(MayBeOutdated))
             return null;
-        // The first node is the last to be ignored: it is up, or else it is the down node that changed last.
-        if (UnreportedNodes is [var node, ..] && !MayIgnore(node, copies, failsOver))
+        if (Array.Find(UnreportedNodes, unreported => !MayIgnore(unreported, copies, failsOver)) is { } node)
         {
             var host = node.Description.Hostname;
             var noun = hasActiveCopy ? "a newer copy of volume" : "volume";
@@ -82,13 +81,19 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 
     /// <summary>Whether an unreported node may have a newer copy. A copy that became active before the last restore may
     /// have been replaced after the backup was taken, and its own node may not know that.</summary>
-    private bool MayBeOutdated(Volume copy) => copy.IsActive && state.Cluster?.Restores is [.., var lastRestore]
-        && copy.Generation < lastRestore.At.ToUnixTimeMilliseconds()
-        && state.Node(copy.NodeId) is { IsDown: false } && UnreportedNodes.Length > 0;
+    private bool MayBeOutdated(Volume copy)
+    {
+        var isMountable = copy.IsActive && state.Node(copy.NodeId) is { IsDown: false }; // else no task writes to it
+        return isMountable && state.Cluster?.Restores is [.., var lastRestore]
+            && copy.Generation < lastRestore.At.ToUnixTimeMilliseconds() && UnreportedNodes.Length > 0;
+    }
 
-    /// <summary>Whether a user ran <c>volume reset</c> after the restore, when the node was already down. Such a reset
-    /// shows as a write that made a complete copy stale, and that is newer than the node's last change.</summary>
-    private static bool WasResetWhileDown(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }
-        && copy.Meta.Version > down.Meta.Version // versions order the writes of all records
-        && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds(); // it became stale in its last write
+    /// <summary>Whether a user ran <c>volume reset</c> when the node was already down. A reset is not stored as such.
+    /// It shows as a complete copy that became stale in its last write, which came after the node's.</summary>
+    private static bool WasResetWhileDown(Node down, Volume copy)
+    {
+        var becameStaleInLastWrite = copy.IsStale && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds();
+        var wasWrittenAfterNode = copy.Meta.Version > down.Meta.Version; // versions order the writes of all records
+        return becameStaleInLastWrite && wasWrittenAfterNode && !copy.IsIncomplete;
+    }
 }

@@ -13,10 +13,10 @@ public static class VolumeProgress
         if (state.Format < Formats.Volumes)
             return [];
         var volumes = new VolumeChangeSet(state, now);
-        var neverCreated = new HashSet<TaskId>();
+        var endedNow = new HashSet<TaskId>();
         foreach (var task in reported)
             foreach (var mount in VolumeMounts.Of(state, task))
-                ApplyStatus(state, volumes, task, mount, neverCreated);
+                ApplyStatus(state, volumes, task, mount, endedNow);
         // A backup, restore or move locks a volume and suspends its tasks. If a node resumes one of them early, the
         // data may have changed, so the lock is marked as broken.
         var resumed = reported.Where(Suspensions.HasResumed);
@@ -26,9 +26,9 @@ public static class VolumeProgress
         return volumes.Changes.Concat(PlacementRecords.AfterStatuses(state, reported, now)); // where each replica ran
     }
 
-    /// <param name="neverCreated">collects the tasks that have ended without creating their volume</param>
+    /// <param name="endedNow">collects tasks that were rejected or shut down, which the state does not show yet</param>
     private static void ApplyStatus(
-        StateSnapshot state, VolumeChangeSet volumes, ServiceTask task, VolumeMount mount, HashSet<TaskId> neverCreated)
+        StateSnapshot state, VolumeChangeSet volumes, ServiceTask task, VolumeMount mount, HashSet<TaskId> endedNow)
     {
         var hasStarted = VolumeMounts.HasRun(task) && task.Desired <= TaskState.Complete;
         if (volumes.ActiveOn(mount.Name, task.NodeId!.Value) is not { } copy)
@@ -43,12 +43,13 @@ public static class VolumeProgress
             copy = volumes.Put(copy with { IsCreated = true });
         if (hasStarted && VolumeMounts.SlotOf(state, task) is { } replica && !copy.Slots.Contains(replica))
             CompleteFailover(state, volumes, copy, replica);
-        if (copy.IsCreated || DumpLoads.IsLoading(copy) || !IsRejectedOrShutDown(task))
-            return; // the Docker volume exists, a database dump is being loaded into it, or the task may yet create it
+        var mustKeepRecord = copy.IsCreated || DumpLoads.IsLoading(copy); // it has data, or a restore is loading some
+        if (mustKeepRecord || !IsRejectedOrShutDown(task))
+            return;
         // Delete the record if all its tasks ended without creating the volume, as after a failed image pull.
         // The record would otherwise pin the service to this node, although the node has no data.
-        neverCreated.Add(task.Id);
-        if (VolumeMounts.TasksOn(state, copy).All(t => neverCreated.Contains(t.Id) || IsRejectedOrShutDown(t)))
+        endedNow.Add(task.Id);
+        if (VolumeMounts.TasksOn(state, copy).All(t => endedNow.Contains(t.Id) || IsRejectedOrShutDown(t)))
             volumes.Delete(copy);
     }
 
@@ -65,11 +66,15 @@ public static class VolumeProgress
         if (volumes.OfSlot(target.Name, replica) is { } source)
         {
             // A volume has either one bound copy, which all its tasks mount, or independent per-node copies.
-            // Once no replica of an existing service remains on a bound source, the target takes over that role.
+            // A bound copy hands that role to the target once no replica of an existing service remains on it.
             var remaining = source.Slots.Remove(replica);
-            var isReplaced = source.IsBound && remaining.All(other => state.ServiceOfSlot(source, other) is null);
-            volumes.Put(source with { Slots = isReplaced ? [] : remaining, IsStale = isReplaced });
-            target = target with { IsPerNode = target.IsPerNode && !isReplaced }; // false makes it the bound copy
+            if (source.IsBound && remaining.All(other => state.ServiceOfSlot(source, other) is null))
+            {
+                volumes.Put(source.AsStale());
+                target = target with { IsPerNode = false };
+            }
+            else
+                volumes.Put(source with { Slots = remaining });
         }
         volumes.Put(target with { Slots = target.Slots.Add(replica) });
     }

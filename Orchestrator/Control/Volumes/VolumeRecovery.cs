@@ -10,10 +10,11 @@ namespace Orchestrator.Control.Volumes;
 /// the copy's location: its node ID and Docker volume name.</remarks>
 internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
 {
-    private readonly VolumeChangeSet _table = new(state, now);
+    private readonly VolumeChangeSet _changeSet = new(state, now);
     private readonly SortedDictionary<string, Change> _evictions = new(StringComparer.Ordinal); // by task ID
 
-    /// <summary>The node is up, and has an identity file that is newer than the stored records.</summary>
+    /// <summary>The node is up, and has identity files to merge. Managers keep an identity in the node's inventory only
+    /// if it is newer than their record, so its presence is enough.</summary>
     public static bool AppliesTo(Node? node) => node is { IsDown: false, Description.Volumes: { } inventory }
         && inventory.Volumes.Any(volume => volume.Identity is not null);
 
@@ -23,7 +24,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     public ImmutableArray<Change> Decide()
     {
-        // Active copies come first, because a stale copy is used as a placeholder while a volume has no other one.
+        // Active copies come first, so that a stale one is merged knowing whether its volume has any other copy.
         var reported = node.Description.Volumes!.Volumes
             .Where(volume => volume is { IsLocal: true, Identity: { } identity } && HasNamespace(identity.Name))
             .OrderBy(volume => volume.Identity!.IsStale).ThenByDescending(volume => volume.Identity!.Generation);
@@ -36,7 +37,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
                 MergeSuccessor(successor.ToIdentity(copy.Name));
             Merge(copy);
         }
-        return [.. _table.Changes, .. _evictions.Values];
+        return [.. _changeSet.Changes, .. _evictions.Values];
     }
 
     /// <summary>A disaster recovery drill restores the backup into another cluster, under a restore ID that is unknown
@@ -45,6 +46,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private bool MayBeFromRecoveryDrill(VolumeIdentity identity) => identity.RestoreId is { } restoreId
         && !state.Cluster!.Restores.Any(known => known.Id == restoreId) && !WasClusterMemberAt(identity.Generation);
 
+    /// <summary>A host that has rejoined has a new node ID, so its former node records count too.</summary>
     private bool WasClusterMemberAt(long unixMilliseconds) =>
         node.Description.Volumes!.FormerNodeIds.Select(id => state.Nodes.GetValueOrDefault(id)).Append(node)
             .Any(host => host?.Meta.CreatedAt.ToUnixTimeMilliseconds() <= unixMilliseconds);
@@ -53,7 +55,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         || state.All(StoredKinds.Namespaces).ContainsKey(ns);
 
     private Volume ReportedCopy(Node host, EngineVolume dockerVolume, VolumeIdentity identity) =>
-        _table.New(identity.Name, host, idSeed: "") with
+        _changeSet.New(identity.Name, host, idSeed: "") with // no seed is needed, because the ID is overwritten
         {
             Id = identity.Id, EngineName = dockerVolume.Name, StoredDataId = identity.StoredDataId,
             Slots = identity.Slots, StoredGeneration = identity.Generation, IsStale = identity.IsStale,
@@ -62,7 +64,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         };
 
     private bool IsBeingRemoved(Volume copy) =>
-        _table.CopiesOf(copy.Name).Any(stored => stored.Key == copy.Key && stored.RemovalId.Length > 0);
+        _changeSet.CopiesOf(copy.Name).Any(stored => stored.Key == copy.Key && stored.RemovalId.Length > 0);
 
     /// <summary>Merges the successor that a stale copy names. If the cluster state was lost just after the cutover of a
     /// move or restore, the successor's own node may not have updated its identity file yet.</summary>
@@ -77,38 +79,39 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     private void Merge(Volume copy)
     {
-        if (Tombstones.NewerThan(_table, copy) is { } tombstone)
+        if (Tombstones.NewerThan(_changeSet, copy) is { } tombstone)
             MergeRemoved(copy, tombstone);
         else if (copy.IsStale)
             MergeStale(copy);
         else
-            new ActiveCopyMerger(state, _table, _evictions, now).Merge(copy);
+            new ActiveCopyMerger(state, _changeSet, _evictions, now).Merge(copy);
     }
 
-    /// <summary>The volume was deleted while this copy was missing from the table. Requests its deletion too.</summary>
+    /// <summary>A user removed the volume while this copy was unknown. Requests the copy's removal too.</summary>
+    /// <param name="tombstone">a record without data, whose generation is the time of that removal</param>
     private void MergeRemoved(Volume copy, Volume tombstone)
     {
-        var existing = _table.CopiesOf(copy.Name).FirstOrDefault(stored => stored.Key == copy.Key);
-        if (existing?.Generation > tombstone.Generation)
-            return; // the name was used again after the removal
-        // Keep a pending removal unless it is older than the copy, in which case the node would reject it.
-        if (existing is { RemovalId.Length: > 0 } && existing.Generation >= copy.Generation)
+        var existing = _changeSet.CopiesOf(copy.Name).FirstOrDefault(stored => stored.Key == copy.Key);
+        var wasNameReused = existing?.Generation > tombstone.Generation;
+        // A node rejects a removal that is older than its copy, so such a request does not count.
+        var isRemovalRequested = existing is { RemovalId.Length: > 0 } && existing.Generation >= copy.Generation;
+        if (wasNameReused || isRemovalRequested)
             return;
-        var requestId = $"{tombstone.RemovalId}/{copy.Id}";
-        _table.PutKeepingGeneration(copy.AsStale() with { Meta = existing?.Meta ?? copy.Meta, RemovalId = requestId });
+        _changeSet.PutKeepingGeneration(
+            copy.AsStale() with { Meta = existing?.Meta ?? copy.Meta, RemovalId = $"{tombstone.RemovalId}/{copy.Id}" });
     }
 
     private void MergeStale(Volume copy)
     {
-        var storedCopies = _table.CopiesOf(copy.Name);
+        var storedCopies = _changeSet.CopiesOf(copy.Name);
         if (storedCopies.Any(stored => stored.Id == copy.Id || stored.Key == copy.Key))
             return;
         var isOnlyCompleteCopy = !copy.IsIncomplete && storedCopies.All(stored => stored.IsIncomplete);
-        _table.PutKeepingGeneration(isOnlyCompleteCopy ? AsPlaceholder(copy) : copy);
+        _changeSet.PutKeepingGeneration(isOnlyCompleteCopy ? AsPlaceholder(copy) : copy);
     }
 
-    /// <summary>If a volume has no active copy, its tasks start with an empty one. A placeholder makes them wait
-    /// instead: the table lists it as active, but its node knows that it is stale and refuses to mount it. It has the
-    /// lowest generation, so the real active copy replaces it as soon as that is reported.</summary>
-    private static Volume AsPlaceholder(Volume staleCopy) => staleCopy with { IsStale = false, StoredGeneration = 1 };
+    /// <summary>The copy that replaced this stale one may not be reported yet. Without an active copy, tasks would
+    /// start with an empty one. So this one is stored as active: its node refuses to mount it, and the tasks wait. It
+    /// gets the lowest generation, so the real active copy replaces it once that is reported.</summary>
+    private static Volume AsPlaceholder(Volume staleCopy) => staleCopy.WithGeneration(1) with { IsStale = false };
 }

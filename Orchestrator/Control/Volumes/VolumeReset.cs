@@ -40,17 +40,19 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
         {
             IsStale = false, IsIncomplete = false, IsPerNode = hasCopyPerReplica, IsCreated = true, Warning = "",
             IsLabelled = false, // a Docker volume that was created by hand lacks the label with the record's ID
-            Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))],
+            Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))], // takes over their replicas
         };
-        // A cluster that is restored from a backup uses the copy with the highest generation (a timestamp). Put would
-        // not raise it for a target that was already active, so it is set here.
-        _changeSet.PutKeepingGeneration(_changeSet.WithNextGeneration(activated));
+        // A cluster that is restored from a backup uses the copy with the highest generation (a timestamp). The user's
+        // choice must win there, so the target gets a new generation even if it was active already.
+        var newest = _changeSet.WithNextGeneration(activated);
+        _changeSet.PutKeepingGeneration(newest); // unlike Put, does not raise the generation a second time
         return [.. _changeSet.Changes, .. Evictions(_users.IsMissing(target) ? [.. replaced, target] : replaced)];
     }
 
     private static bool PinsTasks(Volume copy) => copy.IsBound || !copy.Slots.IsEmpty;
 
-    /// <summary>A volume that was created by hand has no record yet, but tasks wait for it too.</summary>
+    /// <summary>A Docker volume that was created by hand has no record, and the next task would adopt it. A stale
+    /// record prevents that.</summary>
     private void RecordHandMadeCopiesAsStale()
     {
         var nodes = state.Nodes.Values.Where(host => host.Description.Volumes?.Find(name)?.IsLocal == true).ToList();
@@ -65,7 +67,7 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
         IEnumerable<Volume> replaced = [];
         if (becomesBound) // the target takes over the tasks of all copies
             replaced = _active.Where(PinsTasks);
-        else if (!target.IsActive) // the target takes over the replicas that a plain reset would start empty
+        else if (!target.IsActive) // the target takes over the replicas that a reset without --node would start empty
             replaced = CopiesToGiveUp();
         var onSameNode = _active.Where(copy => copy.NodeId == target.NodeId); // a node has only one active copy
         return [.. replaced.Union(onSameNode).Where(copy => copy.Key != target.Key)];

@@ -25,10 +25,10 @@ public sealed class WriterGate
         _liveBySlot = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
         var active = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray(); // not being shut down
         _otherWriters = OtherWriters(state, tasks, active)
-            .SelectMany(SourcesOf, (task, source) => (task, source))
+            .SelectMany(task => SourcesOf(state, task), (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
-        _sourcesInUse = _otherWriters.Count == 0 ? []
-            : [.. active.Where(task => task.Status.State == TaskState.Running).SelectMany(SourcesOf)];
+        var running = active.Where(task => task.Status.State == TaskState.Running);
+        _sourcesInUse = _otherWriters.Count == 0 ? [] : [.. running.SelectMany(task => SourcesOf(state, task))];
     }
 
     /// <param name="awaited">a predecessor to ignore, because the task's node itself waits for it to stop</param>
@@ -37,8 +37,8 @@ public sealed class WriterGate
         var mayHavePredecessor = _liveBySlot.Contains(task.SlotKey) || _otherWriters.Count > 0;
         if (!mayHavePredecessor)
             return false;
-        // The check is final only once the task is Ready (prepared, but not started) on a live node. Until then, its
-        // node and sources may change, and a predecessor that is ignored now may come back with its lost node.
+        // A task that is allowed to start is not checked again. So it is blocked until it is Ready (prepared, but not
+        // started) on a live node. Before that, its node and sources may change, and a lost predecessor may return.
         var isUnprepared = task.Status.State < TaskState.Ready || NodeEviction.IsNodeLost(_state, task);
         return isUnprepared || PredecessorOf(task, awaited) is not null;
     }
@@ -46,10 +46,9 @@ public sealed class WriterGate
     /// <summary>The tasks that may write to the mount's source, which must not contain a template.</summary>
     public static IEnumerable<ServiceTask> WritersOf(StateSnapshot state, string ns, Mount mount)
     {
-        var gate = new WriterGate(state, []);
         var source = MountPaths.HostPathOf(mount) ?? EngineNames.Of(ns, mount.Source);
         return state.Tasks.Values.Where(task => MayRun(task) && state.SpecOf(task).Template.HasMounts()
-            && gate.SourcesOf(task).Any(other => MountSources.Overlap(source, other)));
+            && SourcesOf(state, task).Any(other => MountSources.Overlap(source, other)));
     }
 
     /// <returns>a predecessor that may still write; null if there is none</returns>
@@ -59,25 +58,28 @@ public sealed class WriterGate
         .Where(old => old.Id != task.Id && old.Id != awaited?.Id).Concat(ConflictingWriters(task))
         .FirstOrDefault(old => !NodeEviction.IsNodeLost(_state, old) || NodeEviction.MayStillRun(_state, old));
 
-    private IEnumerable<ServiceTask> ConflictingWriters(ServiceTask task) =>
-        from source in SourcesOf(task)
-        from writers in _otherWriters
-        where MountSources.Overlap(source, writers.Key)
-        from old in writers
-        where MustWait(task, old, _sourcesInUse.Contains(source) || _sourcesInUse.Contains(writers.Key))
-        select old;
+    private IEnumerable<ServiceTask> ConflictingWriters(ServiceTask task)
+    {
+        foreach (var source in SourcesOf(_state, task))
+            foreach (var writers in _otherWriters.Where(group => MountSources.Overlap(source, group.Key)))
+            {
+                var serviceAlreadyWrites = _sourcesInUse.Contains(source) || _sourcesInUse.Contains(writers.Key);
+                foreach (var old in writers.Where(old => MustWait(task, old, serviceAlreadyWrites)))
+                    yield return old;
+            }
+    }
 
-    /// <summary>If running tasks of the service already write to the source, the task waits only for another service's
-    /// writer on its own node. Otherwise one hung Docker engine would block the service on all nodes.</summary>
+    /// <param name="serviceAlreadyWrites">running tasks of the task's service write to the source</param>
     private static bool MustWait(ServiceTask task, ServiceTask old, bool serviceAlreadyWrites)
     {
-        if (old.ServiceId == task.ServiceId)
-            return !serviceAlreadyWrites;
-        if ((old.NodeId ?? old.PinnedNode) == task.NodeId)
-            return true;
+        var isOtherService = old.ServiceId != task.ServiceId;
+        if (isOtherService && (old.NodeId ?? old.PinnedNode) == task.NodeId)
+            return true; // another service's writer on the same node is always awaited
+        if (serviceAlreadyWrites)
+            return false; // otherwise one hung Docker engine would block the service on all nodes
         // Only the tasks of global services have a PinnedNode. Such a service has a separate writer on each node.
-        var areBothGlobal = old.PinnedNode is not null && task.PinnedNode is not null;
-        return !serviceAlreadyWrites && !areBothGlobal;
+        var areSeparateWriters = isOtherService && old.PinnedNode is not null && task.PinnedNode is not null;
+        return !areSeparateWriters;
     }
 
     /// <summary>The task runs or is allowed to start. A removed service's pending task may still start.</summary>
@@ -108,23 +110,23 @@ public sealed class WriterGate
         select task;
 
     /// <summary>A volume that binds a directory has two sources: its name in the engine, and the path.</summary>
-    private IEnumerable<string> SourcesOf(ServiceTask task)
+    private static IEnumerable<string> SourcesOf(StateSnapshot state, ServiceTask task)
     {
-        var spec = _state.SpecOf(task);
+        var spec = state.SpecOf(task);
         foreach (var mount in WritableMounts.Of(spec.Template))
         {
-            var source = MountSources.Normalize(Expand(mount.Source, task));
+            var source = MountSources.Normalize(Expand(state, mount.Source, task));
             yield return mount.Type == MountType.Volume ? EngineNames.Of(spec.Namespace, source) : source;
             if (VolumeDrivers.BindPathOf(mount.Volume?.Driver) is { } path)
-                yield return MountSources.Normalize(Expand(path, task));
+                yield return MountSources.Normalize(Expand(state, path, task));
         }
     }
 
-    private string Expand(string source, ServiceTask task)
+    private static string Expand(StateSnapshot state, string source, ServiceTask task)
     {
         if (!source.Contains("{{", StringComparison.Ordinal) || task.NodeId is not { } id
-            || _state.Node(id) is not { } node)
+            || state.Node(id) is not { } node)
             return source;
-        return VolumeMounts.TryExpand(source, TemplateContext.Of(task, _state.SpecOf(task), node)) ?? source;
+        return VolumeMounts.TryExpand(source, TemplateContext.Of(task, state.SpecOf(task), node)) ?? source;
     }
 }

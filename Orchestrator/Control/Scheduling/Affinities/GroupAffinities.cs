@@ -17,19 +17,19 @@ internal sealed class GroupAffinities
     public GroupAffinities(ImmutableArray<AffinityTerm> terms, AffinityIndex? index, bool isImpossible)
     {
         (_terms, _index, _isImpossible) = (terms, index, isImpossible);
-        DefaultSoftViolations = CountUnmetWithoutMatch();
+        ViolationsWithoutMatch = CountUnmetWithoutMatch();
     }
 
     public static GroupAffinities None { get; } = new([], index: null, isImpossible: false);
 
     /// <summary>The number of soft affinities that each node without a match violates. Fewer ranks better.</summary>
-    public int DefaultSoftViolations { get; private set; }
+    public int ViolationsWithoutMatch { get; private set; }
 
     /// <summary>Whether a hard affinity excludes every node that has no match.</summary>
     public bool RequiresMatch => _terms.Any(term => term.RequiresMatch);
 
     /// <summary>The nodes that differ from the rest for some term, usually because they have a match. The scheduler
-    /// ranks these individually. All other nodes share <see cref="DefaultSoftViolations"/>.</summary>
+    /// ranks these individually. All other nodes share <see cref="ViolationsWithoutMatch"/>.</summary>
     public IEnumerable<int> NodesWithOwnRank() =>
         _terms.Where(AffectsRank).SelectMany(term => term.NodesToScoreIndividually(_index!));
 
@@ -61,7 +61,7 @@ internal sealed class GroupAffinities
         foreach (var term in _terms)
             if (term.MatchesSelf && term.Add(candidate) && AffectsRank(term))
                 changed.AddRange(term.NodesInDomainOf(candidate, _index!));
-        DefaultSoftViolations = CountUnmetWithoutMatch();
+        ViolationsWithoutMatch = CountUnmetWithoutMatch();
         return changed;
     }
 

@@ -17,7 +17,7 @@ internal sealed class NodeLoads(CandidateTable table)
 
     // The inputs of the last refresh, and values derived from them.
     private UsageSnapshot? _lastUsage;
-    private ResourceWeights? _weights;
+    private ResourceWeights? _lastWeights;
     private SortedMap<StandaloneContainer>? _standalones;
     private ILookup<NodeId, StandaloneContainer>? _containersByNode;
     private UsageEstimator _estimator = new(UsageSnapshot.Empty.Averages, default);
@@ -33,6 +33,8 @@ internal sealed class NodeLoads(CandidateTable table)
 
     /// <summary>Incremented when the log is cleared, so that the rankings know that any load may differ.</summary>
     public int Epoch { get; private set; }
+
+    private bool HasNewUsage => !ReferenceEquals(_usage, _lastUsage);
 
     public void BeginCycle(StateSnapshot state, UsageSnapshot? usage) =>
         (_state, _usage, IsActive) = (state.AllNamespaces, usage ?? UsageSnapshot.Empty, false);
@@ -65,29 +67,27 @@ internal sealed class NodeLoads(CandidateTable table)
     public void Add(Candidate node, SchedulingRequest request) => node.Load!.Used += request.Estimate?.Expected
         ?? _estimator.Measured(request.Service) ?? _estimator.Assumed(request.Spec.Template);
 
-    /// <summary>Recomputes a node's baseline only if one of its inputs has changed: the node's sample or tasks, the
-    /// estimator, the standalone containers or, for a node without a sample, the median of the other nodes.</summary>
+    /// <summary>Predicting is costly, so each step checks one input of the baselines, and marks the nodes that a change
+    /// affects. Only those are predicted again.</summary>
     private void Refresh()
     {
         var weights = UsageOptions.WeightsOf(_state.Cluster?.Spec);
-        var (isNewSnapshot, hasNewWeights) = (!ReferenceEquals(_usage, _lastUsage), weights != _weights);
-        if (hasNewWeights || ChangedNodes.Count > 4 * table.Count) // all scores change, or the list has grown too long
+        if (weights != _lastWeights || ChangedNodes.Count > 4 * table.Count) // all scores change, or the log is long
         {
             ChangedNodes.Clear();
             Epoch++;
         }
-        var (hasNewSampleOrTasks, hasCreatedLoads) = UpdatePredictors(weights, isNewSnapshot, hasNewWeights);
-        var mustPredictAll = UpdateEstimator(hasCreatedLoads);
-        mustPredictAll |= UpdateStandalones();
-        (_lastUsage, _weights) = (_usage, weights); // only now, because UpdateEstimator compares with the old usage
-        var isMedianStale = isNewSnapshot || hasCreatedLoads;
-        if (isMedianStale)
-            _medianSystemUsage = null;
+        var isOutdated = new bool[table.Count]; // by node index
+        var hasNewLoads = UpdatePredictors(weights, isOutdated);
+        UpdateEstimator(hasNewLoads, isOutdated);
+        UpdateStandalones(isOutdated);
+        if (HasNewUsage || hasNewLoads)
+            DiscardMedian(isOutdated);
+        (_lastUsage, _lastWeights) = (_usage, weights);
         foreach (var node in table.All)
         {
             var load = node.Load!;
-            var usesStaleMedian = isMedianStale && load.Predictor.Sample is null;
-            if (mustPredictAll || hasNewSampleOrTasks[node.Index] || usesStaleMedian)
+            if (isOutdated[node.Index])
                 (load.Baseline, load.Guessed) = Predict(node);
             if (load.Used != load.Baseline)
                 ChangedNodes.Add(node.Index);
@@ -95,52 +95,66 @@ internal sealed class NodeLoads(CandidateTable table)
         }
     }
 
-    /// <returns>whether it was replaced, because the services' averages or the smallest capacity changed</returns>
-    private bool UpdateEstimator(bool mayHaveNewCapacities)
+    /// <summary>Passes each node's sample and tasks to its predictor.</summary>
+    /// <returns>whether a node got a new <see cref="NodeLoad"/>, because the node or the weights have changed</returns>
+    private bool UpdatePredictors(ResourceWeights weights, bool[] isOutdated)
     {
-        var smallest = mayHaveNewCapacities
-            ? table.All.Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b))
-            : _minCapacity;
-        var isOutdated = smallest != _minCapacity || !ReferenceEquals(_usage.Averages, _lastUsage?.Averages);
-        if (isOutdated)
-            (_minCapacity, _estimator) = (smallest, new UsageEstimator(_usage.Averages, smallest));
-        return isOutdated;
+        var (hasNewWeights, hasNewLoads) = (weights != _lastWeights, false);
+        foreach (var (node, tasks) in NodesWithTasks())
+        {
+            var isNew = node.Load is null || hasNewWeights;
+            if (isNew)
+                (node.Load, hasNewLoads) = (new NodeLoad(node.Node, weights), true);
+            var predictor = node.Load!.Predictor;
+            var sample = isNew || HasNewUsage ? _usage.Nodes.GetValueOrDefault(node.Node.Id) : predictor.Sample;
+            isOutdated[node.Index] = predictor.Update(sample, tasks);
+        }
+        return hasNewLoads;
     }
 
-    private bool UpdateStandalones()
+    /// <summary>Both lists are sorted by node ID, so one merge pass pairs them, without a lookup per node.</summary>
+    private IEnumerable<(Candidate Node, SortedMap<ServiceTask> Tasks)> NodesWithTasks()
     {
-        if (ReferenceEquals(_state.Standalones, _standalones))
-            return false;
-        _standalones = _state.Standalones;
-        _containersByNode = _standalones.Values.Where(entry => entry.IsActive).ToLookup(entry => entry.NodeId);
-        return true;
-    }
-
-    /// <summary>Passes each node's sample and tasks to its predictor. Creates a <see cref="NodeLoad"/> for each node
-    /// that has none, and for all nodes if the weights have changed.</summary>
-    private (bool[] HasNewSampleOrTasks, bool HasCreatedLoads) UpdatePredictors(
-        ResourceWeights weights, bool isNewSnapshot, bool hasNewWeights)
-    {
-        var hasNewSampleOrTasks = new bool[table.Count];
-        var hasCreatedLoads = false;
-        // A merge join: the table and the tasks by node are both sorted by node ID.
-        using var tasksByNode = _state.ByNode.GetEnumerator();
-        var hasEntry = tasksByNode.MoveNext();
+        using var entries = _state.ByNode.GetEnumerator();
+        var hasEntry = entries.MoveNext();
         foreach (var node in table.All)
         {
-            var order = 1;
-            while (hasEntry && (order = string.CompareOrdinal(tasksByNode.Current.Key, node.Node.Key)) < 0)
-                hasEntry = tasksByNode.MoveNext();
-            var tasks = order == 0 ? tasksByNode.Current.Value : SortedMap<ServiceTask>.Empty;
-            if (order == 0)
-                hasEntry = tasksByNode.MoveNext();
-            var isNew = node.Load is null || hasNewWeights;
-            var load = isNew ? node.Load = new NodeLoad(node.Node, weights) : node.Load!;
-            var sample = isNew || isNewSnapshot ? _usage.Nodes.GetValueOrDefault(node.Node.Id) : load.Predictor.Sample;
-            hasNewSampleOrTasks[node.Index] = load.Predictor.Update(sample, tasks);
-            hasCreatedLoads |= isNew;
+            while (hasEntry && string.CompareOrdinal(entries.Current.Key, node.Node.Key) < 0)
+                hasEntry = entries.MoveNext();
+            var hasTasks = hasEntry && entries.Current.Key == node.Node.Key;
+            yield return (node, hasTasks ? entries.Current.Value : SortedMap<ServiceTask>.Empty);
+            if (hasTasks)
+                hasEntry = entries.MoveNext();
         }
-        return (hasNewSampleOrTasks, hasCreatedLoads);
+    }
+
+    /// <summary>The estimates depend on the services' average usage, and on the smallest node capacity.</summary>
+    private void UpdateEstimator(bool hasNewLoads, bool[] isOutdated)
+    {
+        var smallest = hasNewLoads
+            ? table.All.Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b))
+            : _minCapacity;
+        if (smallest == _minCapacity && ReferenceEquals(_usage.Averages, _lastUsage?.Averages))
+            return;
+        (_minCapacity, _estimator) = (smallest, new UsageEstimator(_usage.Averages, smallest));
+        Array.Fill(isOutdated, true);
+    }
+
+    private void UpdateStandalones(bool[] isOutdated)
+    {
+        if (ReferenceEquals(_state.Standalones, _standalones))
+            return;
+        _standalones = _state.Standalones;
+        _containersByNode = _standalones.Values.Where(entry => entry.IsActive).ToLookup(entry => entry.NodeId);
+        Array.Fill(isOutdated, true);
+    }
+
+    /// <summary>Only the nodes without a sample use the median.</summary>
+    private void DiscardMedian(bool[] isOutdated)
+    {
+        _medianSystemUsage = null;
+        foreach (var node in table.All)
+            isOutdated[node.Index] |= node.Load!.Predictor.Sample is null;
     }
 
     private (LoadVector Usage, LoadVector Guessed) Predict(Candidate node)

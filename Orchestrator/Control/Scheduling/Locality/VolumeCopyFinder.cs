@@ -15,17 +15,39 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
     /// <summary>The nodes that have the task's data for one mount. If there are none, it may run anywhere.</summary>
     public VolumeLocation Locate(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
+        // 1. The replica returns to the copy that it has used before.
         if (changeSet.OfSlot(mount.Name, state.NameOf(task)) is { } previouslyUsed)
             return LocationOf(mount, [previouslyUsed]);
-        if (changeSet.CopiesOf(mount.Name).Count == 0)
-            return LocateWithoutRecords(task, mount, policy);
-        return IsSharedByReplicas(task, mount)
-            ? LocateForOneOfManyReplicas(task, mount, policy)
-            : LocateForOnlyReplica(task, mount, policy);
+
+        // 2. The cluster has no record of a volume on other storage, such as NFS. If nodes have one with driver options
+        // that the mount does not repeat, the task must run there: any other node would create an empty local volume.
+        var copies = changeSet.CopiesOf(mount.Name);
+        if (copies.Count == 0 && !VolumeMounts.IsLocal(mount.Mount))
+            return Anywhere(mount);
+        if (copies.Count == 0 && Reported.WithDriverOptions(mount.Name) is { } withOptions)
+            return withOptions;
+
+        // 3. The task joins the bound copy. One of several replicas does so only if it may not fail over.
+        var isOnlyReplica = !IsSharedByReplicas(task, mount);
+        var joinsBoundCopy = isOnlyReplica || policy == FailoverPolicy.Never;
+        if (joinsBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
+            return LocationOf(mount, [bound]);
+
+        // 4. Each replica starts a copy on whichever node it gets.
+        if (UsesCopyPerNode(task, mount, policy))
+            return Anywhere(mount);
+
+        // 5. On the volume's first use, the task adopts a Docker volume of that name if a node has one already.
+        if (!copies.Any(WasUsed))
+            return Reported.ToAdopt(task, mount.Name, policy);
+
+        // 6. The only replica joins the data of other replicas, if any is left. One of several may start its own copy.
+        return isOnlyReplica ? LocationOf(mount, copies.Where(IsUsedBySlots)) : Anywhere(mount);
     }
 
-    /// <summary>For a task without its own copy: the nodes where the volume's other users run, or could run.</summary>
-    public IEnumerable<NodeId> NodesOfOtherUsers(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
+    /// <summary>A task without data in the volume should run where the other services that mount it run, or could run.
+    /// Otherwise each service would get a separate copy.</summary>
+    public IEnumerable<NodeId> NodesToShareWithOtherServices(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
         if (!VolumeMounts.IsLocal(mount.Mount) || UsesCopyPerNode(task, mount, policy))
             return [];
@@ -48,44 +70,8 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
     private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
         VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
 
-    /// <summary>The cluster has no record of the volume, but nodes may already have one of that name.</summary>
-    private VolumeLocation LocateWithoutRecords(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
-    {
-        if (!VolumeMounts.IsLocal(mount.Mount))
-            return Anywhere(mount);
-        // A volume with driver options that the mount does not repeat would be created empty on any other node.
-        if (Reported.WithDriverOptions(mount.Name) is { } withOptions)
-            return withOptions;
-        return UsesCopyPerNode(task, mount, policy) ? Anywhere(mount) : Reported.ToAdopt(task, mount.Name, policy);
-    }
-
-    /// <summary>Other replicas of the service mount the same name, so this one may start a copy of its own. Without
-    /// failover it must first join a bound copy, such as one from before the service was scaled up.</summary>
-    private VolumeLocation LocateForOneOfManyReplicas(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
-    {
-        if (policy == FailoverPolicy.Never && BoundCopyOf(mount) is { } bound)
-            return LocationOf(mount, [bound]);
-        if (UsesCopyPerNode(task, mount, policy) || WasUsed(mount))
-            return Anywhere(mount);
-        return Reported.ToAdopt(task, mount.Name, policy);
-    }
-
-    /// <summary>No other replica of the service mounts the name, so the task joins the existing data.</summary>
-    private VolumeLocation LocateForOnlyReplica(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
-    {
-        if (BoundCopyOf(mount) is { } bound)
-            return LocationOf(mount, [bound]);
-        return WasUsed(mount)
-            ? LocationOf(mount, changeSet.CopiesOf(mount.Name).Where(IsUsedBySlots))
-            : Reported.ToAdopt(task, mount.Name, policy);
-    }
-
-    private Volume? BoundCopyOf(VolumeMount mount) =>
-        changeSet.CopiesOf(mount.Name).FirstOrDefault(copy => copy.IsBound);
-
-    /// <summary>Some copy has a replica's data, or was replaced or removed. Global tasks record no slot.</summary>
-    private bool WasUsed(VolumeMount mount) =>
-        changeSet.CopiesOf(mount.Name).Any(copy => !copy.IsActive || !copy.Slots.IsEmpty);
+    /// <summary>The copy has a replica's data, or was replaced or removed. Global tasks record no slot.</summary>
+    private static bool WasUsed(Volume copy) => !copy.IsActive || !copy.Slots.IsEmpty;
 
     private static VolumeLocation Anywhere(VolumeMount mount) => new(mount.Name, []);
 

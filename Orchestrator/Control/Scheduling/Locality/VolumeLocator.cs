@@ -4,9 +4,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>Finds the nodes that a task requires or prefers because of its local data, for one scheduling cycle.
-/// A <see cref="Volume"/> is one node's copy of a named volume. A slot is a replica, such as <c>db.1</c>. A
-/// <see cref="HostPathPin"/> is a node affinity that keeps a service with the files of its bind mounts.</summary>
+/// <summary>Finds the nodes that a task requires because of its local data, for one scheduling cycle, and adds its
+/// <see cref="PreferredNodes"/>. A <see cref="Volume"/> is one node's copy of a named volume. A slot is a replica, such
+/// as <c>db.1</c>. A <see cref="HostPathPin"/> keeps a service on the node with the files of its bind mounts.</summary>
 /// <remarks>The <see cref="FailoverPolicy"/> says when a task may start without its data. With Never, the nodes that
 /// have the data are required. With NodeLost, they are required unless the task must leave them. With Always, they are
 /// only preferred.</remarks>
@@ -25,9 +25,12 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     private VolumeBinder Binder => field ??= new(state, _changeSet, Finder);
 
+    private PreferredNodes Preferred => field ??= new(state, History, _dependents, _untracked);
+
     private bool ClusterStoresVolumes => state.Format >= Formats.Volumes; // false while a manager runs an old version
 
-    /// <summary>Whether placement may depend on the tasks' data, a dependent's data, or a database restore.</summary>
+    /// <summary>Whether local data may affect the placement: the service's own, or that of another service with which
+    /// it must share a node, because one uses the other's network or volumes.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
         spec.Template.HasMounts() || HostPathPins.StoredFor(state, spec) is not null
         || _dependents.HasVolume(service) || _dependents.PinnedNodes(service).Any() || MayAwaitDumpRestore(spec);
@@ -35,27 +38,27 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     public DataLocation Locate(ServiceTask task)
     {
         var spec = state.SpecOf(task);
-        if (Blockers.Of(task) is { } blocked)
+        if (Blockers.Of(task) is { } blocked) // a backup, restore or move keeps the task off all nodes
             return blocked;
         var isGlobal = task.PinnedNode is not null; // unrelated to HostPathPin
         if (isGlobal || !AppliesTo(task.ServiceId, spec))
             return DataLocation.Anywhere;
 
         var policy = VolumeFailover.Of(state, task.ServiceId);
-        var (volumes, nodesOfOtherUsers) = (new List<VolumeLocation>(), new List<NodeId>());
+        var (withData, nodesToShare) = (new List<VolumeLocation>(), new List<NodeId>());
         foreach (var mount in VolumeMounts.Of(state, task))
         {
             var volume = ClusterStoresVolumes ? Finder.Locate(task, mount, policy) : LocationFromHistory(task, mount);
             if (volume.Nodes.Any(node => !FailsOverFrom(node.Id, task, policy)))
-                volumes.Add(volume);
+                withData.Add(volume);
             else // the task has no data in this volume yet, or leaves it behind
-                nodesOfOtherUsers.AddRange(Finder.NodesOfOtherUsers(task, mount, policy));
+                nodesToShare.AddRange(Finder.NodesToShareWithOtherServices(task, mount, policy));
         }
         if (policy == FailoverPolicy.Always)
-            return new(Required: [], PreferredNodes(task, preferredVolumes: volumes, nodesOfOtherUsers));
+            return new(Required: [], Preferred.Of(task, ownVolumes: withData, fallback: nodesToShare));
         if (RequiredBindMounts(task, spec, policy) is { } paths)
-            volumes.Add(paths);
-        return new(Required: [.. volumes], PreferredNodes(task, preferredVolumes: [], nodesOfOtherUsers));
+            withData.Add(paths);
+        return new(Required: [.. withData], Preferred.Of(task, ownVolumes: [], fallback: nodesToShare));
     }
 
     /// <summary>Whether the slot has never run, and mounts a local volume that has no copy yet.</summary>
@@ -80,9 +83,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     private VolumeLocation? RequiredBindMounts(ServiceTask task, ServiceSpec spec, FailoverPolicy policy)
     {
-        if (HostPathPins.Of(state, spec) is not { } pin)
+        if (HostPathPins.Of(state, spec) is not { } pin || FailsOverFrom(pin.NodeId, task, policy))
             return null;
-        if (policy == FailoverPolicy.Never ? IsWrongGuess(pin, spec) : FailsOverFrom(pin.NodeId, task, policy))
+        if (policy == FailoverPolicy.Never && IsWrongGuess(pin, spec))
             return null;
         var path = new PathLocation(state, spec, pin);
         return new VolumeLocation(path.Source, [(pin.NodeId, path.Hostname)]) { Path = path };
@@ -95,58 +98,19 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     /// <summary>Whether the task leaves its data on the node behind.</summary>
     private bool FailsOverFrom(NodeId node, ServiceTask task, FailoverPolicy policy) =>
-        policy != FailoverPolicy.Never && (History.WasRebalanced(task) || IsUnusable(node, task));
+        policy != FailoverPolicy.Never && (History.WasRebalanced(task) || IsUnusable(state, node, task));
 
     /// <summary>The node is removed, excluded by constraints, down or drained. A drain with <c>--move-volumes</c> does
     /// not count, because the task stays until its volumes have moved.</summary>
-    private bool IsUnusable(NodeId id, ServiceTask task)
+    public static bool IsUnusable(StateSnapshot state, NodeId id, ServiceTask task)
     {
         if (state.Node(id) is not { } node || !NodeEligibility.Allows(node, state.SpecOf(task)) || node.IsDown)
             return true;
         return VolumeFailover.IsLost(node) && !VolumeDrains.KeepsTask(state, node, task);
     }
 
-    /// <summary>The first of these that has any nodes: where a dependent waits for the task, the task's own volumes,
-    /// other data (<see cref="NodesOfOtherData"/>), and the nodes of its volumes' other users.</summary>
-    private ImmutableArray<NodeId> PreferredNodes(
-        ServiceTask task, List<VolumeLocation> preferredVolumes, List<NodeId> nodesOfOtherUsers)
-    {
-        if (_dependents.WaitingNodes(task.ServiceId).Any())
-            return [.. _dependents.WaitingNodes(task.ServiceId)];
-        if (History.WasRebalanced(task))
-            return []; // the task was evicted in order to move, so nothing may draw it back
-        var dataNodes = preferredVolumes.Count > 0
-            ? preferredVolumes.SelectMany(volume => volume.Nodes).Select(node => node.Id)
-            : NodesOfOtherData(task, state.SpecOf(task));
-        ImmutableArray<NodeId> accepting = [.. dataNodes.Where(node => !History.IsRejectedOn(node, task))];
-        return accepting.IsEmpty ? [.. nodesOfOtherUsers] : accepting;
-    }
-
-    /// <summary>The nodes that may have data outside the task's local volumes. The first match decides.</summary>
-    private NodeId[] NodesOfOtherData(ServiceTask task, ServiceSpec spec)
-    {
-        // 1. The node of a related service's bind mounts. A pin without paths belongs to a service that shares volumes
-        // or a network stack with a pinned service.
-        if (HostPathPins.StoredFor(state, spec) is { Paths.IsEmpty: true } pin)
-            return [pin.NodeId];
-        if (_dependents.PinnedNodes(task.ServiceId).ToArray() is [_, ..] nodesOfDependents)
-            return nodesOfDependents;
-
-        // 2. The nodes where other services use the same tmpfs or o=bind volume, unless the slot can return to data
-        // that it has left on its last node.
-        var mayReturnToData = History.LastTaskOf(task) is { } last && LocalData.Has(state, last)
-            && !IsUnusable(last.NodeId!.Value, task);
-        if (!mayReturnToData && _untracked.NodesOfOtherUsers(task).ToArray() is [_, ..] nodesOfOtherUsers)
-            return nodesOfOtherUsers;
-
-        // 3. The slot's last node, if the task or a dependent may have written there. A task that is itself a
-        // dependent follows its source instead.
-        if (History.LastNodeOf(task) is not { } lastNode || !Dependencies.Of(spec).IsEmpty)
-            return [];
-        var mayHaveWritten = spec.Template.AllMounts().Any(VolumeMounts.MayContainUntrackedData);
-        return mayHaveWritten || _dependents.HasVolume(task.ServiceId) ? [lastNode] : [];
-    }
-
+    /// <summary>A task waits while a dump is loaded into the service whose network or volumes it shares. It may have no
+    /// mounts of its own, but must still pass <see cref="Blockers"/>.</summary>
     private bool MayAwaitDumpRestore(ServiceSpec spec) =>
         !Dependencies.Of(spec).IsEmpty && (_isAnyDumpLoading ??= state.Volumes.Values.Any(DumpLoads.IsLoading));
 }

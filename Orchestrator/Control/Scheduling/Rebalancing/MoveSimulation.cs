@@ -12,9 +12,10 @@ internal sealed record TrialMove(
 
 /// <summary>The cluster as it will be after the moves that rebalancing has planned so far. A task moves with its
 /// dependents, which use its network or volumes.</summary>
-/// <remarks>A <see cref="Candidate"/> is a node with its reservations (<c>Allocated</c>) and its measured load. A trial
-/// changes <c>Allocated</c> and <c>Load.Used</c>, until <see cref="Reset"/> restores them from <see cref="State"/> and
-/// <c>Load.Baseline</c>. An applied move changes those two.</remarks>
+/// <remarks>A <see cref="Candidate"/> is a node. Its reservations and its predicted load each have two values:
+/// - Planned: <see cref="State"/> and <c>Load.Baseline</c>. <see cref="TryApply"/> adds a move to these.
+/// - Trial: <c>Allocated</c> and <c>Load.Used</c>. The scheduler's code reads these, and changes them when it places a
+///   task. <see cref="Reset"/> undoes a trial by setting them to the planned values.</remarks>
 internal sealed class MoveSimulation(StateSnapshot initial, DateTimeOffset now, UsageSnapshot? usage)
 {
     private readonly RankingCache _rankings = new(new CandidateTable(initial, usage));
@@ -32,7 +33,7 @@ internal sealed class MoveSimulation(StateSnapshot initial, DateTimeOffset now, 
     /// <summary>Adjusts the nodes' loads as if stopping and moving tasks had already left. Call it first.</summary>
     public void PredictLoads()
     {
-        Nodes.Loads.Activate(Colocation.Placed);
+        Nodes.Loads.Activate(Colocation.Placed); // loads are computed only on demand
         foreach (var task in State.AllNamespaces.Tasks.Values)
         {
             var isLeaving = task.Desired > TaskState.Complete || task.Eviction is not null;
@@ -66,7 +67,7 @@ internal sealed class MoveSimulation(StateSnapshot initial, DateTimeOffset now, 
     /// <returns>null if the task would return to its node, or fits nowhere</returns>
     public TrialMove? BeginTrial(SchedulingRequest request, ServiceTask task, Candidate source)
     {
-        _rankings.Trim();
+        _rankings.Trim(); // each trial adds to the rankings' change log, which must not grow without limit
         var load = default(LoadMove);
         if (Nodes.Loads.IsActive)
         {
@@ -116,10 +117,11 @@ internal sealed class MoveSimulation(StateSnapshot initial, DateTimeOffset now, 
         return isReplaced ? null : BestNode(ContextFor(SchedulingRequest.Of(service, State), source), source);
     }
 
-    /// <summary>Places a replacement, and undoes that. It cannot reuse the cluster-wide resources of the running old
-    /// task, such as its address, so the cluster filters must pass.</summary>
+    /// <summary>The node on which the scheduler would place the task's replacement. The placement is undone.</summary>
     private Candidate? BestNode(TaskGroupContext context, Candidate source)
     {
+        // The replacement starts while the old task runs, so it needs its own address, for example. Such filters give
+        // the same result for every node, so they are tested on just one.
         if (!NodeFilters.Cluster.PassAll(context, source))
             return null;
         var best = new RankedPlacement(context, _rankings.For(context), Nodes).PlaceNext();

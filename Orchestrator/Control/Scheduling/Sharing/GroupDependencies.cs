@@ -35,7 +35,7 @@ internal sealed class GroupDependencies
         return null;
     }
 
-    public bool HasOnlyFullSources(Candidate candidate)
+    public bool WouldExceedEvenShare(Candidate candidate)
     {
         foreach (var sources in _dependencies)
             if (AreAllFull(candidate, sources))

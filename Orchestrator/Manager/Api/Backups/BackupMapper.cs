@@ -94,7 +94,7 @@ internal static class BackupMapper
             Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,
             OtherCluster = owners.IsOwn(snapshot) ? null : SnapshotNames.OwnerOf(snapshot),
             BeforeRestore = SnapshotNames.IsSafetySnapshot(snapshot) ? true : null,
-            Replaced = acceptance.IsReplaced(snapshot) || acceptance.IsEmptied(snapshot),
+            Replaced = acceptance.IsSuspect(snapshot) || acceptance.IsEmptied(snapshot),
             Together = SnapshotNames.GroupOf(snapshot) is null ? null : [.. SnapshotNames.SiblingsOf(snapshot)],
         }).ToList();
     }
