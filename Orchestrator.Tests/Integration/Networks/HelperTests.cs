@@ -200,8 +200,8 @@ public sealed class HelperTests : IAsyncDisposable
     {
         var table = new DnsTable
         {
-            Askers = { ["10.0.1.5"] = [1] },
-            Networks = { [1] = new NamedNetwork { Name = "one", Names = { ["web"] = new NamedAddresses([address], [], true) } } },
+            ZonesByIp = { ["10.0.1.5"] = [1] },
+            Zones = { [1] = new DnsZone { Name = "one", Records = { ["web"] = new AddressRecords([address], [], true) } } },
         };
         File.WriteAllText(_options.DnsTableFile + ".new", JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable));
         File.Move(_options.DnsTableFile + ".new", _options.DnsTableFile, overwrite: true);

@@ -198,9 +198,9 @@ public sealed class PluginTests : IAsyncDisposable
     {
         await WriteNamesAsync(new DnsTable
         {
-            Askers = { ["10.0.1.5"] = [1] },
-            Clients = { ["10.0.1.5"] = new DnsClient([], AsksEngine: true, IsGuest: true) },
-            Networks = { [1] = new NamedNetwork { Internal = isInternal } },
+            ZonesByIp = { ["10.0.1.5"] = [1] },
+            UpstreamsByIp = { ["10.0.1.5"] = new DnsForwarding([], UsesEngineDns: true, IsStandalone: true) },
+            Zones = { [1] = new DnsZone { Internal = isInternal } },
         });
         var sandbox = $"/proc/{await _lab.StartTaskAsync()}/ns/net";
         var joined = await JoinAsync(sandbox);
@@ -281,7 +281,7 @@ public sealed class PluginTests : IAsyncDisposable
 
     private static string? ErrorOf(string answer) => JsonNode.Parse(answer)!["Err"]?.GetValue<string>();
 
-    private Task WriteNamesAsync(string client) => WriteNamesAsync(new DnsTable { Askers = { [client] = [1] } });
+    private Task WriteNamesAsync(string client) => WriteNamesAsync(new DnsTable { ZonesByIp = { [client] = [1] } });
 
     private Task WriteNamesAsync(DnsTable table)
     {

@@ -9,30 +9,30 @@ public sealed class ClusterResolverTests
 {
     private static readonly DnsTable Table = new()
     {
-        Askers = { ["10.0.1.5"] = [1], ["10.0.2.5"] = [2], ["10.0.3.5"] = [3], ["10.0.1.6"] = [1, 3], ["10.0.9.1"] = [] },
-        Networks =
+        ZonesByIp = { ["10.0.1.5"] = [1], ["10.0.2.5"] = [2], ["10.0.3.5"] = [3], ["10.0.1.6"] = [1, 3], ["10.0.9.1"] = [] },
+        Zones =
         {
-            [1] = new NamedNetwork
+            [1] = new DnsZone
             {
                 Name = "My_Net",
-                Names =
+                Records =
                 {
-                    ["web"] = new NamedAddresses(["10.0.1.2"], ["fd00::2"], IsVirtual: true),
-                    ["tasks.web"] = new NamedAddresses(["10.0.1.5", "10.0.1.6"], []),
-                    ["web.1"] = new NamedAddresses(["10.0.1.5"], ["fd00::5"], IsTask: true),
-                    ["four"] = new NamedAddresses(["10.0.1.9"], []),
-                    ["a\"b $(x)"] = new NamedAddresses(["10.0.1.10"], []),
-                    ["größe"] = new NamedAddresses(["10.0.1.11"], []),
-                    ["api.example.com"] = new NamedAddresses(["10.0.1.12"], []),
-                    ["many"] = new NamedAddresses([.. Enumerable.Range(0, 200).Select(i => $"10.0.4.{i}")], []),
-                    ["empty"] = new NamedAddresses([], []),
+                    ["web"] = new AddressRecords(["10.0.1.2"], ["fd00::2"], IsVirtual: true),
+                    ["tasks.web"] = new AddressRecords(["10.0.1.5", "10.0.1.6"], []),
+                    ["web.1"] = new AddressRecords(["10.0.1.5"], ["fd00::5"], IsTask: true),
+                    ["four"] = new AddressRecords(["10.0.1.9"], []),
+                    ["a\"b $(x)"] = new AddressRecords(["10.0.1.10"], []),
+                    ["größe"] = new AddressRecords(["10.0.1.11"], []),
+                    ["api.example.com"] = new AddressRecords(["10.0.1.12"], []),
+                    ["many"] = new AddressRecords([.. Enumerable.Range(0, 200).Select(i => $"10.0.4.{i}")], []),
+                    ["empty"] = new AddressRecords([], []),
                 },
             },
-            [2] = new NamedNetwork { Name = "other", Names = { ["db"] = new NamedAddresses(["10.0.2.7"], []) } },
-            [3] = new NamedNetwork
+            [2] = new DnsZone { Name = "other", Records = { ["db"] = new AddressRecords(["10.0.2.7"], []) } },
+            [3] = new DnsZone
             {
                 Name = "vault", Internal = true,
-                Names = { ["web"] = new NamedAddresses(["10.0.3.7"], []), ["key"] = new NamedAddresses(["10.0.3.8"], []) },
+                Records = { ["web"] = new AddressRecords(["10.0.3.7"], []), ["key"] = new AddressRecords(["10.0.3.8"], []) },
             },
         },
     };

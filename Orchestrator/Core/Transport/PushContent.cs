@@ -22,19 +22,17 @@ public sealed class PushContent(Func<Stream, CancellationToken, Task> write) : H
         Stream stream, TransportContext? context, CancellationToken cancellationToken) =>
         await write(stream, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    /// <summary>Writes the request body until <paramref name="ct"/> or <paramref name="bodyClosed"/> is cancelled. Only
-    /// then does it stop the response reader: at once if the writer has failed or <paramref name="ct"/> is cancelled,
-    /// and after <see cref="ResponseTimeout"/> if the server has stopped reading.</summary>
-    /// <param name="reading">the source of the response reader's token, which this method cancels</param>
+    /// <summary>Writes the request body, and stops the response reader only after the body has ended.</summary>
+    /// <param name="stopReader">this method cancels it, possibly after returning. Before the caller disposes it, the
+    /// caller must therefore cancel <paramref name="ct"/> and await this method.</param>
     /// <param name="bodyClosed">cancelled when the server stops reading the body</param>
     public static async Task WriteBodyAsync(
-        Func<CancellationToken, Task> write, CancellationTokenSource reading, CancellationToken bodyClosed,
+        Func<CancellationToken, Task> write, CancellationTokenSource stopReader, CancellationToken bodyClosed,
         CancellationToken ct)
     {
+        // 1. Write until the call is cancelled, or the server stops reading.
         using var stopWriter = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        // Cancel on another thread: the signalling thread is the HTTP/2 client's reader.
-        await using var registration = bodyClosed.UnsafeRegister(
-            static source => ((CancellationTokenSource)source!).CancelSoon(), stopWriter);
+        await using var registration = ForwardCancellation(stopWriter, from: bodyClosed);
         try
         {
             await write(stopWriter.Token);
@@ -45,14 +43,20 @@ public sealed class PushContent(Func<Stream, CancellationToken, Task> write) : H
         }
         catch
         {
-            reading.CancelSoon();
+            stopReader.CancelSoon();
             throw;
         }
+
+        // 2. The body has ended, so the call's cancellation may now stop the reader.
         if (bodyClosed.IsCancellationRequested)
-            reading.CancelAfter(ResponseTimeout); // the end of the response may be lost with the connection
-        // Registered only now, because the body must end before the reader stops. It outlives this method.
-        ct.UnsafeRegister(static source => ((CancellationTokenSource)source!).CancelSoon(), reading);
+            stopReader.CancelAfter(ResponseTimeout); // the end of the response may be lost with the connection
+        ForwardCancellation(stopReader, from: ct);
     }
+
+    /// <summary>Cancels the target on another thread: the signalling one may be the HTTP/2 client's reader.</summary>
+    private static CancellationTokenRegistration ForwardCancellation(
+        CancellationTokenSource target, CancellationToken from) =>
+        from.UnsafeRegister(static source => ((CancellationTokenSource)source!).CancelSoon(), target);
 
     protected override bool TryComputeLength(out long length)
     {

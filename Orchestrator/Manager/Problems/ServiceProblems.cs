@@ -7,13 +7,15 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>Finds services that lack replicas or keep crashing. Pure; create one instance per evaluation.</summary>
+/// <summary>Finds each service's problem, which is the first of these that applies: it is global and runs on no node,
+/// it is in a crash loop, it lacks ready replicas, or a task could not start again. Pure; create one instance per
+/// evaluation. A task is degraded while a probe fails, or while one of its containers is being restarted.</summary>
 internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 {
     /// <summary>A task may pull its image, wait for its dependencies and start for this long.</summary>
     public static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(10);
 
-    /// <summary>A new task may fail its readiness probe for this long.</summary>
+    /// <summary>A new task may be degraded, or lack its data, for this long.</summary>
     public static readonly TimeSpan ReadinessLimit = TimeSpan.FromMinutes(1);
 
     public const string Check = "services";
@@ -49,16 +51,18 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         }
     }
 
-    private bool MayHaveProblem(ServiceTask task) => TaskExits.HasFailed(task) || UnmetConstraintOf(task) is not null
-        || (IsWanted(task) && (CrashLoopOf(task) is not null || (!IsReady(task) && IsStuck(task))));
+    private bool MayHaveProblem(ServiceTask task) =>
+        TaskExits.HasFailed(task) || UnmetConstraintOf(task) is not null || (task.IsDesiredToRun() && IsFailing(task));
+
+    private bool IsFailing(ServiceTask task) => CrashLoopOf(task) is not null || (!IsReady(task) && IsStuck(task));
 
     private static Problem? OfUnscheduledGlobal(Service service, IEnumerable<ServiceTask> tasks)
     {
         if (service.Spec.Mode.Kind != ModeKind.Global
-            || tasks.Any(task => IsWanted(task) || VolumeLocks.EvictedByLock(task)))
+            || tasks.Any(task => task.IsDesiredToRun() || VolumeLocks.EvictedByLock(task)))
             return null;
         var finding = new Finding(Severity.Warn, Check, $"service {NameOf(service)} runs on no node",
-            "no available node meets its requirements", Explain(service));
+            "no available node meets its requirements", ExplainHint(service));
         return Problem.Of(ProblemKind.Service, service, finding) with { IsCritical = true };
     }
 
@@ -68,7 +72,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (service.Job?.Runs.LastOrDefault(run => !run.IsActive) is { Outcome: JobOutcome.Failed })
             return null;
         // A global task on a lost node is ignored, because the node is reported separately.
-        var desired = state.TasksOf(service.Id).Values.Where(task => IsWanted(task)
+        var desired = state.TasksOf(service.Id).Values.Where(task => task.IsDesiredToRun()
             && !(task.PinnedNode is not null && NodeEviction.IsNodeLost(state, task)));
         var crashLoop = desired.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null)
             ?? SlowCrashLoopOf(service);
@@ -95,7 +99,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return null;
         return new(Severity.Warn, Check, $"service {NameOf(service)} has {ready} of {expected} replicas ready",
             SanitizedText.Of(stuck is null ? "no tasks were created for the others" : CauseOf(stuck)),
-            stuck is null ? Explain(service) : RemedyOf(service, stuck));
+            stuck is null ? ExplainHint(service) : RemedyOf(service, stuck));
     }
 
     private Finding? OfUnmetConstraint(Service service, IEnumerable<ServiceTask> tasks) =>
@@ -106,12 +110,14 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     /// <summary>For a task with data that keeps running only because no other node could take it. Its node no longer
     /// meets a constraint, so the task could not start again if it ended.</summary>
-    private string? UnmetConstraintOf(ServiceTask task) =>
-        task is { Desired: TaskState.Running, Status.State: TaskState.Running }
-        && state.SpecOf(task).Template is { Placement.Constraints.IsEmpty: false } template && template.HasMounts()
-        && TasksToEvict.UnmetConstraint(state, task) is { } unmet && TasksToEvict.IsKept(state, task) ? unmet : null;
-
-    public static bool IsWanted(ServiceTask task) => task.Desired <= TaskState.Complete;
+    private string? UnmetConstraintOf(ServiceTask task)
+    {
+        var isRunning = task is { Desired: TaskState.Running, Status.State: TaskState.Running };
+        if (!isRunning || state.SpecOf(task).Template is not { Placement.Constraints.IsEmpty: false } template)
+            return null;
+        var unmet = template.HasMounts() ? TasksToEvict.UnmetConstraint(state, task) : null;
+        return unmet is not null && TasksToEvict.IsKept(state, task) ? unmet : null;
+    }
 
     private bool IsReady(ServiceTask task) => task.Status.IsServing && !NodeEviction.IsNodeLost(state, task);
 
@@ -124,21 +130,25 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
                 && (GatewayOptions.Domains.IsSet(service.Spec) || !service.IngressPorts.IsEmpty);
         if (NodeEviction.IsNodeLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
             return true;
-        return !WaitsForVolumeOperation(task) && HasFailedToBecomeReady(task);
-    }
-
-    private bool HasFailedToBecomeReady(ServiceTask task)
-    {
+        if (WaitsForVolumeOperation(task))
+            return false;
         if (state.IsUnscheduled(task) && task.Status.Error.Length > 0)
             return true; // the scheduler has found no node
-        if (task.Restart is { } restart && state.Task(restart.Replaces) is { Status.State: TaskState.Complete })
+        if (state.ReplacedTaskOf(task) is { Status.State: TaskState.Complete })
             return true; // the program exits with code 0, and is restarted
+        return IsPastStartup(task);
+    }
+
+    /// <summary>Whether an unready task has been ready before, or has used up its time to become ready.</summary>
+    private bool IsPastStartup(ServiceTask task)
+    {
         var isResuming = task.Status is { IsRestarting: true, Suspension: not null }; // after a volume operation
         if (task.Status.State == TaskState.Running && !isResuming)
-            return true; // it was ready once: a task stays in Starting until its probes pass
+            return true; // a task reaches Running only once its probes pass
         var age = now - (isResuming ? task.Meta.UpdatedAt : task.Meta.CreatedAt);
+        // Such a task is not just slow to start: it waits for its data, as when the disk is not mounted.
         var lacksData = task.Status is { State: < TaskState.Starting, Error.Length: > 0 } && LocalData.Has(state, task);
-        return age >= (FailureCauses.IsDegraded(task) || lacksData ? ReadinessLimit : StartLimit); // degraded: unready
+        return age >= (FailureCauses.IsDegraded(task) || lacksData ? ReadinessLimit : StartLimit);
     }
 
     /// <summary>A backup, restore or move has locked the task's volume, and reports its own timeouts.</summary>
@@ -154,7 +164,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (FailingSlot.Of(state, task, now) is { Failures: >= Defaults.CrashLoopFailures, RetryAt: not null } slot)
             return $"{state.NameOf(task)} failed {slot.Failures} times in a row"
                 + (slot.Failed is { } failed ? $": {failed.Status.Error}" : "");
-        if (!FailureCauses.IsDegraded(task)) // degraded: a probe fails, or a container is being restarted
+        if (!FailureCauses.IsDegraded(task))
             return null;
         var name = FailureCauses.ContainerOf(task);
         var restarts = task.Status.Containers.FirstOrDefault(container => container.Name == name)?.Restarts
@@ -175,7 +185,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (worst.Count < Defaults.CrashLoopFailures)
             return null;
         var last = worst.MaxBy(task => task.Meta.UpdatedAt)!;
-        return $"{state.NameOf(last)} failed {worst.Count} times within an hour: {last.Status.Error}";
+        return $"{state.NameOf(last)} failed {worst.Count} times within an hour: {last.Status.Error}"; // FailureWindow
     }
 
     private string CauseOf(ServiceTask task)
@@ -187,10 +197,10 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return $"{name}: {task.Status.Error}";
         if (task.Status.State == TaskState.Complete)
             return $"{name} has exited with code 0";
-        var before = task.Restart is { } restart ? state.Task(restart.Replaces) : null; // the task that it replaced
-        if (before is { Status.Error.Length: > 0 })
-            return $"{name}: {before.Status.Error}";
-        if (before is { Status.State: TaskState.Complete })
+        var replaced = state.ReplacedTaskOf(task);
+        if (replaced is { Status.Error.Length: > 0 })
+            return $"{name}: {replaced.Status.Error}";
+        if (replaced is { Status.State: TaskState.Complete })
             return $"{name} exits with code 0, and is restarted";
         return StartGate.ReasonToWait(state, state.Service(task.ServiceId)!) is { } reason
             ? $"{name}: {reason}"
@@ -202,7 +212,8 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (NodeEviction.IsNodeLost(state, task))
             return "start that node, or replace it with swarmnet node replace";
         if (Restarts.IsFinal(state, task))
-            return $"{Explain(service)}; to start it again, run swarmnet service update --force {ArgumentsOf(service)}";
+            return $"{ExplainHint(service)}; to start it again, run swarmnet service update --force "
+                + ArgumentsOf(service);
         if (!state.IsUnscheduled(task) || _explained++ >= MaxExplained)
             return DebugHint(service);
         _explainer ??= new Explainer(state, now);
@@ -211,11 +222,11 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         var rejection = rejections.OrderBy(group => group.Filter == "volumes").SelectMany(group => group.Shown)
             .FirstOrDefault();
         return rejection is null
-            ? Explain(service)
-            : $"for node {rejection.Node.Description.Hostname}, {rejection.Remedy}; {Explain(service)}";
+            ? ExplainHint(service)
+            : $"for node {rejection.Node.Description.Hostname}, {rejection.Remedy}; {ExplainHint(service)}";
     }
 
-    private static string Explain(Service service) => $"see swarmnet explain service {ArgumentsOf(service)}";
+    private static string ExplainHint(Service service) => $"see swarmnet explain service {ArgumentsOf(service)}";
 
     private static string DebugHint(Service service) =>
         $"see the task's last output: swarmnet explain service {ArgumentsOf(service)}"

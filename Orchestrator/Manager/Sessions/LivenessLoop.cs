@@ -4,9 +4,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Marks nodes as suspect or down in the store. Heartbeats themselves are kept in memory only.</summary>
-/// <remarks>Timeouts use <c>sessions.Now</c>, which pauses while this manager is stalled. The wall clock,
-/// <c>context.Now</c>, is only for the times that are stored.</remarks>
+/// <summary>Marks nodes without heartbeats in the store: first as suspect, then as down, and finally as fenced, which
+/// means that their at-most-once tasks must have stopped. Heartbeats themselves are kept in memory only.</summary>
+/// <remarks>No node is blamed for a stall of this manager. Timeouts therefore use <c>sessions.Now</c>, a clock that
+/// excludes stalls. The wall clock, <c>context.Now</c>, is only for the times that are stored.</remarks>
 internal sealed partial class LivenessLoop(
     DispatchingContext context, SessionTable sessions, NodeWriter writer, ILogger logger)
 {
@@ -19,7 +20,7 @@ internal sealed partial class LivenessLoop(
     private static readonly TimeSpan SingleNodePause = TimeSpan.FromSeconds(10);
 
     private readonly Signal _nodesChanged = new(context.Time);
-    private (object? Nodes, int Count) _lastScan;
+    private (object? Nodes, int Count) _lastScan; // the inputs of ForgetRemoved when it last found nothing to forget
 
     /// <summary>Further cleanup for lost nodes. Called after each check.</summary>
     public Func<CancellationToken, Task> AfterCheck { get; init; } = static _ => Task.CompletedTask;
@@ -33,30 +34,42 @@ internal sealed partial class LivenessLoop(
             InitialNodes = context.Store.Current.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
             LocalNodeId = context.Self,
         };
-        // Each check uses the time at which it was due, so that a stall anywhere in the loop counts against no node.
         var checkTime = sessions.Now;
-        for (var previous = Timeouts; ;)
+        var previousTimeouts = Timeouts;
+        while (true)
         {
             var state = context.Store.Current;
-            // Nodes use the old heartbeat period until they receive the new one.
-            if (Timeouts.Down < previous.Down)
+            // If the timeout was shortened, nodes still use the old heartbeat period until they receive the new one.
+            if (Timeouts.Down < previousTimeouts.Down)
                 heartbeats = RestartTimeouts(heartbeats);
-            previous = Timeouts;
+            previousTimeouts = Timeouts;
             heartbeats = LeaderFaults.ExtendTimeouts(state, heartbeats, checkTime);
             await ApplyAsync(NodeLiveness.Evaluate(state, heartbeats, checkTime), heartbeats, ct);
             ForgetRemoved(state);
             await AfterCheck(ct);
-
-            var wasSingleNode = IsSingleNode;
-            var due = checkTime + await PauseAsync(wasSingleNode, ct);
-            // A stall is detected by waking up late. A join ends the single node's long pause early, so the loop may
-            // wake up before it is due even after a stall. Assume that there was one.
-            if (wasSingleNode && !IsSingleNode)
-                heartbeats = RestartTimeouts(heartbeats);
-            var wokeAt = sessions.Now;
-            checkTime = wokeAt < due ? wokeAt : due;
-            heartbeats = DiscountLag(heartbeats, wokeAt - checkTime);
+            (heartbeats, checkTime) = await WaitForNextCheckAsync(heartbeats, checkTime, ct);
         }
+    }
+
+    /// <summary>Pauses until the next check is due. If the loop wakes up later, this manager has stalled for the
+    /// difference. The check then uses the time at which it was due, and a long stall restarts all timeouts.</summary>
+    private async Task<(HeartbeatLog Heartbeats, DateTimeOffset CheckTime)> WaitForNextCheckAsync(
+        HeartbeatLog heartbeats, DateTimeOffset lastCheckTime, CancellationToken ct)
+    {
+        var wasSingleNode = IsSingleNode;
+        var due = lastCheckTime + await PauseAsync(wasSingleNode, ct);
+        // A joining node cuts the long pause short, which can hide a stall within that pause. So assume a stall.
+        if (wasSingleNode && !IsSingleNode)
+            heartbeats = RestartTimeouts(heartbeats);
+
+        var wokeAt = sessions.Now;
+        var checkTime = wokeAt < due ? wokeAt : due;
+        var stall = wokeAt - checkTime;
+        sessions.DiscountStall(stall); // sets sessions.Now back by that time
+        if (stall < Timeouts.Suspect)
+            return (heartbeats, checkTime);
+        LogStalled(logger, stall.TotalSeconds);
+        return (RestartTimeouts(heartbeats), checkTime);
     }
 
     /// <returns>the planned length of the pause</returns>
@@ -70,16 +83,6 @@ internal sealed partial class LivenessLoop(
         var pause = TimeSpan.FromTicks(Math.Min((Timeouts.Heartbeat / ChecksPerHeartbeat).Ticks, MaxPause.Ticks));
         await Task.Delay(pause, context.Time, ct);
         return pause;
-    }
-
-    /// <summary>Every check runs a little late. No timeout counts that lag, and a long one restarts them all.</summary>
-    private HeartbeatLog DiscountLag(HeartbeatLog heartbeats, TimeSpan lag)
-    {
-        sessions.DiscountStall(lag);
-        if (lag < Timeouts.Suspect)
-            return heartbeats;
-        LogStalled(logger, lag.TotalSeconds);
-        return RestartTimeouts(heartbeats);
     }
 
     private HeartbeatLog RestartTimeouts(HeartbeatLog heartbeats) => heartbeats with { ResumedAt = sessions.Now };

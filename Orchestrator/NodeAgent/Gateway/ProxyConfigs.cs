@@ -7,19 +7,19 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// like an Ingress. It also implements the service mesh: nftables redirects a local task (the caller) to the proxy if
 /// it connects to a service's virtual IP and HTTP port (a <see cref="MeshTarget"/>). A Kubernetes Service has its own
 /// virtual IP, so each of its ports is an additional target (a <see cref="MeshAlias"/>). Pure.</summary>
+/// <remarks>When a service loses its mesh ports, its open connections still pass through the proxy. Its virtual IPs
+/// therefore stay configured until it is removed, this node leaves its networks or the proxy ends.</remarks>
 internal static class ProxyConfigs
 {
     /// <param name="desired">the cluster state, and the tasks that this node is preparing to start</param>
-    /// <param name="before">the previous configuration. Open connections still pass through the proxy after their
-    /// target has left the mesh. A service then keeps its virtual IPs (retained), and an alias stays as former</param>
     internal static ProxyConfig Of(DesiredNetworkState desired, ProxyConfig? before = null)
     {
         var view = desired.View;
-        var retained = (before?.Services ?? []).Where(service => !service.VirtualAddresses.IsEmpty)
+        var previouslyInMesh = (before?.Services ?? []).Where(service => !service.VirtualAddresses.IsEmpty)
             .Select(service => service.Id).ToHashSet();
-        if (retained.Count == 0 && view.Services.Values.All(service => service.Http is null))
+        if (previouslyInMesh.Count == 0 && view.Services.Values.All(service => service.Http is null))
             return new ProxyConfig();
-        var services = WithFormerAliases(ServicesOf(view, LocalNetworks(desired), retained), view, before);
+        var services = WithRemovedAliases(ServicesOf(view, LocalNetworks(desired), previouslyInMesh), view, before);
         if (services.IsEmpty)
             return new ProxyConfig();
         // The proxy uses a task as soon as it is ready, without waiting for minReadySeconds.
@@ -54,9 +54,9 @@ internal static class ProxyConfigs
     internal static bool IsMeshReady(DesiredNetworkState desired, MeshRedirect mesh, TaskId id)
     {
         if (mesh.HasFailed || desired.PreparedTasks.GetValueOrDefault(id) is not { } prepared)
-            return true;
+            return true; // a proxy that cannot start must not keep tasks from starting
         var networks = WithoutIngress(desired, prepared.Networks.Select(attachment => attachment.Network.Id));
-        var targets = MeshTargets(ServicesOf(desired.View, networks, retained: [])).ToArray();
+        var targets = MeshTargets(ServicesOf(desired.View, networks, previouslyInMesh: [])).ToArray();
         if (targets.Length == 0)
             return true;
         var task = desired.View.Tasks.GetValueOrDefault(id.Value);
@@ -77,20 +77,21 @@ internal static class ProxyConfigs
         ? ranges
         : [.. ranges, .. UplinkRange.All.Select(range => $"{range.TrustedSnatAddress}/{(range.IsIpv6 ? 128 : 32)}")];
 
-    /// <summary>The services with a domain, or in the mesh on one of the networks. Their tasks are not set.</summary>
+    /// <summary>The services, without tasks, that are in the mesh, have a domain or authenticate requests.</summary>
     private static ImmutableArray<ProxyService> ServicesOf(
-        NetworkView view, HashSet<NetworkId> networks, HashSet<ServiceId> retained)
+        NetworkView view, HashSet<NetworkId> networks, HashSet<ServiceId> previouslyInMesh)
     {
         var aliases = AliasesOf(view, networks);
-        var configs =
-            from service in view.Services.Values
-            let isInMesh = service.Http is { MeshPorts.IsEmpty: false } || retained.Contains(service.Id)
-            where isInMesh || service.Http is not null
-            let meshNetworks = isInMesh ? networks : [] // only its virtual IPs on these networks go to the proxy
-            let config = ConfigOf(service, meshNetworks) with { Aliases = [.. aliases[service.Id]] }
-            let hasMeshAddress = !config.VirtualAddresses.IsEmpty
-            where hasMeshAddress || !config.Http.Routes.IsEmpty || config.Http.IsAuthServer
-            select config;
+        List<ProxyService> configs = [];
+        foreach (var service in view.Services.Values)
+        {
+            var isInMesh = service.Http is { MeshPorts.IsEmpty: false } || previouslyInMesh.Contains(service.Id);
+            if (!isInMesh && service.Http is null)
+                continue;
+            var config = ConfigOf(service, meshNetworks: isInMesh ? networks : []);
+            if (!config.VirtualAddresses.IsEmpty || !config.Http.Routes.IsEmpty || config.Http.IsAuthServer)
+                configs.Add(config with { Aliases = [.. aliases[service.Id]] });
+        }
         return [.. configs];
     }
 
@@ -98,7 +99,7 @@ internal static class ProxyConfigs
     {
         var backends = new Lazy<NameBackends>(() => new NameBackends(view));
         return (
-            from kubeService in view.Names.Values // Names holds the Kubernetes Services
+            from kubeService in view.Names.Values
             where kubeService.Address is not null && networks.Contains(kubeService.Spec.Network)
             from service in backends.Value.ServicesOf(kubeService)
             from port in NameBackends.MeshPortsOf(kubeService, service)
@@ -112,7 +113,7 @@ internal static class ProxyConfigs
 
     /// <summary>Keeps each removed alias, so that its open connections continue. The alias is dropped when no
     /// Kubernetes Service has its IP any more, or when another target takes its IP and port.</summary>
-    private static ImmutableArray<ProxyService> WithFormerAliases(
+    private static ImmutableArray<ProxyService> WithRemovedAliases(
         ImmutableArray<ProxyService> services, NetworkView view, ProxyConfig? before)
     {
         if (before is null || view.Names.IsEmpty)
@@ -120,12 +121,12 @@ internal static class ProxyConfigs
         var current = MeshTargets(services).ToHashSet();
         var addresses = view.Names.Values.Select(kubeService => kubeService.Address).OfType<NetworkAddress>()
             .SelectMany(address => BothFamilies(address.Address, address.Address6)).ToHashSet();
-        var former = (
+        var kept = (
             from service in before.Services
             from alias in service.Aliases
             where addresses.Contains(alias.Address) && !current.Contains(new MeshTarget(alias.Address, alias.Port))
             select (service.Id, Alias: alias with { IsFormer = true })).ToLookup(pair => pair.Id, pair => pair.Alias);
-        return [.. services.Select(service => service with { Aliases = service.Aliases.AddRange(former[service.Id]) })];
+        return [.. services.Select(service => service with { Aliases = service.Aliases.AddRange(kept[service.Id]) })];
     }
 
     private static IEnumerable<MeshTarget> MeshTargets(ImmutableArray<ProxyService> services) =>
@@ -160,7 +161,7 @@ internal static class ProxyConfigs
     private static HashSet<NetworkId> WithoutIngress(DesiredNetworkState desired, IEnumerable<NetworkId> networks) =>
         [.. networks.Intersect(desired.Networks.Where(network => !network.Ingress).Select(network => network.Id))];
 
-    private static ProxyService ConfigOf(RoutedService service, HashSet<NetworkId> networks) => new()
+    private static ProxyService ConfigOf(RoutedService service, HashSet<NetworkId> meshNetworks) => new()
     {
         Id = service.Id,
         Name = service.Name,
@@ -168,7 +169,7 @@ internal static class ProxyConfigs
         Http = service.Http ?? new HttpService(),
         VirtualAddresses =
         [
-            .. service.Endpoints.Where(endpoint => networks.Contains(endpoint.Network))
+            .. service.Endpoints.Where(endpoint => meshNetworks.Contains(endpoint.Network))
                 .SelectMany(endpoint => BothFamilies(endpoint.Address, endpoint.Address6)),
         ],
         Policy = service.Policy,

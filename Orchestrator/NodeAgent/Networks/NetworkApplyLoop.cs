@@ -6,7 +6,9 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>Programs the kernel whenever the desired state changes, and releases the tasks that wait for their
-/// networks. Connections depend on this loop, so it never waits for the disk or a slow tool.</summary>
+/// networks. Connections depend on this loop, so it leaves slow work to the maintenance loop.</summary>
+/// <remarks>The view is this node's copy of the cluster's nodes, networks, services and tasks, which the managers send.
+/// The router is the network namespace for overlay traffic. It outlives the daemon, but not a reboot.</remarks>
 internal sealed class NetworkApplyLoop(
     NetworkContext context, NetworkProxyLoop proxy, NetworkMaintenanceLoop maintenance, TimeProvider time,
     ILogger logger) : IDisposable
@@ -23,18 +25,19 @@ internal sealed class NetworkApplyLoop(
     public async Task RunAsync(CancellationToken ct)
     {
         var (failures, checkedAt) = (0, time.GetTimestamp());
-        string? hostError = null; // why this host cannot run networks; empty once it is initialized
+        var (isInitialized, hostError) = (false, ""); // the error says why this host cannot run networks
         while (true)
         {
             try
             {
-                if (hostError != "")
+                if (!isInitialized)
                     hostError = await TryInitializeAsync(ct);
+                isInitialized = hostError.Length == 0;
                 _keyChecked.TrySetResult();
                 var fullCheck = time.GetElapsedTime(checkedAt) >= _settings.CheckInterval;
                 if (fullCheck)
                     checkedAt = time.GetTimestamp();
-                if (fullCheck && hostError.Length == 0)
+                if (fullCheck && isInitialized)
                     await UseSavedViewAsync(repairs: true, ct);
                 await ApplyAsync(hostError, fullCheck, ct);
                 failures = 0;
@@ -69,8 +72,8 @@ internal sealed class NetworkApplyLoop(
         return "";
     }
 
-    /// <summary>Uses the saved view, because a reboot deletes the router and managers may be unreachable.</summary>
-    /// <param name="repairs">also use it if the existing router or the host's rules are broken</param>
+    /// <summary>Until the managers send a view, rebuilds a missing router from the last view saved on disk.</summary>
+    /// <param name="repairs">also rebuild if the router exists, but it or the host's rules are broken</param>
     private async Task UseSavedViewAsync(bool repairs, CancellationToken ct)
     {
         if (context.Inputs.Desired.HasView || new ViewFile(_settings).Load() is not { } saved)
@@ -78,6 +81,7 @@ internal sealed class NetworkApplyLoop(
         var netns = await RouterNamespace.FindAsync(context.Tools, _settings.HostNetns, ct);
         if (File.Exists(netns.Path) && (!repairs || await IsIntactAsync(netns, ct)))
             return; // an existing router is more current than the file
+        // Version 0 is never acknowledged to the managers, who have not sent this view.
         context.Inputs.Update(state => state.HasView ? state : state with { View = saved with { Version = 0 } });
     }
 

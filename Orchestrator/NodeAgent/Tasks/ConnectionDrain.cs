@@ -19,23 +19,22 @@ internal static class ConnectionDrain
     {
         if (observed.Container.Pid == 0 || !MayWait(task, now))
             return null;
-        // A service may have no other task, so proxies queue its new requests until the drain ends. If one request
-        // takes long, the task therefore rejoins load balancing meanwhile, and the drain is repeated afterwards.
         if (LongRequests.Next(task, observed, now) is { } longRequestStep)
-            return longRequestStep;
+            return longRequestStep; // the drain is interrupted, so that one long request does not stall the service
+        // Each poll sets observed.CheckedAt and HasConnections. The first one also sets task.DrainingSince.
         var waited = now - (task.DrainingSince ?? now);
-        var connectionCheck = new Step.Drain(observed.Container, now, OnlyUnread: waited >= IdleTimeout)
+        var poll = new Step.Drain(observed.Container, now, OnlyUnread: waited >= IdleTimeout) // wait 1 is over
         {
-            OnlyProxied = waited >= UnreadTimeout,
-            WaitsForProxies = waited < task.StopGracePeriod,
+            OnlyProxied = waited >= UnreadTimeout, // wait 2 is over
+            WaitsForProxies = waited < task.StopGracePeriod, // wait 3 continues
             ExceptPeers = task.LongRequests?.Peers ?? [], // ignores the long requests that were already waited for
         };
-        if (task.DrainingSince is null || observed.CheckedAt is not { } lastCheck)
-            return connectionCheck;
+        if (task.DrainingSince is null || observed.CheckedAt is not { } lastPoll)
+            return poll;
         if (!observed.HasConnections)
             return null;
-        var nextCheck = lastCheck + (connectionCheck.OnlyProxied ? LongRequestPollInterval : SocketPollInterval);
-        return nextCheck > now ? new Step.Wait(nextCheck) { IsWatching = true } : connectionCheck;
+        var nextPoll = lastPoll + (poll.OnlyProxied ? LongRequestPollInterval : SocketPollInterval);
+        return nextPoll > now ? new Step.Wait(nextPoll) { IsWatching = true } : poll;
     }
 
     public static bool MayWait(TaskRecord task, DateTimeOffset now)

@@ -9,6 +9,7 @@ namespace Orchestrator.NodeAgent.Tasks;
 ///    its stop grace period expires.
 /// 3. It leaves load balancing again, and drains the newer requests with a new grace period. If one of those is long
 ///    too, phase 2 repeats, but only within a grace period from the start of phase 1.</summary>
+/// <remarks>The task stores this record from phase 2 on. Its <c>DrainingSince</c> restarts in phase 3.</remarks>
 [MessagePackObject]
 public sealed record LongRequests
 {
@@ -26,39 +27,42 @@ public sealed record LongRequests
     /// <returns>the step that enters or continues phase 2, or that begins phase 3; null to drain as usual</returns>
     internal static Step? Next(TaskRecord task, InspectResult.Present inspected, DateTimeOffset now)
     {
-        if (task.DrainingSince is not { } drainStart) // null if the task is not draining; phase 3 restarts this time
+        if (task.DrainingSince is not { } drainStart)
             return null;
-        var isInPhase2 = task.Status.AwaitsLongRequest;
-        if (isInPhase2)
+        if (task.Status.AwaitsLongRequest)
             return ContinuePhase2(task, inspected, drainStart, now);
         // Phase 3 begins by waiting until all nodes know that the task has left load balancing again.
-        var isInPhase3 = task.LongRequests is not null; // this record is stored on entering phase 2, and then kept
-        if (isInPhase3 && now >= drainStart && now < drainStart + TaskStepper.PropagationDelay)
+        var isInPhase3 = task.LongRequests is not null;
+        if (isInPhase3 && IsWithin(TaskStepper.PropagationDelay, drainStart, now))
             return new Step.Wait(drainStart + TaskStepper.PropagationDelay);
+        if (inspected.Requests.IsEmpty || now - drainStart < Threshold)
+            return null; // there is no long request yet
         var phase1Start = task.LongRequests?.Since ?? drainStart;
-        var hasLongRequest = !inspected.Requests.IsEmpty && now - drainStart >= Threshold;
-        // Near the end of the grace period, rejoining and leaving again would take longer than waiting.
-        if (!hasLongRequest || now + Threshold > phase1Start + task.StopGracePeriod)
-            return null;
+        var graceLeft = phase1Start + task.StopGracePeriod - now;
+        if (graceLeft < Threshold)
+            return null; // rejoining and leaving again would take longer than waiting
         var awaited = new LongRequests { Since = phase1Start, Peers = inspected.Requests };
         return Report(task, isAwaiting: true, now) with { LongRequests = awaited }; // enters phase 2
     }
 
-    /// <summary>Polls the long requests' connections. A backward clock step also ends the phase.</summary>
     private static Step ContinuePhase2(
         TaskRecord task, InspectResult.Present inspected, DateTimeOffset drainStart, DateTimeOffset now)
     {
         var haveRequestsEnded = inspected.CheckedAt is not null && !inspected.HasConnections;
-        if (now < drainStart || now >= drainStart + task.StopGracePeriod || haveRequestsEnded)
+        if (!IsWithin(task.StopGracePeriod, drainStart, now) || haveRequestsEnded)
             return Report(task, isAwaiting: false, now) with { DrainingSince = now }; // enters phase 3
         if (inspected.CheckedAt + PollInterval is { } nextPoll && nextPoll > now)
             return new Step.Wait(nextPoll) { IsWatching = true }; // a container event also ends the wait
-        // Check whether the long requests' connections are still open. With OnlyProxied, OnlyUnread is ignored.
+        // This step closes nothing. It checks once whether the long requests' connections are still open.
         return new Step.Drain(inspected.Container, now, OnlyUnread: true)
         {
             OnlyProxied = true, WaitsForProxies = true, OnlyPeers = task.LongRequests?.Peers ?? [],
         };
     }
+
+    /// <summary>Also false if the clock was set back to before the start.</summary>
+    private static bool IsWithin(TimeSpan period, DateTimeOffset start, DateTimeOffset now) =>
+        now >= start && now < start + period;
 
     private static Step.Report Report(TaskRecord task, bool isAwaiting, DateTimeOffset now) => new(task.Status with
     {

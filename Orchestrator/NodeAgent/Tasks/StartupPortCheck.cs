@@ -7,12 +7,6 @@ namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>The agent's built-in check that a starting task listens on its ports before it gets traffic. It is separate
 /// from the user's health check and readiness probe, and runs once those have passed. Pure.</summary>
-/// <remarks>The first rule that applies chooses the ports:
-/// 1. A task into which a database dump will be loaded must listen on any port that its image exposes.
-/// 2. A task without an overlay address is not checked, because no load balancer sends it traffic.
-/// 3. For 2 minutes, it must listen on its peer ports: those on which the service's other replicas listen.
-/// 4. With a check of the user's, or after 10 s, it is checked only if it has minReadySeconds.
-/// 5. It must listen on all ports that get traffic or, without any, for 3 s on one that its image exposes.</remarks>
 internal static class StartupPortCheck
 {
     /// <summary>How long after its start a container may take to listen. It then counts as running anyway.</summary>
@@ -21,7 +15,7 @@ internal static class StartupPortCheck
     /// <summary>The listen timeout for exposed ports: an image may expose ports that are never used.</summary>
     private static readonly TimeSpan ExposedTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>The listen timeout for peer ports, which a new version may not open.</summary>
+    /// <summary>The listen timeout for the ports of the other replicas: a new version may not open them.</summary>
     private static readonly TimeSpan PeerPortTimeout = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan SocketPollInterval = TimeSpan.FromMilliseconds(50);
@@ -31,21 +25,31 @@ internal static class StartupPortCheck
     public static Step.Probe? For(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
     {
         var running = observed.Container;
-        var age = task.AgeOf(running, now);
-        if (!task.IsStarting || observed.IsListening || running.Pid == 0 || age < TimeSpan.Zero)
+        if (!task.IsStarting || observed.IsListening || running.Pid == 0 || task.AgeOf(running, now) < TimeSpan.Zero)
             return null;
-        if (running.Health == ContainerHealth.Starting || AwaitsReadinessProbe(task))
-            return null;
-        // While a database initializes, a temporary server passes health checks but listens only locally.
+        var awaitsUserCheck = running.Health == ContainerHealth.Starting || AwaitsReadinessProbe(task);
+        return awaitsUserCheck ? null : ChoosePorts(task, running, now);
+    }
+
+    private static Step.Probe? ChoosePorts(TaskRecord task, ContainerObservation running, DateTimeOffset now)
+    {
+        // A database dump will be loaded into the task. While a database initializes, a temporary server passes health
+        // checks but listens only locally.
         if (task.Assignment.MustListen && !running.Exposed.IsEmpty)
             return AnyExposedPort();
         if (!LocalPorts.HasOverlayAddress(task.Assignment))
-            return null;
+            return null; // no load balancer sends it traffic
         if (AwaitedPeerPorts(task, running, now) is { IsEmpty: false } peerPorts)
             return new Step.Probe(running, peerPorts, now);
+
+        // After a passed health check or probe, or the timeout, only minReadySeconds still requires the HTTP ports.
+        var age = task.AgeOf(running, now);
         if (HasUserCheck(task, running) || age >= ListenTimeout)
             return task.Assignment.MinReady is null ? null : AllOf(PortDetector.ExpectedPorts(task, running));
-        return AllOf(PortsWithTraffic(task, running)) ?? (AwaitsExposedPort(task, age) ? AnyExposedPort() : null);
+        if (AllOf(PortsWithTraffic(task, running)) is { } check)
+            return check;
+        // No port is known to get traffic, so wait briefly for any port that the image exposes.
+        return AwaitsExposedPort(task, age) ? AnyExposedPort() : null;
 
         Step.Probe? AllOf(IEnumerable<uint> ports) => ports.Any() ? new(running, [.. ports.Distinct()], now) : null;
 
@@ -53,7 +57,8 @@ internal static class StartupPortCheck
             running.Exposed.IsEmpty ? null : new(running, running.Exposed, now) { AnyPortSuffices = true };
     }
 
-    /// <summary>The peer ports that the task's image exposes. Empty if the task has a check of the user's.</summary>
+    /// <summary>The ports on which the service's other replicas listen, if this task's image exposes them too. Empty
+    /// after the timeout, and if the task has a health check or a readiness probe.</summary>
     public static ImmutableArray<uint> AwaitedPeerPorts(
         TaskRecord task, ContainerObservation running, DateTimeOffset now)
     {

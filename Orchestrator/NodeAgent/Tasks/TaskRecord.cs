@@ -69,8 +69,7 @@ public sealed record TaskRecord
     /// <summary>A volume did not get the files that were uploaded for it. <see cref="Notice"/> names it.</summary>
     [Key(21)] public bool HasUnappliedUploads { get; init; }
 
-    /// <summary>Null unless the draining task has rejoined load balancing. It does so while long requests finish,
-    /// because proxies may otherwise queue all of the service's other requests until the drain ends.</summary>
+    /// <summary>The slow HTTP requests that have delayed the task's stop; null if there were none.</summary>
     [Key(22)] public LongRequests? LongRequests { get; init; }
 
     /// <summary>The node stops the task because the host is shutting down, not at the managers' request.</summary>
@@ -113,24 +112,16 @@ public sealed record TaskRecord
         Notice = notice, Assignment = Assignment with { RegistryAuth = "" },
     };
 
-    /// <summary>The record to use after an agent restart. The managers may have replaced the task meanwhile, so a task
-    /// that had not started stays at Ready until they resend the assignments. An exclusive task, which must never run
-    /// twice, also waits for the assignments before it restarts its containers.</summary>
-    public TaskRecord AfterRestart() =>
-        Assignment.Desired is >= TaskState.Ready and <= TaskState.Complete
-        && (Status.State <= TaskState.Starting || (MayStartAgain() && IsExclusive()))
-            ? this with { Assignment = Assignment with { Desired = TaskState.Ready, StartsAfter = null } }
-            : this;
-
-    /// <summary>The containers may start again after a stop for a backup or move, or by the restart policy.</summary>
-    public bool MayStartAgain() => Status.Suspension is not null || Assignment.InPlaceRestart is not null;
-
-    /// <summary>An exclusive task must never run at the same time as its replacement.</summary>
-    public bool IsExclusive() => ServiceOptions.Exclusive.Read(Assignment.ServiceLabels);
-
-    /// <summary>The time since the container's start. It is negative if the clock was set back.</summary>
-    public TimeSpan AgeOf(ContainerObservation running, DateTimeOffset now) =>
-        now - (running.StartedAt ?? Status.Timestamp);
+    /// <summary>The record to use after an agent restart. The managers may have replaced the task meanwhile, so it is
+    /// held at Ready, where no container starts, until they resend the assignments.</summary>
+    public TaskRecord AfterRestart()
+    {
+        var isDesiredToRun = Assignment.Desired is >= TaskState.Ready and <= TaskState.Complete;
+        // A task that already runs is held only if a restart of its containers could overlap with its replacement.
+        if (isDesiredToRun && (Status.State <= TaskState.Starting || (MayStartAgain() && IsExclusive())))
+            return this with { Assignment = Assignment with { Desired = TaskState.Ready, StartsAfter = null } };
+        return this;
+    }
 
     /// <summary>Lets a prepared replacement start without a manager once its predecessor has ended.</summary>
     public TaskRecord AfterPredecessor(TaskRecord other) =>
@@ -139,35 +130,29 @@ public sealed record TaskRecord
             ? this with { Assignment = Assignment with { Desired = TaskState.Running } }
             : this;
 
-    /// <summary>The time for the next status. It never goes backwards while the containers restart, because managers
-    /// ignore a status that has the same state as the stored one and an older time.</summary>
-    public DateTimeOffset NextTimestamp(DateTimeOffset now) =>
-        Status.IsRestarting && now < Status.Timestamp ? Status.Timestamp : now;
-
     public TaskRecord AtHostShutdown() => Assignment.Desired >= TaskState.Shutdown || Status.State.IsTerminal()
         ? this
         : this with { EndsWithHost = true, Assignment = Assignment with { Desired = TaskState.Shutdown } };
 
-    public TaskRecord WithStatus(TaskStatus next) => WithCarriedFields(
-        EndsWithHost && next.State == TaskState.Shutdown ? TerminalStatus.OnHostShutdown(next) : next);
-
-    private TaskRecord WithCarriedFields(TaskStatus next) => this with
+    /// <summary>Adopts a new status, and fills in the fields that outlast a single observation.</summary>
+    public TaskRecord WithStatus(TaskStatus next)
     {
-        Status = next with
+        if (EndsWithHost && next.State == TaskState.Shutdown)
+            next = TerminalStatus.OnHostShutdown(next);
+        var isOutOfMemory = next is { Error.Length: > 0, StoredDetails.IsOutOfMemory: true };
+        var status = next with
         {
             Notice = Notice,
             HasUnappliedUploads = HasUnappliedUploads,
-            // A new out-of-memory kill sets the time. Otherwise, the last known one is kept.
-            OutOfMemoryAt = next is { Error.Length: > 0, StoredDetails.IsOutOfMemory: true }
-                ? next.Timestamp
-                : next.OutOfMemoryAt ?? Status.OutOfMemoryAt,
+            OutOfMemoryAt = isOutOfMemory ? next.Timestamp : next.OutOfMemoryAt ?? Status.OutOfMemoryAt,
             // An error always gets structured details, because the managers would otherwise derive them from its text.
             StoredDetails = next.Error.Length == 0 ? null : next.StoredDetails ?? TaskError.Other,
             Suspension = next.Suspension ?? Status.Suspension,
             Restarts = Math.Max(next.Restarts, Status.Restarts),
-            IsRestarting = (next.IsRestarting || Status.IsRestarting) && !next.IsServing,
-        },
-    };
+            IsRestarting = (next.IsRestarting || Status.IsRestarting) && !next.IsServing, // until it serves again
+        };
+        return this with { Status = status };
+    }
 
     /// <summary>Merges the latest assignment. The desired and observed states only advance.</summary>
     public TaskRecord Merge(Assignment assigned) => this with
@@ -176,6 +161,25 @@ public sealed record TaskRecord
         Status = assigned.StoredStatus.State > Status.State ? assigned.StoredStatus : Status,
         IsDeleted = false,
     };
+
+    /// <summary>The containers may start again after a stop for a backup or move, or by the restart policy.</summary>
+    public bool MayStartAgain() => Status.Suspension is not null || Assignment.InPlaceRestart is not null;
+
+    /// <summary>An exclusive task must never run at the same time as its replacement.</summary>
+    public bool IsExclusive() => ServiceOptions.Exclusive.Read(Assignment.ServiceLabels);
+
+    /// <summary>A fenced task is stopped before anything is inspected, because an inspection can hang.</summary>
+    public bool MustStopNow() =>
+        Fenced.Length > 0 && !Stopped && ContainerId.Length > 0 && !Status.State.IsTerminal();
+
+    /// <summary>The time since the container's start. It is negative if the clock was set back.</summary>
+    public TimeSpan AgeOf(ContainerObservation running, DateTimeOffset now) =>
+        now - (running.StartedAt ?? Status.Timestamp);
+
+    /// <summary>The time for the next status. While the containers restart, the reported state stays Running. Managers
+    /// ignore a status with the same state and an older time, so the time must not go backwards then.</summary>
+    public DateTimeOffset NextTimestamp(DateTimeOffset now) =>
+        Status.IsRestarting && now < Status.Timestamp ? Status.Timestamp : now;
 
     /// <summary>Whether this is the task's main container, and not a duplicate with the same labels.</summary>
     public bool IsMain(ContainerObservation container) =>
@@ -192,20 +196,20 @@ public sealed record TaskRecord
         .Where(container => container.Name != PodRole.Pause).Select(container => container.ContainerId)
         .Union(Status.Containers.Select(container => container.ContainerId)).Where(id => id.Length > 0);
 
-    /// <summary>A fenced task is stopped before anything is inspected, because an inspection can hang.</summary>
-    public bool MustStopNow() =>
-        Fenced.Length > 0 && !Stopped && ContainerId.Length > 0 && !Status.State.IsTerminal();
-
     public bool HasContainer(string id) =>
         ContainerId == id || (Pod is { } pod && pod.Containers.Any(container => container.ContainerId == id));
 
-    /// <summary>Whether to report the status again, because the managers' copy (<c>known</c>) lacks something. Each
-    /// change is reported when it happens, so that is needed only where an earlier report may have been lost.</summary>
-    public bool NeedsReport(TaskStatus known, bool isCompleteSet) => !AddsNothingTo(known)
-        && (isCompleteSet // the agent has reconnected, and received all of its assignments
-            || !Status.ImageVolumes.IsEmpty // managers of version 0.3 do not store this field
-            || (known.State == TaskState.Assigned && Status.State > TaskState.Assigned)); // the cluster was restored
+    /// <summary>Whether to report the status again. Each change is reported when it happens, so that is needed only if
+    /// the managers' copy (<c>known</c>) lacks something, and an earlier report may have been lost.</summary>
+    /// <param name="isCompleteSet">the agent has reconnected, and received all of its assignments</param>
+    public bool NeedsReport(TaskStatus known, bool isCompleteSet)
+    {
+        var wasClusterRestored = known.State == TaskState.Assigned && Status.State > TaskState.Assigned;
+        var hasNewerField = !Status.ImageVolumes.IsEmpty; // managers of version 0.3 do not store it
+        return !AddsNothingTo(known) && (isCompleteSet || hasNewerField || wasClusterRestored);
+    }
 
+    /// <summary>Whether the other status has a later state, or the same state and details.</summary>
     public bool AddsNothingTo(TaskStatus known) =>
         Status.State < known.State
         || (Status.State == known.State

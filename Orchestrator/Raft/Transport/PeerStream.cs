@@ -22,6 +22,8 @@ internal sealed class PeerStream : IDisposable
     public bool IsHostUp => _socket is { } socket && TcpInfo.IsAcknowledged(socket);
 
     /// <summary>Sends queued messages until the peer ends the stream.</summary>
+    /// <remarks>The request body is written while the response is read. The writer must stop before the reader, or the
+    /// HTTP/2 client can hang. So cancellation stops the writer, and only the writer stops the reader.</remarks>
     /// <param name="watchdog">notified when the request body has ended</param>
     /// <param name="opened">called when the peer has accepted the stream</param>
     /// <exception cref="PeerRejectedException">the peer rejected the stream</exception>
@@ -30,45 +32,45 @@ internal sealed class PeerStream : IDisposable
     public async Task RunAsync(
         PeerHello hello, PeerQueue queue, CallWatchdog watchdog, Action opened, CancellationToken ct)
     {
-        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        using var reading = new CancellationTokenSource(); // WriteBodyAsync cancels it after the body has ended
-        var writing = Task.CompletedTask; // until the HTTP client requests the body
-        var content = new PushContent(StartBody);
+        using var stopWriter = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var stopReader = new CancellationTokenSource();
+        var writer = Task.CompletedTask; // until the HTTP client calls StartWriter
+        var content = new PushContent(StartWriter);
         try
         {
-            using var response = await OpenAsync(content, EndBodyAsync, lifetime.Token);
+            using var response = await OpenAsync(content, StopWriterAsync, stopWriter.Token);
             opened();
-            await using var reply = await response.Content.ReadAsStreamAsync(reading.Token);
+            await using var reply = await response.Content.ReadAsStreamAsync(stopReader.Token);
             // The peer sends no data, so this waits until it ends the stream.
-            await reply.ReadAtLeastAsync(new byte[1], 1, throwOnEndOfStream: false, reading.Token);
+            await reply.ReadAtLeastAsync(new byte[1], 1, throwOnEndOfStream: false, stopReader.Token);
         }
-        catch (OperationCanceledException) when (reading.IsCancellationRequested && !ct.IsCancellationRequested)
+        catch (OperationCanceledException) when (stopReader.IsCancellationRequested && !ct.IsCancellationRequested)
         {
-            await writing; // rethrows the write loop's error
+            await writer; // if the writer has stopped the reader by failing, this rethrows its error
             throw;
         }
         finally
         {
-            await EndBodyAsync();
+            await StopWriterAsync();
         }
 
-        Task StartBody(Stream body, CancellationToken bodyClosed)
+        Task StartWriter(Stream body, CancellationToken bodyClosed)
         {
             var written = PushContent.WriteBodyAsync(
-                token => WriteAsync(body, hello, queue, token), reading, bodyClosed, lifetime.Token);
-            return writing = watchdog.WatchBodyAsync(written);
+                token => WriteAsync(body, hello, queue, token), stopReader, bodyClosed, stopWriter.Token);
+            return writer = watchdog.WatchBodyAsync(written);
         }
 
-        async Task EndBodyAsync()
+        async Task StopWriterAsync()
         {
-            await lifetime.CancelAsync();
-            await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stopWriter.CancelAsync();
+            await writer.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     public void Dispose() => _client.Dispose();
 
-    private async Task<HttpResponseMessage> OpenAsync(PushContent content, Func<Task> endBody, CancellationToken ct)
+    private async Task<HttpResponseMessage> OpenAsync(PushContent content, Func<Task> stopWriter, CancellationToken ct)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(ct);
         timeout.CancelAfter(_options.OpenTimeout);
@@ -82,7 +84,7 @@ internal sealed class PeerStream : IDisposable
             {
                 var rejection = new PeerRejectedException(
                     (int)response.StatusCode, await ErrorBody.ReadAsync(response, timeout.Token));
-                await endBody(); // disposing the response first could hang the HTTP/2 client
+                await stopWriter(); // disposing the response first could hang the HTTP/2 client
                 throw rejection;
             }
         }

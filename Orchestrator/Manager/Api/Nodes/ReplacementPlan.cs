@@ -6,8 +6,10 @@ using Orchestrator.Manager.Api.Backups;
 namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>The dry run of <c>node replace</c>: finds a node on which each of a dead node's volumes can be restored.
-/// Volumes that share a task form a group, which is restored to one node or skipped. The result has one row per volume,
-/// whose <c>Reason</c> is set if the volume is skipped.</summary>
+/// Volumes that share a task form a group, which is restored to one node or skipped.</summary>
+/// <remarks>The result has one row per volume. A row gets a <c>Snapshot</c> and a <c>Target</c> node if its volume can
+/// be restored, or a <c>Reason</c> if it is skipped. Volumes that were saved together are restored together: the first
+/// of them requests the restore, and the others are marked as <c>Included</c> in it.</remarks>
 internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot state, DeadNode dead)
 {
     /// <summary>Several nodes are tried, because one may lack restic, or access to the repository.</summary>
@@ -35,21 +37,24 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     {
         var rows = group.ConvertAll(volume => RowOf(volume, group) with { Reason = _lost.SkipReason(volume) });
         if (CanRestore(rows))
-            rows = await PreviewAsync(group, ct);
-        if (rows.Find(row => row.Reason is not null) is { } blocked)
-            foreach (var row in rows)
-                row.Reason ??= $"its task also needs volume {blocked.Name}: restore or reset that one, and then run "
-                    + $"swarmnet node replace {dead.Hostname}";
-        // Shows the last stored backup, so that the user does not abandon data that can be restored.
-        foreach (var row in rows.Where(row => row is { Reason: not null, Snapshot: null }))
-            if (_lost.LastBackupOf(row.Name) is { } last)
+            rows = await FindTargetAsync(group, ct);
+        if (rows.Find(row => row.Reason is not null) is not { } blocked)
+            return rows;
+        foreach (var row in rows) // one skipped volume skips its whole group
+        {
+            row.Reason ??= $"its task also needs volume {blocked.Name}: restore or reset that one, and then run "
+                + $"swarmnet node replace {dead.Hostname}";
+            // Show the last stored backup, so that the user does not abandon data that can be restored.
+            if (row.Snapshot is null && _lost.LastBackupOf(row.Name) is { } last)
                 (row.Snapshot, row.SnapshotTime) = (last.Snapshot, last.PhaseStartedAt);
+        }
         return rows;
     }
 
     private static bool CanRestore(List<LostVolumeDto> rows) => rows.TrueForAll(row => row.Reason is null);
 
-    private async Task<List<LostVolumeDto>> PreviewAsync(List<Volume> group, CancellationToken ct)
+    /// <returns>the rows for the first node that can restore the group, or else for the first node tried</returns>
+    private async Task<List<LostVolumeDto>> FindTargetAsync(List<Volume> group, CancellationToken ct)
     {
         var targets = new RestoreTargets(state, manager.Namespace, group[0].DisplayName)
             .Candidates(node => _planned.Count(row => row.TargetId == node.Value));
@@ -71,14 +76,14 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         List<string> warnings = [];
         foreach (var row in rows)
         {
-            if (row.Included) // the restore of an earlier row covers it, because the volumes were saved together
+            if (row.Included) // an earlier row's restore has already filled this row
                 continue;
             try
             {
-                var set = await _previews.PreviewAsync(row.Name, target, ct);
-                foreach (var preview in set)
-                    FillRow(preview, rows, requested: row.Name);
-                warnings.AddRange(RestoreEffects.RisksOf(state, set[0].Run).Append(set[0].Run.Warning)
+                var restores = await _previews.PreviewAsync(row.Name, target, ct); // also of the volumes saved with it
+                foreach (var restore in restores)
+                    FillRow(restore, rows, requested: row.Name);
+                warnings.AddRange(RestoreEffects.RisksOf(state, restores[0].Run).Append(restores[0].Run.Warning)
                     .Where(text => text.Length > 0).Select(text => $"volume {row.Name}: {text}"));
             }
             catch (Exception e) when (e is ApiException or StorageException)
@@ -98,8 +103,9 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     private void FillRow(RestorePreview preview, List<LostVolumeDto> rows, string requested)
     {
         var run = preview.Run;
-        // A volume outside the group is not lost with this one. A row with a snapshot gets other data in this plan.
-        if (rows.Find(other => other.Name == run.Volume) is not { Snapshot: null } row)
+        var row = rows.Find(other => other.Name == run.Volume);
+        // The restore must not overwrite a volume outside the group, or one that already gets another snapshot.
+        if (row is null || row.Snapshot is not null)
             throw StorageException.Conflict($"it was saved together with volume {run.Volume}, which has other data "
                 + $"now. To restore both: swarmnet volume restore {BackupCatalog.Arguments(run.Namespace, requested)}");
         var node = state.Node(run.NodeId!.Value)!;

@@ -9,7 +9,8 @@ namespace Orchestrator.Manager.Api.ServiceNames;
 /// change here. The deployment updates the specs of both workloads afterwards, in any order. Pure.</summary>
 /// <remarks>For example, the Kubernetes Service <c>web</c> has nodePort 30080, and its selector changes from the
 /// workload <c>blue</c> to <c>green</c>. Port 30080 then leaves the ingress ports of blue and joins those of green.
-/// A Kubernetes Service is a <see cref="ServiceNameSpec"/>. A workload is a <see cref="Service"/>.</remarks>
+/// A Kubernetes Service is a <see cref="ServiceNameSpec"/>, and has service ports. A workload is a
+/// <see cref="Service"/>, and has ingress ports, which implement the nodePorts.</remarks>
 /// <param name="state">the view of the Kubernetes Service's namespace</param>
 /// <param name="stored">the Kubernetes Service before the switch</param>
 /// <param name="next">the Kubernetes Service after the switch</param>
@@ -24,16 +25,18 @@ internal sealed class PortHandover(StateSnapshot state, ServiceNameRecord stored
             || BackendOf(stored.Spec) == BackendOf(next))
             return [];
         var (kept, moved) = (oldWorkload.IngressPorts, ImmutableArray<PortConfig>.Empty);
-        var newName = PodPortNameOf(next) ?? next.Name; // a port's name records the pod or Service that owns it
-        foreach (var port in next.Ports)
+        var owner = PodPortNameOf(next) ?? next.Name; // an ingress port's name records its pod or Kubernetes Service
+        foreach (var servicePort in next.Ports)
         {
-            var toMove = kept.RemoveAll(old => old.Protocol != port.Protocol || !Publishes(next, port, old.Published));
-            // The ports with assigned numbers are those that the workload's spec does not list.
-            var assigned = kept.Except(oldWorkload.Spec.Endpoint?.Ports ?? []);
-            if (Publishes(next, port, AutomaticNodePort) && FindAutomaticPort(assigned, port) is { } automatic)
-                toMove = toMove.Add(automatic);
+            var toMove = kept.Where(ingress => ingress.Protocol == servicePort.Protocol
+                && RequestsNodePort(next, servicePort, ingress.Published)).ToList();
+            var automatic = kept.Except(oldWorkload.Spec.Endpoint?.Ports ?? []); // the spec lacks assigned numbers
+            if (RequestsNodePort(next, servicePort, AutomaticNodePort)
+                && FindAutomaticPort(servicePort, automatic) is { } assigned)
+                toMove.Add(assigned);
+            var target = (uint)servicePort.TargetPort;
             kept = kept.RemoveRange(toMove);
-            moved = moved.AddRange(toMove.Select(old => old with { Name = newName, Target = (uint)port.TargetPort }));
+            moved = moved.AddRange(toMove.Select(ingress => ingress with { Name = owner, Target = target }));
         }
         if (moved.IsEmpty)
             return [];
@@ -42,34 +45,35 @@ internal sealed class PortHandover(StateSnapshot state, ServiceNameRecord stored
         return [SetPorts(oldWorkload, kept, now), SetPorts(newWorkload, newWorkload.IngressPorts.AddRange(moved), now)];
     }
 
-    /// <summary>Finds the automatic nodePort that has served this port so far; null if none may move.</summary>
-    /// <remarks>A port that an earlier switch has moved is named after its Kubernetes Service, and serves only that
-    /// one. Any other port is shared by all Kubernetes Services with the same backend and target port, and stays while
-    /// one of them needs it. A shared port is named after its pod, or has no name if it serves all pods.</remarks>
-    private PortConfig? FindAutomaticPort(IEnumerable<PortConfig> assigned, MappedPort port)
+    /// <summary>Finds the automatic nodePort that has published the service port; null if none may move.</summary>
+    private PortConfig? FindAutomaticPort(MappedPort servicePort, IEnumerable<PortConfig> automatic)
     {
-        if (stored.Spec.Ports.FirstOrDefault(old => old.Protocol == port.Protocol && old.Port == port.Port)
-            is not { } oldPort)
+        var oldServicePort = stored.Spec.Ports
+            .FirstOrDefault(old => old.Protocol == servicePort.Protocol && old.Port == servicePort.Port);
+        if (oldServicePort is null)
             return null;
-        var byName = assigned.Where(config => config.Protocol == port.Protocol && config.Target == oldPort.TargetPort)
-            .ToLookup(config => config.Name);
-        if (byName[stored.Spec.Name].FirstOrDefault() is { } ownPort)
-            return ownPort;
-        var isStillShared = state.All(StoredKinds.ServiceNames).Values
-            .Where(other => other.Id != stored.Id && other.Spec.Services.SequenceEqual(stored.Spec.Services))
-            .Any(other => !byName.Contains(other.Spec.Name) && NeedsAutomaticPort(other.Spec, oldPort));
-        return isStillShared ? null : byName[PodPortNameOf(stored.Spec) ?? ""].FirstOrDefault();
+        var byOwner = automatic
+            .Where(ingress => ingress.Protocol == servicePort.Protocol && ingress.Target == oldServicePort.TargetPort)
+            .ToLookup(ingress => ingress.Name);
+        if (byOwner[stored.Spec.Name].FirstOrDefault() is { } ownPort)
+            return ownPort; // an earlier switch has moved it, so it serves only this Kubernetes Service
+
+        // Kubernetes Services without a port of their own share their backend's. It stays while another one needs it.
+        var othersWithoutOwnPort = state.All(StoredKinds.ServiceNames).Values.Where(other => other.Id != stored.Id
+            && other.Spec.Services.SequenceEqual(stored.Spec.Services) && !byOwner.Contains(other.Spec.Name));
+        if (othersWithoutOwnPort.Any(other => NeedsAutomaticPortForSameTarget(other.Spec, oldServicePort)))
+            return null;
+        return byOwner[PodPortNameOf(stored.Spec) ?? ""].FirstOrDefault(); // a port for all pods has no name
     }
 
-    /// <summary>Whether the Kubernetes Service requests an automatic nodePort for the same target port.</summary>
-    private static bool NeedsAutomaticPort(ServiceNameSpec kubeService, MappedPort like) =>
-        kubeService.Ports.Any(port => port.Protocol == like.Protocol && port.TargetPort == like.TargetPort
-            && Publishes(kubeService, port, AutomaticNodePort));
+    private static bool NeedsAutomaticPortForSameTarget(ServiceNameSpec kubeService, MappedPort servicePort) =>
+        kubeService.Ports.Any(other => other.Protocol == servicePort.Protocol
+            && other.TargetPort == servicePort.TargetPort && RequestsNodePort(kubeService, other, AutomaticNodePort));
 
     /// <summary>A label lists the requested nodePorts: <c>30080:80/tcp</c> publishes port 80 as 30080.</summary>
-    private static bool Publishes(ServiceNameSpec kubeService, MappedPort port, uint nodePort) =>
+    private static bool RequestsNodePort(ServiceNameSpec kubeService, MappedPort servicePort, uint nodePort) =>
         kubeService.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
-            .Contains(RolloutLabels.PortEntry(nodePort, (uint)port.Port, ApiEnums.Of(port.Protocol)));
+            .Contains(RolloutLabels.PortEntry(nodePort, (uint)servicePort.Port, ApiEnums.Of(servicePort.Protocol)));
 
     /// <summary>The only backend's workload; null unless that is a Kubernetes workload on the same network.</summary>
     private Service? WorkloadOf(ServiceNameSpec kubeService)

@@ -3,7 +3,9 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Builds the routes of a service that is in a <see cref="DomainCutover"/>. Pure.</summary>
+/// <summary>Builds a service's routes while a domain moves between two services in several API calls, which is a
+/// <see cref="DomainCutover"/>. Until the service that is to own the domain has claimed it, the previous domains stay
+/// in effect. After that, proxies hold the new owner's requests until one of its tasks listens. Pure.</summary>
 internal static class CutoverRoutes
 {
     /// <param name="before">the service's routes in the previous route table</param>
@@ -12,7 +14,7 @@ internal static class CutoverRoutes
         var current = ServiceRoutes.Of(state, id, before) ?? ServiceRoutes.None;
         var next = phase switch
         {
-            CutoverPhase.AwaitingOwner => KeepDomains(current, before, state),
+            CutoverPhase.AwaitingOwner => KeepPreviousDomains(current, before, state),
             CutoverPhase.AwaitingTask => HoldRequests(current, state),
         };
         next = next with { Service = ServiceRoutes.ReuseUnchanged(before.Service, next.Service) };
@@ -27,8 +29,9 @@ internal static class CutoverRoutes
         return current with { Service = service with { Http = http with { Hold = hold } } };
     }
 
-    /// <summary>Keeps the previous domains, with their access rules, certificates and target ports.</summary>
-    private static ServiceRoutes KeepDomains(ServiceRoutes current, ServiceRoutes before, StateSnapshot state)
+    /// <summary>Takes the domains, with their access rules, certificates and target ports, from the previous routes.
+    /// Everything else, such as the list of tasks, is current.</summary>
+    private static ServiceRoutes KeepPreviousDomains(ServiceRoutes current, ServiceRoutes before, StateSnapshot state)
     {
         var service = current.Service;
         // A removed service keeps no addresses or ports, because another service may already have them.
@@ -37,14 +40,15 @@ internal static class CutoverRoutes
         if (service is null)
             return current;
         var http = WithPreviousRoutes(current.Service?.Http ?? new HttpService(), before.Service?.Http);
+        var hadDomains = !http.Routes.IsEmpty; // otherwise the tasks have no previous target ports to keep
         var tasks = current.Tasks.Values.Select(task => WithPreviousTarget(task, before, state));
         return current with
         {
             Service = service with { Http = http },
-            Tasks = http.Routes.IsEmpty ? current.Tasks : ServiceRoutes.ReuseUnchanged(before.Tasks, [.. tasks]),
-            IsClusterWide = true,
+            Tasks = hadDomains ? ServiceRoutes.ReuseUnchanged(before.Tasks, [.. tasks]) : current.Tasks,
+            IsClusterWide = true, // every node forwards the traffic for domains, so every node needs these routes
             Certificates = before.Certificates,
-            IndexPrefixes = before.IndexPrefixes,
+            IndexPrefixes = before.IndexPrefixes, // the host names and secrets that those routes depend on
         };
     }
 

@@ -18,23 +18,14 @@ internal sealed class RouteChanges
     {
         (_before, _after) = (before, after);
         Services.UnionWith(MapDifference.Between(before.Services, after.Services).Select(service => service.Key));
-        // A new service may take the name of a removed one that awaits its dependents, which ends that one's routes.
-        if (Services.Any(id => !before.Services.ContainsKey(id)))
-            Services.UnionWith(RemovalOrder.Waiting(after));
-        // A change to a moving route's new owner decides whether its former owner still serves it.
-        if (Services.Count > 0)
-            AddServicesInIndex(RouteIndexKeys.OnFormerRoutes);
-        // An update may take over the HTTP paths that another service keeps for its tasks of earlier revisions.
-        if (Services.Any(id => after.Services.GetValueOrDefault(id) is { } service
-            && service.Revision != before.Services.GetValueOrDefault(id)?.Revision))
-            AddServicesInIndex(RouteIndexKeys.OnEarlierRules);
+        AddServicesThatMayLoseRoutes();
         // Another object may have changed a service's allowed callers, forward auth server or custom error pages.
         Services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
         Services.UnionWith(AuthServers.Affected(before, after));
         Services.UnionWith(DomainPages.Affected(before, after));
         Containers.UnionWith(MapDifference.Between(before.Containers, after.Containers).Select(change => change.Key));
-        var (old, names) = (before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames));
-        Names = ReferenceEquals(old, names) ? [] : [.. MapDifference.Between(old, names).Select(name => name.Key)];
+        var (old, current) = (before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames));
+        Names = ReferenceEquals(old, current) ? [] : [.. MapDifference.Between(old, current).Select(item => item.Key)];
         foreach (var network in MapDifference.Between(before.Networks, after.Networks))
             AddAffected(network);
         foreach (var node in MapDifference.Between(before.Nodes, after.Nodes))
@@ -54,7 +45,7 @@ internal sealed class RouteChanges
 
     public HashSet<string> Containers { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The objects that give a DNS name to a set of tasks, like Kubernetes Services.</summary>
+    /// <summary>Kubernetes Services, which the store calls service names.</summary>
     public IReadOnlyCollection<string> Names { get; }
 
     /// <summary>Nodes whose tasks may have joined or left a network.</summary>
@@ -66,6 +57,21 @@ internal sealed class RouteChanges
     /// <summary>Also true for a node that is down: its kernel forwards packets while its daemon is stalled.</summary>
     public static bool MayCarryTraffic(Node? node) =>
         node is { Number: not 0, Status: { IsDataPathDown: false, HasLeft: false } };
+
+    /// <summary>Some services keep a route only until another service takes it over.</summary>
+    private void AddServicesThatMayLoseRoutes()
+    {
+        // A removed "db" stays reachable while the services that depend on it stop, unless a new "db" is created.
+        if (Services.Any(id => !_before.Services.ContainsKey(id)))
+            Services.UnionWith(RemovalOrder.Waiting(_after));
+        // If a.com moves from "blue" to "green", blue keeps serving it until a change to green completes the move.
+        if (Services.Count > 0)
+            AddServicesInIndex(RouteIndexKeys.OnFormerRoutes);
+        // If an update drops a.com/v1, the old tasks keep serving it, unless another service's new spec claims it.
+        if (Services.Any(id => _after.Services.GetValueOrDefault(id) is { } service
+            && service.Revision != _before.Services.GetValueOrDefault(id)?.Revision))
+            AddServicesInIndex(RouteIndexKeys.OnEarlierRules);
+    }
 
     private void AddServicesInIndex(string keyPrefix) =>
         Services.UnionWith(RouteIndexKeys.ServicesWithPrefix(_after, keyPrefix).Select(service => service.Key));
@@ -92,7 +98,8 @@ internal sealed class RouteChanges
 
     private void AddAffected(ServiceTask? before, ServiceTask? after)
     {
-        if (before is not null && after is not null && HasSameEndpoint(before, after) && HasSameRouting(before, after))
+        if (before is not null && after is not null
+            && HasSameEndpoint(before, after) && HasSameLifecycle(before, after) && HasSameTraffic(before, after))
             return;
         // A task without a node has no addresses. It still matters if no node suits it, because the proxies must
         // then stop holding requests for it.
@@ -107,7 +114,7 @@ internal sealed class RouteChanges
 
     private static bool HasSameRouting(Node? before, Node? after) =>
         IsReachable(before) == IsReachable(after) && before?.Number == after?.Number
-        && Primaries.MayHostPrimary(before) == Primaries.MayHostPrimary(after)
+        && Primaries.MayHostPrimary(before) == Primaries.MayHostPrimary(after) // a database's primary replica
         && MayCarryTraffic(before) == MayCarryTraffic(after);
 
     private static bool HasSameEndpoint(ServiceTask before, ServiceTask after) =>
@@ -116,18 +123,21 @@ internal sealed class RouteChanges
         && before.Status.Detected == after.Status.Detected // the listening ports that the node has found
         && before.Addresses.AsSpan().SequenceEqual(after.Addresses.AsSpan());
 
-    private static bool HasSameRouting(ServiceTask before, ServiceTask after) =>
+    private static bool HasSameLifecycle(ServiceTask before, ServiceTask after) =>
         before.Status.State.HoldsResources() == after.Status.State.HoldsResources()
         && TaskRouting.IsReady(before) == TaskRouting.IsReady(after)
         && TaskRouting.MayResume(before) == TaskRouting.MayResume(after) // suspended, as for a backup
         && TaskRouting.ShouldRun(before) == TaskRouting.ShouldRun(after)
         && TaskRouting.IsTakingOver(before) == TaskRouting.IsTakingOver(after) // a starting replacement
-        && SingleReplicas.IsStarting(before) == SingleReplicas.IsStarting(after)
-        && before.IsIsolated == after.IsIsolated // gets no traffic while it loads a database dump
-        && before.Status.AwaitsMinReady == after.Status.AwaitsMinReady
-        && before.Status.AwaitsLongRequest == after.Status.AwaitsLongRequest // its stop is delayed
-        && !Primaries.MayChange(before, after)
-        && !PlannedOutages.IsRelevantChange(before, after);
+        && SingleReplicas.IsStarting(before) == SingleReplicas.IsStarting(after);
+
+    /// <summary>Compares the special cases that decide which requests a task gets.</summary>
+    private static bool HasSameTraffic(ServiceTask before, ServiceTask after) =>
+        before.IsIsolated == after.IsIsolated // none while it loads a database dump
+        && before.Status.AwaitsMinReady == after.Status.AwaitsMinReady // only from proxies during minReadySeconds
+        && before.Status.AwaitsLongRequest == after.Status.AwaitsLongRequest // new ones while its stop is delayed
+        && !Primaries.MayChange(before, after) // those for a database's primary replica
+        && !PlannedOutages.IsRelevantChange(before, after); // those that proxies queue while it is unavailable
 
     private static bool IsOnNetworks(StateSnapshot state, ServiceTask task) =>
         !task.Addresses.IsEmpty || !state.SpecOf(task).Template.Networks.IsEmpty;

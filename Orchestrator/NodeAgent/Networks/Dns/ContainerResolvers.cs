@@ -24,7 +24,7 @@ internal sealed class ContainerResolvers(
     /// </summary>
     /// <exception cref="NetworkException">the rules cannot be installed</exception>
     internal async Task JoinAsync(
-        string endpoint, string netnsPath, Attachment attachment, DnsClient? client, CancellationToken ct)
+        string endpoint, string netnsPath, Attachment attachment, DnsForwarding? client, CancellationToken ct)
     {
         if (client is not null)
             namespaces.Add(endpoint, attachment.Address, netnsPath);
@@ -33,7 +33,7 @@ internal sealed class ContainerResolvers(
             await tools.NftAsync(netnsPath, rules, ct);
         else
             work.Track(InstallLaterAsync(
-                endpoint, netnsPath, rules, client is { IsGuest: true } ? StandalonePoll : TaskPoll));
+                endpoint, netnsPath, rules, client is { IsStandalone: true } ? StandalonePoll : TaskPoll));
     }
 
     internal async Task LeaveAsync(string endpoint, CancellationToken ct)

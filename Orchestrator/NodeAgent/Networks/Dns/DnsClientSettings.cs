@@ -12,15 +12,15 @@ internal sealed class DnsClientSettings(
     public Dictionary<string, int[]> ZonesByIp { get; } = [];
 
     /// <summary>Where queries for external names go. Omits the clients that use the host's DNS servers.</summary>
-    public Dictionary<string, DnsClient> UpstreamsByIp { get; } = [];
+    public Dictionary<string, DnsForwarding> UpstreamsByIp { get; } = [];
 
     /// <summary>The task's own stack, FQDN and service, if some names resolve differently for it.</summary>
-    public Dictionary<string, DnsCaller> TasksByIp { get; } = [];
+    public Dictionary<string, DnsIdentity> TasksByIp { get; } = [];
 
     /// <param name="prepared">tasks that this node has prepared, which the view may not list yet</param>
     public void AddAll(IEnumerable<TaskNetworks> prepared)
     {
-        var preparedUpstreams = new Dictionary<TaskId, DnsClient?>();
+        var preparedUpstreams = new Dictionary<TaskId, DnsForwarding?>();
         foreach (var task in prepared)
         {
             var hasEngineNetwork = task.Networks.Any(joined => joined.Network.EngineDriver.Length > 0);
@@ -47,7 +47,7 @@ internal sealed class DnsClientSettings(
 
     /// <param name="ns">the task's namespace; null if it is unknown. A standalone container uses its network's.</param>
     private void SetZonesAndUpstreams(
-        NetworkAddress[] addresses, string stack, string? ns, bool isStandalone, DnsClient? upstreams)
+        NetworkAddress[] addresses, string stack, string? ns, bool isStandalone, DnsForwarding? upstreams)
     {
         var onOverlays = Array.FindAll(addresses, address => overlays.ContainsKey(address.Network));
         var zoneKeys = onOverlays.Select(address => overlays[address.Network])
@@ -63,7 +63,7 @@ internal sealed class DnsClientSettings(
         }
     }
 
-    private void SetTask(NetworkAddress[] addresses, DnsCaller task)
+    private void SetTask(NetworkAddress[] addresses, DnsIdentity task)
     {
         foreach (var ip in IpsOf(addresses))
             if (task is { Stack: "", Self: null, Service: null })
@@ -80,17 +80,17 @@ internal sealed class DnsClientSettings(
             return null;
         var host = ServiceNameRecords.HostOf(task, address);
         var name = $"{host}.{task.Subdomain.ToLowerInvariant()}.{Namespaces.FromStored(task.Namespace)}";
-        return new DnsSelf(name, NamedAddresses.Of([address], network));
+        return new DnsSelf(name, AddressRecords.Of([address], network));
     }
 
     /// <returns>null for a client that uses the host's DNS servers</returns>
-    private static DnsClient? UpstreamsOf(ImmutableArray<string> servers, bool hasEngineNetwork, bool isStandalone)
+    private static DnsForwarding? UpstreamsOf(ImmutableArray<string> servers, bool hasEngineNetwork, bool isStandalone)
     {
         var usesEngineDns = hasEngineNetwork || isStandalone;
         if (servers.IsEmpty && !usesEngineDns)
             return null;
         // Compose files often list 127.0.0.11, which is this server.
-        return new([.. servers.Except([$"{ResolverRedirect.Address}"])], usesEngineDns, IsGuest: isStandalone);
+        return new([.. servers.Except([$"{ResolverRedirect.Address}"])], usesEngineDns, IsStandalone: isStandalone);
     }
 
     private static IEnumerable<string> IpsOf(NetworkAddress[] addresses) =>

@@ -1,7 +1,7 @@
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Builds the table from which a node's DNS server responds. It has a zone (<see cref="NamedNetwork"/>) for
-/// each network, and <see cref="DnsClientSettings"/> for each local task or standalone container. Pure.</summary>
+/// <summary>Builds the table from which a node's DNS server responds. It has a zone for each network, and settings for
+/// each local task or standalone container. Pure.</summary>
 internal static class DnsTables
 {
     /// <param name="view">the cluster's networks, services and tasks, as the managers last sent them</param>
@@ -12,26 +12,27 @@ internal static class DnsTables
     {
         var overlays = networks.Where(network => network.EngineDriver.Length == 0).ToDictionary(network => network.Id);
         var table = new DnsTable();
-        var sharedZones = new SharedNetworkNames(table.Networks, view);
+        var sharedZones = new SharedNetworkNames(table.Zones, view);
         var hasKubeServices = !view.Names.IsEmpty;
         var kubeBackends = hasKubeServices ? new NameBackends(view) : null;
         foreach (var network in overlays.Values)
         {
-            var dockerRecords = network.IsShared
-                ? sharedZones.QualifiedNamesOn(network)
-                : new DnsZoneBuilder(network).Build(view.Services.Values, view.Tasks.Values);
-            var kubeRecords = kubeBackends is null ? null : ServiceNameRecords.On(network, view, kubeBackends);
-            table.Networks[network.Number] = new NamedNetwork
+            table.Zones[network.Number] = new DnsZone
             {
                 Name = network.Name.ToLowerInvariant(),
                 Internal = network.Internal,
-                Names = dockerRecords,
+                Records = network.IsShared
+                    ? sharedZones.QualifiedNamesOn(network)
+                    : new DnsZoneBuilder(network).Build(view.Services.Values, view.Tasks.Values),
                 Namespace = network.IsShared || network.Ingress ? null : Namespaces.FromStored(network.Namespace),
-                ServiceNames = kubeRecords,
+                KubeServices = kubeBackends is null ? null : ServiceNameRecords.On(network, view, kubeBackends),
             };
         }
         var clients = new DnsClientSettings(view, overlays, sharedZones);
         clients.AddAll(prepared);
-        return table with { Askers = clients.ZonesByIp, Clients = clients.UpstreamsByIp, Callers = clients.TasksByIp };
+        return table with
+        {
+            ZonesByIp = clients.ZonesByIp, UpstreamsByIp = clients.UpstreamsByIp, TasksByIp = clients.TasksByIp,
+        };
     }
 }

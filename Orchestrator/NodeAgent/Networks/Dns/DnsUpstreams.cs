@@ -19,7 +19,7 @@ internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>
         // A query forwarded in the client's namespace can loop back to this server. It is then sent from the host.
         if (origin is { Client: { } client, Namespace: { } netns } && !forwarder.HasSent(query))
         {
-            var mayUseEngine = client.AsksEngine && (!origin.IsInternal || netns.HasEngineNetwork());
+            var mayUseEngine = client.UsesEngineDns && (!origin.IsInternal || netns.HasEngineNetwork());
             if (mayUseEngine && await forwarder.QueryEngineAsync(netns.Path, query, isTcp, ct) is { } reply)
                 return reply;
 

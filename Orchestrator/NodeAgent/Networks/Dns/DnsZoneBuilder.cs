@@ -5,10 +5,10 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// task's name or host name is added only if it is still free.</remarks>
 internal sealed class DnsZoneBuilder(RoutedNetwork network)
 {
-    private readonly Dictionary<string, NamedAddresses> _zone = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, AddressRecords> _zone = new(StringComparer.Ordinal);
     private readonly List<(string Name, NetworkAddress Address)> _unreadyVips = []; // of services without ready tasks
 
-    public Dictionary<string, NamedAddresses> Build(
+    public Dictionary<string, AddressRecords> Build(
         IEnumerable<RoutedService> services, IEnumerable<RoutedTask> candidates)
     {
         // Tasks join the ingress network only to publish ports, so it has no service discovery.
@@ -101,13 +101,13 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
         }
     }
 
-    private NamedAddresses Records(IEnumerable<NetworkAddress> ips, bool isVirtual = false, bool isTask = false) =>
-        NamedAddresses.Of(ips, network, isVirtual, isTask);
+    private AddressRecords Records(IEnumerable<NetworkAddress> ips, bool isVirtual = false, bool isTask = false) =>
+        AddressRecords.Of(ips, network, isVirtual, isTask);
 
     /// <summary>Adds addresses to a name. A name that several owners share is no longer a stable virtual IP.</summary>
-    private void Merge(string name, NamedAddresses addresses) =>
+    private void Merge(string name, AddressRecords addresses) =>
         _zone[name] = _zone.TryGetValue(name, out var others)
-            ? new NamedAddresses(
+            ? new AddressRecords(
                 [.. others.V4.Union(addresses.V4)], [.. others.V6.Union(addresses.V6)],
                 IsVirtual: false, others.IsTask && addresses.IsTask, others.IsService || addresses.IsService)
             : addresses;

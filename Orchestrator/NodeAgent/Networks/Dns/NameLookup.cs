@@ -42,7 +42,7 @@ internal static class NameLookup
     {
         string? headless = null; // a host record of a headless service, used only if there is no other match
         var services = origin.Networks.SelectMany(
-            network => network.ServiceNames?.Keys.AsEnumerable() ?? [],
+            network => network.KubeServices?.Keys.AsEnumerable() ?? [],
             (network, key) => (key, ChooseKubeService(origin, network, key)!));
         foreach (var (key, service) in services)
         {
@@ -59,15 +59,15 @@ internal static class NameLookup
 
     private static string? ReverseLookupTask(DnsOrigin origin, string address) => (
         from network in origin.Networks
-        from named in network.Names
+        from named in network.Records
         where named.Value.IsTask && ContainsAddress(named.Value, address)
         let host = named.Value.Hostname
         select host?.Contains('.') == true ? host : $"{host ?? named.Key}.{network.Name}").FirstOrDefault();
 
-    private static bool ContainsAddress(NamedAddresses addresses, string address) =>
+    private static bool ContainsAddress(AddressRecords addresses, string address) =>
         addresses.V4.Contains(address) || addresses.V6.Contains(address);
 
-    private static FoundName? FirstFound(DnsOrigin origin, Func<NamedNetwork, FoundName?> find) =>
+    private static FoundName? FirstFound(DnsOrigin origin, Func<DnsZone, FoundName?> find) =>
         origin.Networks.Select(find).FirstOrDefault(found => found is not null);
 
     private static FoundName? ResolveWithZoneSuffix(DnsOrigin origin, string name) =>
@@ -85,14 +85,14 @@ internal static class NameLookup
 
     private static FoundName? ResolveDnsServer(string name) =>
         name is ClusterDomain.DnsServer or ClusterDomain.DnsServer + ShortSuffix or ClusterDomain.DnsServer + FullSuffix
-            ? new FoundName(new NamedAddresses([$"{ResolverRedirect.Address}"], []))
+            ? new FoundName(new AddressRecords([$"{ResolverRedirect.Address}"], []))
             : null;
 
     /// <summary>Precedence: a Docker name with a dot (<c>tasks.web</c>), the client's own host name, a Kubernetes
     /// Service, any other Docker name.</summary>
-    private static FoundName? ResolveUnqualified(DnsOrigin origin, NamedNetwork network, string name)
+    private static FoundName? ResolveUnqualified(DnsOrigin origin, DnsZone network, string name)
     {
-        var named = network.Names.GetValueOrDefault(name);
+        var named = network.Records.GetValueOrDefault(name);
         // A task may get other addresses for its own service, so that it finds itself and its peers before it is ready.
         if (origin.Caller?.Service is { } ownService && named?.Owner == ownService.Id)
             named = ownService.Addresses.GetValueOrDefault(network.Name, named);
@@ -104,7 +104,7 @@ internal static class NameLookup
     }
 
     /// <param name="name"><c>NAME.NETWORK</c></param>
-    private static FoundName? ResolveWithNetwork(DnsOrigin origin, NamedNetwork network, string name) =>
+    private static FoundName? ResolveWithNetwork(DnsOrigin origin, DnsZone network, string name) =>
         name.Length > network.Name.Length + 1 && name[^(network.Name.Length + 1)] == '.'
         && name.EndsWith(network.Name, StringComparison.OrdinalIgnoreCase)
             ? ResolveUnqualified(origin, network, name[..^(network.Name.Length + 1)])
@@ -125,7 +125,7 @@ internal static class NameLookup
                 return found;
             // A service of another namespace is listed as NAME.NAMESPACE under the domain for shared networks.
             var key = network.Namespace == ns ? name : $"{qualified}.{SharedNetworkNames.Domain}";
-            if (network.Names.GetValueOrDefault(key) is { IsService: true } service)
+            if (network.Records.GetValueOrDefault(key) is { IsService: true } service)
                 return new FoundName(service);
         }
         return null;
@@ -135,9 +135,9 @@ internal static class NameLookup
         origin.Caller?.Self is { } ownHost && ownHost.Name == qualified ? new FoundName(ownHost.Addresses) : null;
 
     /// <param name="name"><c>NAME</c>, <c>HOST.NAME</c> or <c>_PORT._PROTOCOL.NAME</c></param>
-    private static FoundName? ResolveKubeService(DnsOrigin origin, NamedNetwork network, string name, string ns)
+    private static FoundName? ResolveKubeService(DnsOrigin origin, DnsZone network, string name, string ns)
     {
-        if (network.ServiceNames is null)
+        if (network.KubeServices is null)
             return null;
         var dot = name.LastIndexOf('.');
         var key = $"{name[(dot + 1)..]}.{ns}";
@@ -151,15 +151,15 @@ internal static class NameLookup
             };
         var prefix = name[..dot];
         if (Array.Find(chosen.Ports, port => port.Label == prefix) is { } named)
-            return new FoundName(new NamedAddresses([], [])) { Endpoints = SrvRecords(chosen, key, [named.Number]) };
+            return new FoundName(new AddressRecords([], [])) { Endpoints = SrvRecords(chosen, key, [named.Number]) };
         return chosen.Hosts.TryGetValue(prefix, out var host) ? new FoundName(host.Addresses) : null;
     }
 
     /// <summary>If several stacks define the Service, prefers the client's own stack. This applies only within the
     /// client's namespace, because another namespace may reuse the stack's name.</summary>
-    private static DnsServiceName? ChooseKubeService(DnsOrigin origin, NamedNetwork network, string key)
+    private static KubeServiceRecords? ChooseKubeService(DnsOrigin origin, DnsZone network, string key)
     {
-        if (network.ServiceNames?.GetValueOrDefault(key) is not { } candidates)
+        if (network.KubeServices?.GetValueOrDefault(key) is not { } candidates)
             return null;
         return origin.Caller is { Stack: { Length: > 0 } stack }
             && key.EndsWith($".{network.Namespace}", StringComparison.Ordinal)
@@ -168,23 +168,23 @@ internal static class NameLookup
     }
 
     /// <summary>A service without ports gets port 0, because clients such as peer-finder need only the hosts.</summary>
-    private static IEnumerable<DnsEndPoint> SrvRecords(DnsServiceName service, string key, int[] ports) =>
+    private static IEnumerable<DnsEndPoint> SrvRecords(KubeServiceRecords service, string key, int[] ports) =>
         from target in SrvTargetsOf(service, key)
         from port in ports.DefaultIfEmpty()
         select new DnsEndPoint(target, port);
 
-    private static IEnumerable<string> SrvTargetsOf(DnsServiceName service, string key)
+    private static IEnumerable<string> SrvTargetsOf(KubeServiceRecords service, string key)
     {
         if (service.ExternalName.Length > 0)
             return [service.ExternalName];
         if (service.Addresses.IsVirtual)
             return [key + FullSuffix];
-        return service.Hosts.Where(host => host.Value.IsListed) // normally the ready tasks
+        return service.Hosts.Where(host => host.Value.HasSrvRecords) // normally the ready tasks
             .Select(host => $"{host.Key}.{key}{FullSuffix}");
     }
 }
 
-internal sealed record FoundName(NamedAddresses Addresses)
+internal sealed record FoundName(AddressRecords Addresses)
 {
     /// <summary>The target of its CNAME record; empty if it has none.</summary>
     public string Alias { get; init; } = "";

@@ -20,10 +20,10 @@ internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, Routed
             return null; // the ordinary records already list replicas
         var peers = _tasks[service.Id].Where(task => task.IsDesired) // desired to run, whether ready or not
             .Take(service.IsSingle ? 0 : MaxPeers).SelectMany(task => task.Addresses);
-        var addresses = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
+        var addresses = new Dictionary<string, AddressRecords>(StringComparer.Ordinal);
         foreach (var group in own.UnionBy(peers, address => address.Address).GroupBy(address => address.Network))
             if (networks.TryGetValue(group.Key, out var network))
-                addresses.TryAdd(network.Name.ToLowerInvariant(), NamedAddresses.Of(group, network));
+                addresses.TryAdd(network.Name.ToLowerInvariant(), AddressRecords.Of(group, network));
         return new DnsOwnService(service.Id.Value, addresses);
     }
 }

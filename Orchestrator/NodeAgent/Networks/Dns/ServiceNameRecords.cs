@@ -5,7 +5,7 @@ internal static class ServiceNameRecords
 {
     /// <summary>Groups the network's Services by <c>DNSNAME.NAMESPACE</c>, in order of precedence: first a Service
     /// whose object name equals its DNS name, then the oldest.</summary>
-    internal static Dictionary<string, DnsServiceName[]> On(
+    internal static Dictionary<string, KubeServiceRecords[]> On(
         RoutedNetwork network, NetworkView view, NameBackends backends) =>
         view.Names.Values.Where(svc => svc.Spec.Network == network.Id)
             .OrderByDescending(svc => svc.Spec.Name.Equals(svc.Spec.DnsName, StringComparison.OrdinalIgnoreCase))
@@ -30,13 +30,13 @@ internal static class ServiceNameRecords
     {
         var readiest = backends.GroupBy(backend => DnsZoneBuilder.Rank(backend.Task)).MinBy(ranked => ranked.Key)!;
         var podSubdomain = readiest.First().Task.Subdomain; // reverse lookups prefer the Service with this name
-        return new DnsHost(NamedAddresses.Of(readiest.Select(backend => backend.Address), network),
-            IsListed: readiest.First().IsReady, // only ready endpoints are listed in SRV records
+        return new DnsHost(AddressRecords.Of(readiest.Select(backend => backend.Address), network),
+            HasSrvRecords: readiest.First().IsReady, // only ready endpoints are listed in SRV records
             HasSubdomain: podSubdomain.Equals(svc.Spec.DnsName, StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>A Service resolves to its virtual IP or, if it is headless, to its ready endpoints.</summary>
-    private static DnsServiceName RecordOf(RoutedName svc, RoutedNetwork network, NameBackends backends)
+    private static KubeServiceRecords RecordOf(RoutedName svc, RoutedNetwork network, NameBackends backends)
     {
         var tasks = backends.TasksOf(svc).ToArray();
         var hosts = tasks.Where(backend => backend.IsReady || svc.Spec.PublishNotReady)
@@ -44,14 +44,14 @@ internal static class ServiceNameRecords
             .ToDictionary(group => group.Key, group => HostRecord(group, svc, network));
         if (PrimariesOf(svc, backends) is [var primary]) // with several, the host name "primary" would be ambiguous
             hosts.TryAdd("primary", new DnsHost(
-                NamedAddresses.Of([primary], network, isVirtual: true), IsListed: false, HasSubdomain: false));
+                AddressRecords.Of([primary], network, isVirtual: true), HasSrvRecords: false, HasSubdomain: false));
         var addresses = svc.Address is { } address
-            ? NamedAddresses.Of([address], network, isVirtual: true)
-            : NamedAddresses.Of(tasks.Where(task => task.IsReady).Select(task => task.Address), network);
+            ? AddressRecords.Of([address], network, isVirtual: true)
+            : AddressRecords.Of(tasks.Where(task => task.IsReady).Select(task => task.Address), network);
         var srvPorts = svc.Spec.Ports.Select(port => new DnsPort(
             $"_{port.Name.ToLowerInvariant()}._{ProtocolName.Of(port.Protocol)}",
             svc.Spec.Headless ? port.TargetPort : port.Port));
-        return new DnsServiceName(
+        return new KubeServiceRecords(
             svc.Stack, addresses, hosts, [.. srvPorts], svc.Spec.ExternalName.TrimEnd('.').ToLowerInvariant());
     }
 }

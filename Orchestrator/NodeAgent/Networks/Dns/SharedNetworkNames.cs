@@ -3,20 +3,20 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// <summary>Gives each namespace its own DNS zone for a network that namespaces share. An unqualified name never
 /// resolves to another namespace, so no service can capture the traffic of another team's service.</summary>
 /// <param name="zones">the zones of the DNS table, to which this class adds those of the namespaces</param>
-internal sealed class SharedNetworkNames(Dictionary<int, NamedNetwork> zones, NetworkView view)
+internal sealed class SharedNetworkNames(Dictionary<int, DnsZone> zones, NetworkView view)
 {
     /// <summary>The suffix after <c>NAME.NAMESPACE</c>.</summary>
     internal const string Domain = "swarmnet.internal";
 
     private readonly Dictionary<(NetworkId, string), int> _zoneKeys = [];
-    private readonly Dictionary<(NetworkId, string), Dictionary<string, NamedAddresses>> _unqualified = [];
+    private readonly Dictionary<(NetworkId, string), Dictionary<string, AddressRecords>> _unqualified = [];
 
     /// <summary>Builds the names that all clients can resolve. Call it before <see cref="ZoneKeyOf"/>.</summary>
-    public Dictionary<string, NamedAddresses> QualifiedNamesOn(RoutedNetwork network)
+    public Dictionary<string, AddressRecords> QualifiedNamesOn(RoutedNetwork network)
     {
         var services = view.Services.Values.ToLookup(service => service.Namespace);
         var tasks = view.Tasks.Values.ToLookup(task => task.IsStandalone ? network.Namespace : task.Namespace);
-        var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
+        var names = new Dictionary<string, AddressRecords>(StringComparer.Ordinal);
         foreach (var ns in services.Select(group => group.Key).Union(tasks.Select(group => group.Key)))
         {
             _unqualified[(network.Id, ns)] = new DnsZoneBuilder(network).Build(services[ns], tasks[ns]);
@@ -41,11 +41,11 @@ internal sealed class SharedNetworkNames(Dictionary<int, NamedNetwork> zones, Ne
         var suffix = SuffixOf(ns);
         // A reverse lookup returns a name with IsTask. For a task in the client's own namespace, that must be the
         // unqualified name, so the qualified one loses the flag.
-        foreach (var (name, entry) in commonZone.Names)
+        foreach (var (name, entry) in commonZone.Records)
             names[name] = name.EndsWith(suffix, StringComparison.Ordinal) ? entry with { IsTask = false } : entry;
         var key = -1 - _zoneKeys.Count;
         _zoneKeys[(network.Id, ns)] = key;
-        zones[key] = commonZone with { Names = names, Namespace = Namespaces.FromStored(ns) };
+        zones[key] = commonZone with { Records = names, Namespace = Namespaces.FromStored(ns) };
         return key;
     }
 

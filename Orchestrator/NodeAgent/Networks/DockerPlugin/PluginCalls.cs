@@ -118,7 +118,7 @@ internal sealed class PluginCalls(
     {
         var attachment = Attachment.Parse(text)
             ?? throw new PluginException($"invalid value for the option {LabelNames.AttachOption}: '{text}'");
-        var isAddressInUse = dnsTable.Current.Askers.ContainsKey(attachment.Address.ToString()); // by DNS client IP
+        var isAddressInUse = dnsTable.Current.ZonesByIp.ContainsKey(attachment.Address.ToString());
         if (!isAddressInUse)
             throw new PluginException(
                 $"the address {attachment.Address} no longer belongs to this container: its task has ended; swarmnet "
@@ -132,7 +132,6 @@ internal sealed class PluginCalls(
         if (await vethPairs.FindAsync(endpoint, ct) is not { } attachment)
             throw new NetworkException($"the container's interface {VethPair.OuterName(endpoint)} no longer exists");
         var containerDns = DnsOrigin.Of(dnsTable.Current, attachment.Address, namespaceOf: _ => null);
-        var isStandaloneContainer = containerDns.Client is { IsGuest: true };
         if (attachment.HasDefaultRoute && Text(call, "SandboxKey") is { Length: > 0 } sandbox)
             await dnsRedirects.JoinAsync(endpoint, sandbox, attachment, containerDns.Client, ct);
 
@@ -144,7 +143,7 @@ internal sealed class PluginCalls(
 
         // The engine publishes ports only through the network that has the default route. If this driver returns no
         // gateway, the engine uses the container's bridge network, or adds docker_gwbridge as in Swarm mode.
-        if (isStandaloneContainer)
+        if (containerDns.Client is { IsStandalone: true })
             response["DisableGatewayService"] = containerDns.IsInternal;
         else if (!attachment.HasDefaultRoute)
             response["DisableGatewayService"] = true; // or the engine adds an interface to a bridge of its own

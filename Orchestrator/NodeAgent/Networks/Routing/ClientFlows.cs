@@ -5,6 +5,9 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>Ends the connections to draining or removed tasks. Otherwise a conntrack entry (flow) would keep routing
 /// its client to the same task (the flow's server), and a waiting client would never notice a host failure.</summary>
+/// <remarks>A connection to a removed task may still work. Suppose that this node sends a client to task A just as A
+/// stops. A's node then redirects the connection to its task B, but the flow here keeps A's address.
+/// The methods throw <see cref="NetworkException"/> if the flows cannot be listed or changed.</remarks>
 /// <param name="netns">the path of the router's network namespace</param>
 internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan resetDelay, TimeProvider time)
 {
@@ -23,20 +26,14 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
     internal bool HasPendingResets => _resets.Values.Any(schedule => schedule.IsPending);
 
     /// <summary>The addresses of the tasks that have connections with a pending challenge or TCP reset.</summary>
-    internal IEnumerable<IPAddress> ScheduledServers => _resets.Values.SelectMany(schedule => schedule.Servers);
+    internal IEnumerable<IPAddress> ServersBeingReset => _resets.Values.SelectMany(schedule => schedule.Servers);
 
-    /// <summary>Treats each flow according to its server:
-    /// <code>
-    /// removed task, former primary   dead: an open TCP connection is reset, and then its entry is deleted
-    /// draining task                  kept, unless it can safely move to another task
-    /// redirected address in use      the same, and challenged, because the task's host may have rebooted
-    /// </code></summary>
+    /// <summary>Resets the connections to removed tasks, unless they were redirected. Moves the clients of draining and
+    /// redirected addresses to other tasks, where that is safe.</summary>
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
     /// <param name="draining">addresses of tasks that still run, but get no new connections</param>
-    /// <param name="redirected">addresses of removed tasks whose own node may have forwarded clients to another task.
-    /// Those connections still work, but keep using the removed task's address.</param>
+    /// <param name="redirected">addresses of removed tasks whose nodes may have redirected connections</param>
     /// <returns>the addresses in <paramref name="redirected"/> that have open connections</returns>
-    /// <exception cref="NetworkException">the connections cannot be listed</exception>
     internal async Task<IReadOnlySet<IPAddress>> EndAsync(
         string family, IReadOnlySet<IPAddress> draining, Func<Flow, bool> isToRemovedTask,
         IReadOnlySet<IPAddress> redirected, CancellationToken ct)
@@ -44,28 +41,33 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
         var flows = Array.FindAll(await _conntrack.ListAsync(family, ct), flow => !IsToExternalServer(flow));
         var redirectedInUse = flows.Where(flow => redirected.Contains(flow.Server) && IsOpenThroughPublishedPort(flow))
             .Select(flow => flow.Server).ToHashSet();
-        var dead = flows.Where(IsDead).ToHashSet();
-
-        // A reset needs the client's sequence number. A challenge (RFC 5961) makes an idle client send it in an ACK,
-        // which the router answers with a reset if the flow is dead.
-        var schedule = _resets[family];
-        var watched = Array.FindAll(
-            flows, flow => dead.Contains(flow) || redirectedInUse.Contains(flow.Server) || schedule.Contains(flow));
-        var open = _conntrack.AwaitingServer(watched);
-        var toChallenge = schedule.Advance(open, willReset: dead.Contains, time.GetElapsedTime(_createdAt));
-        var finished = dead.Where(flow => !schedule.Contains(flow)); // no reset is needed, or no attempt is left
+        var resets = PlanResets(_resets[family], flows, isToRemovedTask, redirectedInUse);
 
         // Deleting a conntrack entry moves its client to another task. That is safe only for UDP and unanswered SYNs.
-        var leaving = Array.FindAll(flows, IsToLeavingTask);
-        await _conntrack.DeleteAsync(family, [.. finished, .. leaving.Where(flow => flow.IsUdp)], ct);
-        ChallengeSegments.Send(netns, toChallenge);
-        await DeleteLostHandshakesAsync(Array.FindAll(leaving, flow => flow.State == SynSent), ct);
+        var toMove = flows.Where(flow => draining.Contains(flow.Server) || redirectedInUse.Contains(flow.Server));
+        await _conntrack.DeleteAsync(family, [.. resets.ToDelete, .. toMove.Where(flow => flow.IsUdp)], ct);
+        ChallengeSegments.Send(netns, resets.ToChallenge);
+        await DeleteLostHandshakesAsync([.. toMove.Where(flow => flow.State == SynSent)], ct);
         return redirectedInUse;
+    }
 
-        bool IsDead(Flow flow) => flow.Mark == RouterRules.ResetMark // set by MarkFormerPrimaryFlowsAsync
-            || (!redirectedInUse.Contains(flow.Server) && isToRemovedTask(flow));
+    /// <summary>Advances the schedule, and returns the flows to challenge now and the dead flows to delete.</summary>
+    /// <remarks>A reset needs the client's sequence number. A challenge is an unexpected SYN-ACK, which makes an idle
+    /// client send that number in an ACK (RFC 5961). The router answers with a reset if the flow is dead.</remarks>
+    private (List<Flow> ToChallenge, Flow[] ToDelete) PlanResets(
+        ResetSchedule schedule, Flow[] flows, Func<Flow, bool> isToRemovedTask, HashSet<IPAddress> redirectedInUse)
+    {
+        var dead = flows.Where(flow => IsToFormerPrimary(flow) || (!IsRedirected(flow) && isToRemovedTask(flow)))
+            .ToHashSet();
+        // A redirected flow is challenged too. If it still works, nothing happens. If the other host has rebooted and
+        // lost the connection, that host answers the ACK with a reset.
+        var suspects = flows.Where(flow => dead.Contains(flow) || IsRedirected(flow) || schedule.Contains(flow));
+        var awaitingServer = _conntrack.AwaitingServer([.. suspects]); // no other client needs a reset
+        var toChallenge = schedule.Advance(awaitingServer, willReset: dead.Contains, time.GetElapsedTime(_createdAt));
+        // A dead flow that is not in the schedule now needs no reset, or has no attempt left.
+        return (toChallenge, [.. dead.Where(flow => !schedule.Contains(flow))]);
 
-        bool IsToLeavingTask(Flow flow) => draining.Contains(flow.Server) || redirectedInUse.Contains(flow.Server);
+        bool IsRedirected(Flow flow) => redirectedInUse.Contains(flow.Server);
     }
 
     private async Task DeleteLostHandshakesAsync(Flow[] unanswered, CancellationToken ct)
@@ -76,9 +78,10 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
         _conntrack.DeleteUnanswered(unanswered);
     }
 
+    private static bool IsToFormerPrimary(Flow flow) => flow.Mark == RouterRules.ResetMark;
+
     /// <summary>Marks connections to a database's former primary, so that they are reset immediately.</summary>
     /// <param name="primaries">the address of the current primary task, by the virtual IP that leads to it</param>
-    /// <exception cref="NetworkException">the connections cannot be listed or changed</exception>
     internal async Task MarkFormerPrimaryFlowsAsync(
         string family, IReadOnlyDictionary<IPAddress, IPAddress> primaries, CancellationToken ct)
     {
@@ -92,7 +95,6 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
     }
 
     /// <summary>Deletes the UDP flows to these virtual IPs and published ports, so that current rules apply.</summary>
-    /// <exception cref="NetworkException">the connections cannot be listed</exception>
     internal Task ResetUdpAsync(
         string family, IReadOnlySet<IPAddress> destinations, IReadOnlySet<uint> ports, CancellationToken ct) =>
         DeleteUdpAsync(family, flow => destinations.Contains(flow.Destination)
@@ -100,7 +102,6 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
 
     /// <summary>Deletes the outbound UDP flows of removed tasks. A peer that keeps sending would keep such a flow
     /// alive, and so never reach the task that has the published port now.</summary>
-    /// <exception cref="NetworkException">the connections cannot be listed</exception>
     internal Task EndOutboundUdpAsync(string family, IReadOnlySet<IPAddress> removed, CancellationToken ct) =>
         DeleteUdpAsync(family, flow => IsToExternalServer(flow) && removed.Contains(flow.Source!), ct);
 

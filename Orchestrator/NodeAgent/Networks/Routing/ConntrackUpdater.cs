@@ -17,24 +17,25 @@ internal sealed partial class ConntrackUpdater(
     internal bool HasPendingResets => _flows.HasPendingResets;
 
     /// <summary>Only logs a failure. If connections to tasks could not be ended, the next call retries that.</summary>
-    /// <param name="keptAddresses">addresses of removed tasks that still have a route. Such a task's node may have
-    /// redirected its clients to another task, and those connections still use the old address.</param>
-    /// <returns>the kept addresses whose routes can now be removed</returns>
+    /// <param name="stillRouted">addresses of removed tasks whose routes were kept. If a client reaches task A just as
+    /// A stops, A's node redirects it to task B, but that connection keeps using A's address.</param>
+    /// <param name="fullCheck">this is the periodic check, which also finds out whether those routes are in use</param>
+    /// <returns>the addresses whose routes can now be removed</returns>
     internal async Task<HashSet<IPAddress>> UpdateAsync(
-        DesiredNetworkState desired, HashSet<IPAddress> keptAddresses, bool fullCheck, CancellationToken ct)
+        DesiredNetworkState desired, HashSet<IPAddress> stillRouted, bool fullCheck, CancellationToken ct)
     {
         var view = desired.View;
         await ResetStaleUdpFlowsAsync(view, ct);
 
         var changes = new TaskChanges(_lastView ?? view, desired);
-        var newPrimaryByVip = PrimaryRoutes.Moved(_lastView, view);
+        var newPrimaryByVip = PrimaryRoutes.Moved(_lastView, view); // databases that have a new primary replica
         var mayHaveFlowsToEnd = _lastView is null || changes.HasRemovedOrUnreadyTasks() || newPrimaryByVip.Count > 0
             || _flows.HasPendingResets;
-        var mayHaveUnusedRoutes = fullCheck && keptAddresses.Count > 0;
+        var mayHaveUnusedRoutes = fullCheck && stillRouted.Count > 0;
         try
         {
             var unusedAddresses = mayHaveFlowsToEnd || mayHaveUnusedRoutes
-                ? await EndFlowsAsync(changes, newPrimaryByVip, keptAddresses, ct)
+                ? await EndFlowsAsync(changes, newPrimaryByVip, stillRouted, ct)
                 : [];
             _lastView = view;
             return unusedAddresses;
@@ -48,32 +49,32 @@ internal sealed partial class ConntrackUpdater(
 
     /// <summary>Resets the connections to removed tasks and former primaries. Moves the clients of draining tasks to
     /// other tasks, where that is safe.</summary>
-    /// <returns>the kept addresses that no connection uses</returns>
+    /// <returns>the addresses in <paramref name="stillRouted"/> that no connection uses</returns>
     private async Task<HashSet<IPAddress>> EndFlowsAsync(
-        TaskChanges changes, Dictionary<IPAddress, IPAddress> newPrimaryByVip, HashSet<IPAddress> keptAddresses,
+        TaskChanges changes, Dictionary<IPAddress, IPAddress> newPrimaryByVip, HashSet<IPAddress> stillRouted,
         CancellationToken ct)
     {
         var draining = changes.DrainingIps();
         var assigned = changes.AssignedIps();
-        var isToAnyTask = changes.ToAnyTaskFilter(keptAddresses.Concat(_flows.ScheduledServers));
-        var redirected = keptAddresses.Except(assigned).ToHashSet(); // a new task may have reused an address
+        var removedEarlier = stillRouted.Concat(_flows.ServersBeingReset); // the last view no longer lists these tasks
+        var isToPastOrPresentTask = changes.ToAnyTaskFilter(removedEarlier);
+        var redirected = stillRouted.Except(assigned).ToHashSet(); // a new task may have reused an address
         var removedUdpServers = changes.RemovedUdpServerIps();
-        var unusedAddresses = keptAddresses.ToHashSet();
+        var unusedAddresses = stillRouted.ToHashSet();
         foreach (var family in Conntrack.Families(settings.HasIpv6))
         {
             await _flows.MarkFormerPrimaryFlowsAsync(family, newPrimaryByVip, ct);
             var stillConnected = await _flows.EndAsync(family, draining, IsToRemovedTask, redirected, ct);
             unusedAddresses.ExceptWith(stillConnected);
-            // A peer that keeps sending to a removed task's outbound flow would never reach the task's successor.
-            if (removedUdpServers.Count > 0)
+            if (removedUdpServers.Count > 0) // their own flows to peers would capture packets meant for a successor
                 await _flows.EndOutboundUdpAsync(family, removedUdpServers, ct);
         }
         return unusedAddresses;
 
-        bool IsToRemovedTask(Flow flow) => !assigned.Contains(flow.Server) && isToAnyTask(flow);
+        bool IsToRemovedTask(Flow flow) => !assigned.Contains(flow.Server) && isToPastOrPresentTask(flow);
     }
 
-    /// <summary>Deletes the UDP flows to removed published ports and to changed Kubernetes Services.</summary>
+    /// <summary>Deletes the UDP flows to removed published ports and to changed Kubernetes Services (Names).</summary>
     private async Task ResetStaleUdpFlowsAsync(NetworkView view, CancellationToken ct)
     {
         var kubeServices = view.Names;

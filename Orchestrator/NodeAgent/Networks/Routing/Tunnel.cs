@@ -6,13 +6,15 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>The host's WireGuard tunnel to other nodes. Its private key never leaves the host.</summary>
-/// <remarks>VXLAN packets for another node go to that node's host address, which is routed to the tunnel device. There,
-/// nftables rules translate host addresses to wire addresses and back: see <see cref="TunnelAddresses"/>.</remarks>
+/// <remarks>Besides its ordinary IP address, each node has two synthetic ones for VXLAN over WireGuard. Inside the
+/// tunnel, packets use the inner address (<c>OnWire</c>, in 169.254/16 for IPv4), which nodes of every version expect.
+/// Clouds use that range too, so the host routes a substitute (<c>OnHost</c>, in 0.254/16) to the tunnel device. There,
+/// nftables translates between the two: see <see cref="TunnelAddresses"/>.</remarks>
 internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
 {
     private const string RoutingTable = "29550";
 
-    /// <summary>The wire address, if version 0.3 or earlier has assigned it to the device. <see cref="ApplyAsync"/>
+    /// <summary>The inner address, if version 0.3 or earlier has assigned it to the device. <see cref="ApplyAsync"/>
     /// finds it, and leaves it to <see cref="RemoveLegacyAsync"/>.</summary>
     private IPAddress? _legacyAddress;
 
@@ -38,7 +40,7 @@ internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
         return (await tools.RunAsync("", ["wg", "pubkey"], ReadKey(), ct)).Trim();
     }
 
-    /// <param name="local">this node's address for the traffic between nodes</param>
+    /// <param name="local">this node's ordinary IP address for the traffic between nodes</param>
     /// <param name="mtu">the underlay MTU</param>
     internal async Task ApplyAsync(
         NetworkView view, IPAddress local, int mtu, ImmutableArray<HostDevice> devices, CancellationToken ct)
@@ -64,7 +66,7 @@ internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
             route replace local default dev {settings.TunnelDevice} table {RoutingTable}
             """, ct);
 
-        // If a firewall reload removes the translation, packets arrive for a wire address, which the host does not
+        // If a firewall reload removes the translation, packets arrive for the inner address, which the host does not
         // have. This rule delivers them anyway, through the local default route above. It has the protocol "kernel",
         // because systemd-networkd deletes all other foreign rules.
         if (!await HasRuleAsync(family, ct))

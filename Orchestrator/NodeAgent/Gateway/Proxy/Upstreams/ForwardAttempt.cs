@@ -7,11 +7,14 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 /// <summary>One attempt to forward a request to a task (backend). It builds the messages for YARP, and withholds an
 /// error response if another task is to be tried. The calls are <see cref="Start"/>, which resets all state, then
 /// YARP's three Transform methods as far as the attempt gets, and then <see cref="RecordOutcome"/>.</summary>
+/// <remarks>The outcome is recorded twice. The task's circuit breaker counts only task faults: the statuses 500, 502,
+/// 503 and 504, gRPC server errors, and failures to get a response. Canary analysis, which compares the error rates of
+/// revisions, also counts any other 5xx status, and a task that hangs.</remarks>
 internal sealed class ForwardAttempt(Exchange exchange) : HttpTransformer
 {
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
-    /// <summary>How long a gRPC call or a <see cref="TaskResponses.IsFeed">feed</see> may continue once the service's
+    /// <summary>How long a gRPC call, or a stream of JSON lines or images (a feed), may continue once the service's
     /// last task is about to stop. It is not ended at once, because it may be a short one.</summary>
     private static readonly TimeSpan StreamGrace = TimeSpan.FromSeconds(5);
 
@@ -21,14 +24,16 @@ internal sealed class ForwardAttempt(Exchange exchange) : HttpTransformer
     private long _startedAt;
     private CancellationToken _lastTaskStopping;
     private HttpRequestMessage? _message;
-    private bool _hasServerError; // the task responded with an error that counts for retries and the circuit breaker
-    private bool? _countedAsFailed; // null until the attempt has been counted
+    private bool _reportsFault; // the task's response has one of the statuses that count as a task fault
+    private CanaryCount _counted;
+
+    private enum CanaryCount { None, Success, Failure }
 
     /// <summary>The task's circuit breaker had ejected it from load balancing, so this attempt tests it.</summary>
     public bool IsTrial { get; private set; }
 
-    /// <summary>The task may have received this attempt, even if it ended with a failed connection. That happens when
-    /// HttpClient silently repeats a request without content, which it may do only for a repeatable one.</summary>
+    /// <summary>An idempotent request without a body was written to the task. If it crashes the task, HttpClient
+    /// resends it silently and reports only "connection refused". It resends no other requests.</summary>
     public bool WasSent => exchange.Outgoing.IsRepeatable && _message is not null && SentRequests.Contains(_message);
 
     /// <summary>Set if the response was withheld in favour of a retry on this other task.</summary>
@@ -42,7 +47,7 @@ internal sealed class ForwardAttempt(Exchange exchange) : HttpTransformer
         var beginsWithRequest = exchange.AttemptCount == 0 && exchange.Hold is null; // neither retried nor queued
         exchange.AttemptCount++;
         exchange.Backend = backend;
-        (_message, _hasServerError, _countedAsFailed, RetryBackend, IsComplete) = (null, false, null, null, false);
+        (_message, _reportsFault, _counted, RetryBackend, IsComplete) = (null, false, CanaryCount.None, null, false);
         _startedAt = beginsWithRequest ? exchange.BeganAt : exchange.Time.GetTimestamp();
         IsTrial = backend.Breaker.IsEjected;
         backend.Breaker.OnChosen(_startedAt);
@@ -102,17 +107,17 @@ internal sealed class ForwardAttempt(Exchange exchange) : HttpTransformer
         return base.TransformResponseTrailersAsync(httpContext, proxyResponse, cancellationToken);
     }
 
-    /// <summary>Updates the task's circuit breaker. A failure that the client caused does not count.</summary>
+    /// <summary>Updates the canary counts and the circuit breaker. A client's error is no task fault.</summary>
     public void RecordOutcome(LocalReply? failure)
     {
         var (upstream, backend) = (exchange.Upstream!, exchange.Backend!);
-        var hasFailed = _hasServerError || failure is { IsServerError: true };
-        if (hasFailed || (failure == LocalReply.ClientClosed && SeemsToHang()))
-            CountForRevision(hasFailed: true);
-        if (hasFailed)
+        var isTaskFault = _reportsFault || failure is { IsServerError: true };
+        if (isTaskFault || (failure == LocalReply.ClientClosed && SeemsToHang()))
+            CountForCanary(hasFailed: true);
+        if (isTaskFault)
             upstream.RecordFailure(backend, isUnreachable: failure == LocalReply.ConnectFailed);
         else if (exchange.Status != 0 && !backend.Breaker.IsEjected)
-            backend.Breaker.RecordSuccess();
+            backend.Breaker.RecordSuccess(); // only resets the failure count; BeginBodyAsync ends an ejection
     }
 
     /// <summary>The task has received the whole request, and has not begun to respond for a while.</summary>
@@ -124,27 +129,27 @@ internal sealed class ForwardAttempt(Exchange exchange) : HttpTransformer
         _message = null; // otherwise, an idle client connection would keep the request's headers in memory
         if (exchange is { Backend.HasServedPlainHttp: false, Route.Policy.UsesBackendTls: false })
             exchange.Backend.HasServedPlainHttp = true;
-        _hasServerError = status is 500 or 502 or 503 or 504;
-        CountForRevision(hasFailed: status >= StatusCodes.Status500InternalServerError);
-        if (_hasServerError)
+        _reportsFault = status is 500 or 502 or 503 or 504;
+        CountForCanary(hasFailed: status >= StatusCodes.Status500InternalServerError);
+        if (_reportsFault)
             RetryBackend = exchange.Selector.ChooseRetry(wasSent: true, status);
     }
 
-    /// <summary>Arranges that a possibly endless body ends when the service's last task is about to stop. Any other
-    /// body is expected to end by itself, and gets the task's stop grace period.</summary>
     private Task BeginBodyAsync(HttpResponseMessage fromTask, HttpResponse toClient, CancellationToken ct)
     {
         var (request, breaker) = (exchange.Outgoing, exchange.Backend!.Breaker);
         var isWebSocket = (int)fromTask.StatusCode == StatusCodes.Status101SwitchingProtocols;
-        var isStream =
+        var isStream = // a body of unknown length follows
             request.IsGrpc ? !ReadGrpcStatus(fromTask.Headers) : TaskResponses.HasBodyOfUnknownLength(toClient);
+        // A possibly endless body must end when the service's last task is about to stop: WebSockets and server-sent
+        // events at once, gRPC calls and feeds a little later. Any other body gets the task's stop grace period.
         if (isWebSocket || (isStream && TaskResponses.IsEventStream(toClient)))
             request.Deadline.BeginStream(TimeSpan.Zero, _lastTaskStopping);
         else if (isStream && (request.IsGrpc || TaskResponses.IsFeed(toClient)))
             request.Deadline.BeginStream(StreamGrace, _lastTaskStopping);
 
-        // Close the circuit breaker as soon as headers arrive, because the trial request may stream for hours.
-        if (!_hasServerError && breaker.IsEjected)
+        // End an ejection as soon as good headers arrive, because the trial request may stream for hours.
+        if (!_reportsFault && breaker.IsEjected)
             breaker.RecordSuccess();
         // The flush sends the headers before the first byte of the body.
         return isStream ? toClient.Body.FlushAsync(ct) : Task.CompletedTask;
@@ -159,7 +164,7 @@ internal sealed class ForwardAttempt(Exchange exchange) : HttpTransformer
         var code = values.ToString();
         if (code is "2" or "13" or "14" or "15") // UNKNOWN, INTERNAL, UNAVAILABLE and DATA_LOSS
         {
-            _hasServerError = true;
+            _reportsFault = true;
             exchange.Fail(StatusCodes.Status500InternalServerError, $"gRPC status {code}");
         }
         return true;
@@ -167,13 +172,13 @@ internal sealed class ForwardAttempt(Exchange exchange) : HttpTransformer
 
     /// <summary>Counts the outcome for the task's revision. A success may later become a failure, but not the reverse.
     /// Only a request's first attempt counts: a retry may reach another revision, and skew its error rate.</summary>
-    private void CountForRevision(bool hasFailed)
+    private void CountForCanary(bool hasFailed)
     {
-        var isNew = _countedAsFailed is null;
-        var successBecameFailure = _countedAsFailed == false && hasFailed;
+        var isNew = _counted == CanaryCount.None;
+        var successBecameFailure = _counted == CanaryCount.Success && hasFailed;
         if (exchange.AttemptCount > 1 || !(isNew || successBecameFailure))
             return;
         exchange.Upstream!.Counters.CountAttempt(exchange.Backend!.Spec.Revision, isNew, hasFailed);
-        _countedAsFailed = hasFailed;
+        _counted = hasFailed ? CanaryCount.Failure : CanaryCount.Success;
     }
 }
