@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using Orchestrator.Manager.Api.Tasks;
 
 namespace Orchestrator.Manager.Api.Logs;
@@ -21,11 +20,7 @@ internal static class ContainerLogs
         foreach (var task in tasks)
             if (ContainerChoice.NodeProblem(state, task) is { } problem && state.Task(task.Id) is not null
                 && state.SpecOf(task).Template.Pod is not null)
-                yield return new LogLine
-                {
-                    TaskId = task.Id, Stream = LogStream.System, Timestamp = manager.Time.GetUtcNow(),
-                    Text = Encoding.UTF8.GetBytes($"{problem}\n"),
-                };
+                yield return LogLine.Notice(task.Id, problem, manager.Time.GetUtcNow());
             else
                 readable.Add(task);
         await foreach (var line in manager.Logs.ReadAsync(readable, options, ct))
