@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>Builds the routes to one service's tasks, like the endpoints of a Kubernetes EndpointSlice.</summary>
 /// <remarks>A task with a route can be reached at its address. Whether load balancing also sends it new connections
-/// is a separate decision: see <see cref="Traffic"/>. A live node is one that is not marked as down.</remarks>
+/// is a separate decision: see <see cref="Exposure"/>. A live node is one that is not marked as down.</remarks>
 /// <param name="stored">the service in the cluster state; null once removed</param>
 /// <param name="effective">the stored service plus the paths and access rules of old tasks; null once removed</param>
 /// <param name="noneIsReady">no task on a live node is ready, so tasks on down nodes may get the traffic</param>
@@ -20,7 +20,7 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
     private readonly HashSet<TaskId> _awaitingMinReady =
         stored is null ? [] : FallbackTasks.AwaitingMinReady(state, stored);
 
-    private enum Traffic
+    private enum Exposure
     {
         None,
 
@@ -61,7 +61,7 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
     private RoutedTask ToRoutedTask(ServiceTask task, Node node)
     {
         var spec = state.SpecOf(task);
-        var traffic = TrafficOf(task);
+        var exposure = ExposureOf(task);
         return new RoutedTask
         {
             Id = task.Id,
@@ -81,21 +81,22 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
             HasEngineNetwork = spec.Template.Networks.Any( // also on a network of another driver, such as a bridge
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
             Ports = effective is null ? [] : TaskPorts.TargetOverrides(state, task, effective),
-            IsReady = traffic == Traffic.All,
-            AwaitsMinReady = traffic == Traffic.ProxiesOnly,
+            IsReady = exposure == Exposure.All,
+            AwaitsMinReady = exposure == Exposure.ProxiesOnly,
             IsFallback = _fallbacks.Contains(task.Id),
             IsSuspended = IsStoppedBySuspension(task), // the proxies skip it
             IsTakingOver = noneIsReady && TaskRouting.IsTakingOver(task), // for use while the managers are unreachable
         };
     }
 
-    private Traffic TrafficOf(ServiceTask task)
+    private Exposure ExposureOf(ServiceTask task)
     {
         if (noneIsReady)
-            return IsLastResort(task) ? Traffic.All : Traffic.None;
+            return IsLastResort(task) ? Exposure.All : Exposure.None;
         if (!TaskRouting.IsReadyOnLiveNode(state, task))
-            return Traffic.None;
-        return _awaitingMinReady.Contains(task.Id) && !_fallbacks.Contains(task.Id) ? Traffic.ProxiesOnly : Traffic.All;
+            return Exposure.None;
+        var awaitsMinReady = _awaitingMinReady.Contains(task.Id) && !_fallbacks.Contains(task.Id);
+        return awaitsMinReady ? Exposure.ProxiesOnly : Exposure.All;
     }
 
     /// <summary>A ready task on a down node, a suspended task, or a task that has yet to stop.</summary>
