@@ -26,7 +26,6 @@ public sealed partial class Agent : IDisposable
     private static readonly TimeSpan FirstDescribeTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan SessionPoll = TimeSpan.FromMilliseconds(100);
 
     private readonly ContainerLister _lister;
     private readonly AgentContext _context;
@@ -208,7 +207,7 @@ public sealed partial class Agent : IDisposable
         // An election, such as after another manager's shutdown, interrupts the session.
         var start = _context.Clock.GetTimestamp();
         while (!HasSession && _context.Clock.GetElapsedTime(start) < SessionTimeout)
-            await Task.Delay(SessionPoll, _context.Clock, ct);
+            await Task.Delay(TimeSpan.FromMilliseconds(100), _context.Clock, ct);
         if (HasSession)
             await _worker.StopForShutdownAsync(ct);
     }

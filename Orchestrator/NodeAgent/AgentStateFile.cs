@@ -14,7 +14,6 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
 
     /// <summary>Changes come in bursts, and a flush also slows the runtime's disk. No caller waits for it.</summary>
     private static readonly TimeSpan Debounce = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly string _path = Path.Combine(agent.Options.DataDirectory, Name);
     private readonly Lock _saving = new();
@@ -48,7 +47,7 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
                 await Task.Delay(Debounce, agent.Clock, ct);
                 if (!Save())
                 {
-                    await Task.Delay(RetryDelay, agent.Clock, ct);
+                    await Task.Delay(TimeSpan.FromSeconds(5), agent.Clock, ct);
                     _changed.Set();
                 }
             }

@@ -19,12 +19,11 @@ internal static class Timed
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
             var seconds = timeout.TotalSeconds.ToString("0", CultureInfo.InvariantCulture);
-            throw new RuntimeException(
-                RuntimeFailure.Unavailable, $"the runtime did not respond within {seconds} s", e);
+            throw RuntimeException.Unavailable($"the runtime did not respond within {seconds} s", e);
         }
         catch (Exception e) when (e is IOException or HttpRequestException or TimeoutException)
         {
-            throw new RuntimeException(RuntimeFailure.Unavailable, $"the runtime is not responding: {e.Message}", e);
+            throw RuntimeException.Unavailable($"the runtime is not responding: {e.Message}", e);
         }
     }
 }

@@ -9,10 +9,6 @@ namespace Orchestrator.NodeAgent.Discovery;
 /// <summary>Identifies the server at a discovered <c>ip:port</c>. Failures throw <see cref="PeerException"/>.</summary>
 internal sealed class ManagerProbe(TimeProvider time)
 {
-    private const int MaxResponseBytes = 4 * 1024;
-
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(5);
-
     /// <summary>Checks for a manager certificate from the token's CA, without sending any part of the token.</summary>
     public Task VerifyAsync(string address, JoinToken token, CancellationToken ct) =>
         WithTimeoutAsync($"the manager at {address} did not respond in time", async limited =>
@@ -36,7 +32,7 @@ internal sealed class ManagerProbe(TimeProvider time)
     public Task<string> LeaderAsync(string address, ClusterConnector connector, CancellationToken ct) =>
         WithTimeoutAsync($"the manager at {address} knows no leader", async limited =>
         {
-            using var client = connector.CreateClient(Timeout.InfiniteTimeSpan, MaxResponseBytes);
+            using var client = connector.CreateClient(Timeout.InfiniteTimeSpan, maxResponseBytes: 4 * 1024);
             var url = new Uri($"https://{address}{ClusterPaths.Leader}?{ClusterPaths.AfterTerm}=0");
             return RecordSerializer.Deserialize<LeaderInfo>(await client.GetByteArrayAsync(url, limited)).Address;
         }, ct);
@@ -54,7 +50,7 @@ internal sealed class ManagerProbe(TimeProvider time)
     private async Task<T> WithTimeoutAsync<T>(
         string timeoutMessage, Func<CancellationToken, Task<T>> call, CancellationToken ct)
     {
-        using var deadline = new Deadline(ProbeTimeout, time, ct);
+        using var deadline = new Deadline(TimeSpan.FromSeconds(5), time, ct);
         try
         {
             return await call(deadline.Token);

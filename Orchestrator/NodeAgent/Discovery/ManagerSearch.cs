@@ -5,7 +5,6 @@ namespace Orchestrator.NodeAgent.Discovery;
 /// <summary>Tries a source's addresses concurrently, so that wrong or hanging ones cannot block the rest.</summary>
 internal sealed class ManagerSearch(IDiscoverySource source, string url, TimeProvider time)
 {
-    private const int Concurrency = 128;
     private const int MaxAddressesPerName = 16;
 
     private readonly Randomness _random = new();
@@ -33,7 +32,7 @@ internal sealed class ManagerSearch(IDiscoverySource source, string url, TimePro
         var entries = listed.Addresses.OrderBy(_ => _random.Next()).Take(AddressList.MaxAddresses).ToArray();
         var failures = new ConcurrentQueue<SearchFailure>();
         using var done = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var options = new ParallelOptions { MaxDegreeOfParallelism = Concurrency, CancellationToken = done.Token };
+        var options = new ParallelOptions { MaxDegreeOfParallelism = 128, CancellationToken = done.Token };
         try
         {
             await Parallel.ForEachAsync(entries, options, TryEntryAsync);

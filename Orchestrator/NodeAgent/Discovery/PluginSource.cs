@@ -9,8 +9,6 @@ namespace Orchestrator.NodeAgent.Discovery;
 internal sealed class PluginSource(DiscoverySettings settings, IPlugins plugins)
     : IDiscoverySource, IManagerRegistry, IAsyncDisposable
 {
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
-
     private readonly Lock _lock = new();
     private ILocalPlugin? _plugin;
     private bool _isDisposed;
@@ -56,7 +54,7 @@ internal sealed class PluginSource(DiscoverySettings settings, IPlugins plugins)
         body["url"] = settings.Url;
         var call = new PluginCall($"/v1/discovery/{route}", Encoding.UTF8.GetBytes(body.ToJsonString()))
         {
-            Timeout = CallTimeout,
+            Timeout = TimeSpan.FromSeconds(10),
         };
         try
         {

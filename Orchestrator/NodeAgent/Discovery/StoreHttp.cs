@@ -13,7 +13,6 @@ namespace Orchestrator.NodeAgent.Discovery;
 /// <summary>Calls etcd or Consul. Calls are rare, so each reconnects, and rotated certificates apply at once.</summary>
 internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
 {
-    private const int MaxResponseBytes = 4 * 1024 * 1024;
     private const int MaxErrorLength = 200;
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
@@ -64,7 +63,7 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
                 ConnectCallback = ConnectAsync,
             })
             {
-                Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = MaxResponseBytes,
+                Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = 4 * 1024 * 1024,
             };
             using var request = new HttpRequestMessage(
                 call.Method, new Uri($"{(settings.UsesTls ? "https" : "http")}://{endpoint}{call.Path}"));

@@ -9,7 +9,6 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
 {
     /// <summary>Longer than a start may take.</summary>
     private static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(40);
-    private static readonly TimeSpan LockRetry = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Holds the settings to start a proxy with. Exists while a proxy is wanted.</summary>
     private readonly string _launchFile = Path.Combine(directory, "launch");
@@ -116,7 +115,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
             {
                 if (time.GetElapsedTime(start) > LockTimeout)
                     throw new NetworkException($"cannot lock the proxy's directory: {e.Message}", e);
-                await Task.Delay(LockRetry, time, ct);
+                await Task.Delay(TimeSpan.FromMilliseconds(20), time, ct);
             }
     }
 }

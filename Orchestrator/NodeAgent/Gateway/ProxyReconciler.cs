@@ -158,7 +158,7 @@ internal sealed partial class ProxyReconciler(
         FailingRoutes = [.. failing.Order(StringComparer.Ordinal).Take(MaxFailingRoutes)];
         var record = await _launcher.EnsureAsync(ProxyLaunch.Of(settings, router), ct);
         if (record.Pid != _pid && record.HasProcess)
-            LogRunning(logger, record.Pid);
+            LogRunning(record.Pid);
         _pid = record.Pid;
         if (record.HasProcess)
             await UpdateMeshAsync(_config, ct);
@@ -212,7 +212,7 @@ internal sealed partial class ProxyReconciler(
             if (!ProxyProcesses.IsRunning(pid, _directory))
                 return null;
         }
-        LogKilled(logger, pid, reason);
+        LogKilled(pid, reason);
         DetachedProgram.Kill(pid);
         for (var start = time.GetTimestamp();
             ProxyProcesses.IsRunning(pid, _directory) && time.GetElapsedTime(start) < ExitTimeout;)
@@ -234,16 +234,16 @@ internal sealed partial class ProxyReconciler(
     {
         error = error.Length > MaxErrorLength ? error[..MaxErrorLength] + " …" : error;
         if (error.Length > 0 && error != _error)
-            LogFailing(logger, error);
+            LogFailing(error);
         _error = error;
     }
 
     [LoggerMessage(LogLevel.Information, "The proxy runs as process {Pid}")]
-    private static partial void LogRunning(ILogger logger, int pid);
+    private partial void LogRunning(int pid);
 
     [LoggerMessage(LogLevel.Warning, "Killing the unresponsive proxy {Pid}: {Reason}")]
-    private static partial void LogKilled(ILogger logger, int pid, string reason);
+    private partial void LogKilled(int pid, string reason);
 
     [LoggerMessage(LogLevel.Warning, "Domains or the mesh may not work on this node: {Reason}")]
-    private static partial void LogFailing(ILogger logger, string reason);
+    private partial void LogFailing(string reason);
 }

@@ -25,7 +25,7 @@ internal sealed partial class SocketMatchProbe(Func<CancellationToken, Task> pro
         catch (NetworkException e)
         {
             if (e.Message != _logged)
-                LogUnsupported(logger, e.Message);
+                LogUnsupported(e.Message);
             (_failedAt, _logged) = (time.GetTimestamp(), e.Message);
         }
         return _isSupported;
@@ -33,5 +33,5 @@ internal sealed partial class SocketMatchProbe(Func<CancellationToken, Task> pro
 
     [LoggerMessage(LogLevel.Warning,
         "Cannot use the kernel module nft_socket, so mesh connections are refused while the proxy restarts: {Reason}")]
-    private static partial void LogUnsupported(ILogger logger, string reason);
+    private partial void LogUnsupported(string reason);
 }

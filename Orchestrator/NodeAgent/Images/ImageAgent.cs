@@ -13,8 +13,6 @@ namespace Orchestrator.NodeAgent.Images;
 internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage, RunnerTable runners, Action refresh)
     : IDisposable
 {
-    private static readonly TimeSpan OperationTimeout = TimeSpan.FromHours(1);
-
     private readonly ILogger _log = agent.Loggers.For("Agents.Images.ImageAgent");
 
     /// <summary>An export needs disk space for a whole image, so only one runs at a time.</summary>
@@ -30,7 +28,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
     private async Task ServeAsync(
         ImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
     {
-        using var deadline = new Deadline(OperationTimeout, agent.Clock, ct);
+        using var deadline = new Deadline(TimeSpan.FromHours(1), agent.Clock, ct);
         if (request.Operation == ImageOperation.Export)
             await ExportAsync(images, request, stream, deadline.Token);
         else

@@ -55,7 +55,7 @@ internal sealed class SinkBatch
     private static void Write(Utf8JsonWriter json, SinkCursor container, LogLine line, string hostname)
     {
         var isGap = line.Stream == LogStream.System;
-        var stream = isGap ? "gap" : line.Stream == LogStream.Stdout ? "stdout" : "stderr";
+        var stream = line.Stream switch { LogStream.System => "gap", LogStream.Stdout => "stdout", _ => "stderr" };
         var text = line.Text.Span;
         var isComplete = text is [.., (byte)'\n'];
         json.WriteStartObject();

@@ -22,7 +22,7 @@ internal sealed partial class SinkProgress(string path, ILogger log)
         }
         catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
         {
-            LogUnreadable(log, path, e.Message);
+            LogUnreadable(path, e.Message);
         }
         return [.. _containers.Values];
     }
@@ -53,15 +53,15 @@ internal sealed partial class SinkProgress(string path, ILogger log)
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             if (!_isFailing)
-                LogNotSaved(log, path, e.Message);
+                LogNotSaved(path, e.Message);
             _isFailing = true;
             Volatile.Write(ref _hasChanged, true);
         }
     }
 
     [LoggerMessage(LogLevel.Warning, "cannot read {Path}, so all retained logs are sent again: {Error}")]
-    private static partial void LogUnreadable(ILogger logger, string path, string error);
+    private partial void LogUnreadable(string path, string error);
 
     [LoggerMessage(LogLevel.Warning, "cannot write {Path}, retrying: {Error}")]
-    private static partial void LogNotSaved(ILogger logger, string path, string error);
+    private partial void LogNotSaved(string path, string error);
 }

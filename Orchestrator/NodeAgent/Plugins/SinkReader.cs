@@ -10,7 +10,6 @@ internal sealed class SinkReader(
     SinkCursor saved, IContainerRuntime runtime, SinkProgress checkpoints, ChannelWriter<SinkEntry> queue,
     TimeProvider clock)
 {
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan UnreadableLogDelay = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan InspectTimeout = TimeSpan.FromSeconds(30);
 
@@ -44,7 +43,7 @@ internal sealed class SinkReader(
             {
                 // The runtime is unavailable, or the next inspection finds that the container is gone.
             }
-            await Task.Delay(RetryDelay, clock, ct);
+            await Task.Delay(TimeSpan.FromSeconds(1), clock, ct);
         }
     }
 

@@ -11,7 +11,6 @@ internal static class GrpcProbe
     /// <summary>A compression flag and a length precede each message.</summary>
     private const int HeaderBytes = 5;
 
-    private const int MaxResponseBytes = 16 * 1024;
     private const byte ServiceTag = 0x0a;
     private const ulong StatusTag = 0x08;
 
@@ -23,7 +22,7 @@ internal static class GrpcProbe
         using var handler = dialer.CreateHandler();
         using var client = new HttpClient(handler)
         {
-            Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = MaxResponseBytes,
+            Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = 16 * 1024,
         };
         using var request = new HttpRequestMessage(
             HttpMethod.Post, $"http://localhost:{parts[0]}/grpc.health.v1.Health/Check")

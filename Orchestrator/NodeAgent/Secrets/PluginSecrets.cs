@@ -22,17 +22,9 @@ internal sealed record PluginSecrets(string Folder)
 
     /// <returns>null if the value has not arrived</returns>
     /// <exception cref="RuntimeException">Rejected: the file cannot be read</exception>
-    public byte[]? Find(FileId secret)
-    {
-        try
-        {
-            return Has(secret) ? File.ReadAllBytes(PathOf(secret)) : null;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new RuntimeException(RuntimeFailure.Rejected, $"cannot read the value of a secret: {e.Message}", e);
-        }
-    }
+    public byte[]? Find(FileId secret) => FileErrors.OrThrow(
+        () => Has(secret) ? File.ReadAllBytes(PathOf(secret)) : null,
+        e => RuntimeException.Rejected($"cannot read the value of a secret: {e.Message}", e));
 
     private string PathOf(FileId secret) => Path.Combine(Folder, secret.Value);
 }

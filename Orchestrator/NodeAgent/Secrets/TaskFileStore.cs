@@ -22,12 +22,6 @@ internal sealed class TaskFileStore(string root)
     /// <summary>Lets other users traverse the root to reach their own folders.</summary>
     private const UnixFileMode Traversable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    private const string StagingSuffix = ".new";
-    private const string AccountSuffix = ".account";
-    private const string PluginSecretsSuffix = ".provided";
-    private const string UploadsSuffix = ".uploads";
-    private const string ProgramSuffix = ".program";
-
     /// <summary>Separates the task's id from the name of an init container or sidecar.</summary>
     private const char NameSeparator = '+';
 
@@ -103,26 +97,21 @@ internal sealed class TaskFileStore(string root)
     {
         if (ServiceOptions.ServiceAccount.Read(task.ServiceLabels) is not { Length: > 0 } name)
             return null;
-        if (!IsAvailable)
-            throw Reject("this host has no in-memory file system for service account tokens: mount a tmpfs at /run");
+        RequireAvailable("service account tokens");
         lock (_lock)
         {
             if (!_tokens.Tokens.TryGetValue(task.TaskId.Value, out var token))
-                throw new RuntimeException(RuntimeFailure.Pending,
+                throw RuntimeException.Pending(
                     $"waiting for a token of service account {name}: see swarmnet service-account ls"
                     + Namespaces.Flag(task.Namespace));
             var folder = new ServiceAccountFolder(AccountFolderOf(task.TaskId), string.Join(',', _tokens.Hosts));
-            try
+            RuntimeException.RejectOnIoError("cannot write the task's service account token: ", () =>
             {
                 CreateRoot();
                 folder.Create(Namespaces.FromStored(task.Namespace), isMounted);
                 folder.Write(token, _tokens);
-                return folder;
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                throw Reject($"cannot write the task's service account token: {e.Message}", e);
-            }
+            });
+            return folder;
         }
     }
 
@@ -145,8 +134,7 @@ internal sealed class TaskFileStore(string root)
             container = container with { Secrets = container.Secrets.RemoveAll(Uploads.IsUpload) };
         if (!container.UsesFiles)
             return null;
-        if (!IsAvailable)
-            throw Reject("this host has no in-memory file system for secrets and configs: mount a tmpfs at /run");
+        RequireAvailable("secrets and configs");
         var folder = new TaskFolder(FolderOf(task.TaskId, nameInPod), container.Secrets, container.Configs);
         if (Directory.Exists(folder.Path))
             return folder.DetectNoExec();
@@ -173,24 +161,23 @@ internal sealed class TaskFileStore(string root)
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
             {
-                throw Reject($"cannot unpack the task's uploaded files: {e.Message}", e);
+                throw RuntimeException.Rejected($"cannot unpack the task's uploaded files: {e.Message}", e);
             }
     }
 
     /// <summary>As <see cref="Prepare"/>, for an executable that the daemon itself supplies.</summary>
     public TaskFolder PrepareProgram(TaskId task, string target, byte[] content)
     {
-        if (!IsAvailable)
-            throw Reject("this host has no in-memory file system for the task's program: mount a tmpfs at /run");
+        RequireAvailable("the task's program");
         var file = new FileReference { Id = default, Name = "program", Target = target, Mode = 0b101_101_101 };
-        var folder = new TaskFolder(FolderOf(task) + ProgramSuffix, [], [file]);
+        var folder = new TaskFolder(FolderOf(task) + ".program", [], [file]);
         if (!Directory.Exists(folder.Path))
             WriteFolder(folder, [(file, content)]);
         return folder;
     }
 
     internal UploadFolder UploadsOf(TaskId task, ContainerSpec container, string nameInPod) =>
-        new(FolderOf(task, nameInPod) + UploadsSuffix, container);
+        new(FolderOf(task, nameInPod) + ".uploads", container);
 
     /// <summary>The configs, then the secrets, that the container gets as environment variables.</summary>
     /// <exception cref="RuntimeException">Pending: a manager has to send them first; Rejected: bad template</exception>
@@ -243,6 +230,13 @@ internal sealed class TaskFileStore(string root)
         RemoveWhere(owner => !kept.Contains(owner));
     }
 
+    private void RequireAvailable(string purpose)
+    {
+        if (!IsAvailable)
+            throw RuntimeException.Rejected(
+                $"this host has no in-memory file system for {purpose}: mount a tmpfs at /run");
+    }
+
     private bool LacksPluginSecret(TaskId task, FileReference secret) =>
         Volatile.Read(ref _received).GetValueOrDefault(secret.Id) is { Driver.Length: > 0 }
         && !PluginSecretsOf(task).Has(secret.Id);
@@ -268,7 +262,7 @@ internal sealed class TaskFileStore(string root)
     private void WriteFolder(
         TaskFolder folder, ImmutableArray<(FileReference Reference, ReadOnlyMemory<byte> Data)> files)
     {
-        var staging = folder with { Path = folder.Path + StagingSuffix };
+        var staging = folder with { Path = folder.Path + ".new" };
         lock (_lock)
             try
             {
@@ -282,7 +276,7 @@ internal sealed class TaskFileStore(string root)
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 TaskFolder.Delete(staging.Path);
-                throw Reject($"cannot write the task's secrets and configs: {e.Message}", e);
+                throw RuntimeException.Rejected($"cannot write the task's secrets and configs: {e.Message}", e);
             }
     }
 
@@ -298,17 +292,16 @@ internal sealed class TaskFileStore(string root)
     private string FolderOf(TaskId task, string nameInPod = "") =>
         Path.Combine(root, nameInPod.Length == 0 ? task.Value : $"{task}{NameSeparator}{nameInPod}");
 
-    private string AccountFolderOf(TaskId task) => FolderOf(task) + AccountSuffix;
+    private string AccountFolderOf(TaskId task) => FolderOf(task) + ".account";
 
-    private PluginSecrets PluginSecretsOf(TaskId task) => new(FolderOf(task) + PluginSecretsSuffix);
+    private PluginSecrets PluginSecretsOf(TaskId task) => new(FolderOf(task) + ".provided");
 
     private static TaskId OwnerOf(string folder) => new(Path.GetFileName(folder).Split('.', NameSeparator)[0]);
 
     private ImmutableArray<ReceivedFile> Contents(string kind, ImmutableArray<FileReference> references) =>
     [
         .. references.Select(file => new ReceivedFile(file, Volatile.Read(ref _received).GetValueOrDefault(file.Id)
-            ?? throw new RuntimeException(
-                RuntimeFailure.Pending, $"waiting for a manager to send {kind} {file.Name}"))),
+            ?? throw RuntimeException.Pending($"waiting for a manager to send {kind} {file.Name}"))),
     ];
 
     private ImmutableArray<ReceivedFile> SecretContents(ContainerSpec container, TaskId task) =>
@@ -326,10 +319,10 @@ internal sealed class TaskFileStore(string root)
     {
         var subject = $"secret {file.Reference.Name} from plugin {file.Content.Driver}";
         if (!_pluginFailures.TryGetValue((task, file.Content.Id), out var failure))
-            return new(RuntimeFailure.Pending, $"waiting for {subject}");
+            return RuntimeException.Pending($"waiting for {subject}");
         if (failure.Kind == RuntimeFailure.Pending)
-            return new(failure.Kind, $"waiting for {subject}: {failure.Text}");
-        return Reject($"cannot store {subject}: {failure.Text}");
+            return RuntimeException.Pending($"waiting for {subject}: {failure.Text}");
+        return RuntimeException.Rejected($"cannot store {subject}: {failure.Text}");
     }
 
     private static TemplateLookups LookupsOf(
@@ -352,7 +345,7 @@ internal sealed class TaskFileStore(string root)
         }
         catch (TemplateException e)
         {
-            throw Reject($"template {reference.Name}: {e.Message}", e);
+            throw RuntimeException.Rejected($"template {reference.Name}: {e.Message}", e);
         }
     }
 
@@ -374,9 +367,6 @@ internal sealed class TaskFileStore(string root)
     private static string? TextOf(ImmutableArray<ReceivedFile> files, string name) =>
         files.Where(file => file.Reference.Target == name)
             .Select(file => Encoding.UTF8.GetString(file.Content.Data.Span)).FirstOrDefault();
-
-    private static RuntimeException Reject(string message, Exception? inner = null) =>
-        new(RuntimeFailure.Rejected, message, inner);
 
     private static RuntimeException Lost(string message) =>
         new(RuntimeFailure.Rejected, message) { Details = TaskError.Of(TaskErrorKind.HostEvent) };

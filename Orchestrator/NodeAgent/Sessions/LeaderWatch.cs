@@ -10,8 +10,6 @@ namespace Orchestrator.NodeAgent.Sessions;
 /// <remarks>A slow leader keeps the session: only a higher term counts as a change.</remarks>
 internal sealed partial class LeaderWatch(AgentContext agent, ManagerList managers, ClusterConnector connector)
 {
-    private const int MaxResponseBytes = 4 * 1024;
-
     /// <summary>The backoff between unreachable managers. It only delays detection.</summary>
     private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5));
 
@@ -42,8 +40,8 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerList manage
     {
         try
         {
-            using var client = connector.CreateStreamingClient(other, managers.Settings.HeartbeatPeriod / 2);
-            client.MaxResponseContentBufferSize = MaxResponseBytes;
+            using var client = connector.CreateStreamingClient(other, managers.PingInterval);
+            client.MaxResponseContentBufferSize = 4 * 1024;
             client.DefaultRequestVersion = HttpVersion.Version20;
             client.DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact;
             var path = new Uri($"{ClusterPaths.Leader}?{ClusterPaths.AfterTerm}={term}", UriKind.Relative);

@@ -113,8 +113,7 @@ internal sealed class ManagerList(ImmutableArray<string> configured, params IEnu
         if (_electionAttempts == 0)
             return delay;
         _electionAttempts--;
-        var shorter = ElectionBackoff.Delay(1 + (_failures / AttemptsPerStep), random);
-        return delay < shorter ? delay : shorter;
+        return TimeSpans.Min(delay, ElectionBackoff.Delay(1 + (_failures / AttemptsPerStep), random));
     }
 
     /// <summary>Caps the backoff, because a recovered manager waits only a few heartbeat periods for nodes.</summary>

@@ -14,8 +14,6 @@ internal delegate Task StreamHandler(NodeStream stream, CancellationToken ct);
 /// <param name="handlerFor">returns null for a request that this agent cannot serve</param>
 internal sealed partial class StreamServer(AgentContext agent, Func<StreamRequest, StreamHandler?> handlerFor)
 {
-    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
-
     private readonly ILogger _log = agent.Loggers.For("Agents.Streams.StreamServer");
     private readonly Channel<DialBackMessage> _dialBacks =
         Channel.CreateBounded<DialBackMessage>(agent.Options.MaxStreams * 2);
@@ -77,15 +75,15 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
     private async Task ServeAsync(
         StreamDialer dialer, DialBackMessage dialBack, bool isOverLimit, CancellationToken ct)
     {
-        using var handshake = new Deadline(HandshakeTimeout, agent.Clock, ct);
+        using var handshake = new Deadline(TimeSpan.FromSeconds(10), agent.Clock, ct);
         using var connection = agent.ConnectLocally(dialBack.StreamId) is { } local
             ? new StreamDialer.Connection(local, _ => local.Dispose())
             : await dialer.DialAsync(dialBack, handshake.Token);
         await using var stream = new NodeStream(connection.Transport);
         var handler = await ReadRequestAsync(stream, handshake.Token);
-        var error = isOverLimit ? $"the limit of {agent.Options.MaxStreams} open streams is reached"
-            : handler is null ? "this version of swarmnet does not support the request; upgrade the node"
-            : "";
+        var error = handler is null ? "this version of swarmnet does not support the request; upgrade the node" : "";
+        if (isOverLimit)
+            error = $"the limit of {agent.Options.MaxStreams} open streams is reached";
         await FrameStream.WriteFrameAsync(stream, new StreamResponse { Error = error }, handshake.Token);
         if (error.Length == 0)
             await handler!(stream, ct);

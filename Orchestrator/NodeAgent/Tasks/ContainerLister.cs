@@ -5,8 +5,6 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <summary>Lists all containers. Callers that arrive during a listing share the next one.</summary>
 internal sealed class ContainerLister(IContainerRuntime runtime, TimeProvider clock) : IDisposable
 {
-    private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(60);
-
     private readonly SemaphoreSlim _listLock = new(1, 1);
     private readonly Lock _lock = new();
     private Listing? _next;
@@ -28,7 +26,7 @@ internal sealed class ContainerLister(IContainerRuntime runtime, TimeProvider cl
     {
         lock (_lock)
             _next = null;
-        return await Timed.RunAsync(runtime.ListAsync, ListTimeout, clock, ct);
+        return await Timed.RunAsync(runtime.ListAsync, timeout: TimeSpan.FromSeconds(60), clock, ct);
     }
 
     private sealed class Listing

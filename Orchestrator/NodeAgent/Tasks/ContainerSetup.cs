@@ -44,7 +44,7 @@ internal static class ContainerSetup
         }
         catch (VariableException e)
         {
-            throw new RuntimeException(RuntimeFailure.Rejected, e.Message, e);
+            throw RuntimeException.Rejected(e.Message, e);
         }
     }
 

@@ -19,7 +19,7 @@ internal static class IdleProgram
         if (!node.RunsContainers)
             return (container with { Command = ["/bin/sleep"], Args = ["infinity"] }, mounted);
         var program = PauseProgram.For(RuntimeInformation.OSArchitecture)
-            ?? throw new RuntimeException(RuntimeFailure.Rejected, $"{OneOffLabels.Feature} needs x86-64 or arm64");
+            ?? throw RuntimeException.Rejected($"{OneOffLabels.Feature} needs x86-64 or arm64");
         var programFolder = files.PrepareProgram(task, ProgramPath, program);
         // The container has one TaskFolder for both the client's uploads and the program. The program is added as
         // another upload, because only uploads may have a path outside of their folder.

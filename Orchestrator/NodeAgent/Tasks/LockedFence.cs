@@ -58,7 +58,7 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
             .OrderBy(stage => stage.Key))
         {
             await Task.WhenAll(stage.Select(item => runtime.StopAsync(item.ContainerId, left, deadline.Token)));
-            left = TimeSpan.FromTicks(Math.Max(0, (grace - time.GetElapsedTime(start)).Ticks));
+            left = TimeSpans.Max(TimeSpan.Zero, grace - time.GetElapsedTime(start));
         }
     }
 

@@ -16,18 +16,18 @@ internal static class PrivilegePolicy
     {
         var labels = task.ServiceLabels;
         if (RunsProcesses(agent) && task.Restrictions.HasFlag(HostRestrictions.NoProcessRuntime))
-            throw new RuntimeException(RuntimeFailure.Rejected, "this node runs tasks as processes, and the service's "
+            throw RuntimeException.Rejected("this node runs tasks as processes, and the service's "
                 + "author lacks the permission \"use process-runtime\"");
         // The process runtime rejects these settings with a message of its own.
         if (!RunsProcesses(agent)
             && HostAccessSetting.Format(HostAccessSetting.RequiredBy(labels) & ~Allowed(agent))
                 is { Length: > 0 } denied)
-            throw new RuntimeException(RuntimeFailure.Rejected,
+            throw RuntimeException.Rejected(
                 $"this node does not allow {denied}: start its daemon with {HostAccessSetting.Flag} {denied}");
         var isNonRoot = ContainerOptions.RunAsNonRoot.Read(labels);
         // On Docker only the runtime knows the image's user.
         if (isNonRoot && RunsProcesses(agent) && HostAccounts.Find(task.Template.Container.User, []).User == 0)
-            throw new RuntimeException(RuntimeFailure.Rejected,
+            throw RuntimeException.Rejected(
                 $"{ContainerOptions.RunAsNonRoot.Label}: the process would run as root: choose a user with --user");
         return new TaskPrivileges
         {

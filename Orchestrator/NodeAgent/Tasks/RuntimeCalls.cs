@@ -76,12 +76,12 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         }
         catch (NetworkException e) when (call is Step.Prepare && DiskSpace.IsReadOnlyError(e.InnerException))
         {
-            throw new RuntimeException(RuntimeFailure.Rejected, e.Message, e); // waiting would not help
+            throw RuntimeException.Rejected(e.Message, e); // waiting would not help
         }
         catch (NetworkException e)
         {
             // A transient error that is neither the task's nor the runtime's fault, so the task waits.
-            throw new RuntimeException(RuntimeFailure.Pending, $"network: {e.Message}", e);
+            throw RuntimeException.Pending($"network: {e.Message}", e);
         }
     }
 
@@ -279,7 +279,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             && (await Interruptions.CheckAsync(agent, task, pause, ct)).Interruption is { } interruption)
             throw TerminalStatus.ErrorFor(interruption);
         if (pod.Pause?.State != ContainerState.Running)
-            throw new RuntimeException(RuntimeFailure.Rejected, $"{PodStepper.PauseTitle} has ended");
+            throw RuntimeException.Rejected($"{PodStepper.PauseTitle} has ended");
         foreach (var (spec, record, _) in pod.Containers.Where(item => item.IsSidecar && !item.IsRunning))
             await StartInPodAsync(
                 task.Assignment, new(spec.Name, record.ContainerId, IsRestart: true), notify: _ => { }, ct);

@@ -48,7 +48,7 @@ internal sealed class RuntimeTaskBuilder(AgentContext agent, Func<NodeDescriptio
         }
         catch (TemplateException e)
         {
-            throw new RuntimeException(RuntimeFailure.Rejected, $"template: {e.Message}", e);
+            throw RuntimeException.Rejected($"template: {e.Message}", e);
         }
     }
 

@@ -12,8 +12,7 @@ internal static class TaskIsolation
     {
         if (task is { Namespace.Length: > 0, Networks.IsEmpty: true, NodeNetwork: "" }
             && !Dependencies.Of(task.ServiceLabels, container.Labels).Any(dependency => dependency.Network))
-            throw new RuntimeException(
-                RuntimeFailure.Rejected,
+            throw RuntimeException.Rejected(
                 "the task has no network, and the cluster has no ingress network: attach the service to a network");
         return container.Mounts.IsEmpty
             ? container
@@ -25,7 +24,7 @@ internal static class TaskIsolation
         if (mount is not { Type: MountType.Volume, Source.Length: > 0 })
             return mount;
         if (EngineNames.ProblemOf(ns, mount.Source) is { } problem)
-            throw new RuntimeException(RuntimeFailure.Rejected, $"volume at {mount.Target}: {problem}");
+            throw RuntimeException.Rejected($"volume at {mount.Target}: {problem}");
         return mount with { Source = EngineNames.Of(ns, mount.Source) };
     }
 }

@@ -171,7 +171,7 @@ internal sealed class TaskRunner(
     {
         var isStart = call is Step.Start or StartPodContainer { IsRestart: false } or RestartTask;
         if (isStart && ReasonToWait(task.Assignment) is { } reason)
-            throw new RuntimeException(RuntimeFailure.Pending, reason);
+            throw RuntimeException.Pending(reason);
         // A restarted daemon must know why the container stopped or started, even if no manager is reachable.
         if (call is SuspendTask or RestartTask && task.Status.Suspension is not null)
             events.SaveNow();

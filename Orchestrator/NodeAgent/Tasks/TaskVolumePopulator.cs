@@ -12,8 +12,6 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
     /// <summary>Enough to succeed if another task has a file open only briefly.</summary>
     private const int Attempts = 3;
 
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
-
     private readonly KeyedLock _syncLocks = new();
 
     public Func<ImmutableArray<TaskRecord>> Tasks { get; set; } = static () => [];
@@ -41,7 +39,7 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                throw new RuntimeException(RuntimeFailure.Rejected,
+                throw RuntimeException.Rejected(
                     $"cannot put the uploaded files into volume {EngineNames.DisplayName(mount.Source)}: {e.Message}",
                     e);
             }
@@ -59,7 +57,7 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
         {
             if (attempt == Attempts)
                 return false;
-            await Task.Delay(RetryDelay, agent.Clock, ct);
+            await Task.Delay(TimeSpan.FromMilliseconds(50), agent.Clock, ct);
         }
         return true;
     }

@@ -6,11 +6,9 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <summary>Builds the terminal status for each way in which a task can end.</summary>
 internal static class TerminalStatus
 {
-    private const string UnhealthyContainer = "unhealthy container";
-
     /// <summary>Why a running task is to be replaced.</summary>
     public static string UnhealthyReason(TaskRecord task) =>
-        task.LivenessError.Length > 0 ? $"liveness probe failed: {task.LivenessError}" : UnhealthyContainer;
+        task.LivenessError.Length > 0 ? $"liveness probe failed: {task.LivenessError}" : "unhealthy container";
 
     /// <param name="container">null when there never was one</param>
     public static TaskStatus OnShutdown(ContainerObservation? container, DateTimeOffset now) =>
@@ -88,9 +86,9 @@ internal static class TerminalStatus
 
     private static string Details(ContainerObservation ended)
     {
-        var memory = !ended.OutOfMemory ? ""
-            : IsOomKill(ended) ? ": out of memory"
-            : ": one of its processes was killed for lack of memory";
+        if (!ended.OutOfMemory)
+            return Suffix(ended.Error);
+        var memory = IsOomKill(ended) ? ": out of memory" : ": one of its processes was killed for lack of memory";
         return memory + Suffix(ended.Error);
     }
 
@@ -105,6 +103,5 @@ internal static class TerminalStatus
             Container = container is null
                 ? null
                 : new ContainerStatus { ContainerId = container.ContainerId, ExitCode = container.ExitCode },
-            Ports = [],
         };
 }

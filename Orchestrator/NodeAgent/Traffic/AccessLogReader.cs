@@ -5,10 +5,6 @@ namespace Orchestrator.NodeAgent.Traffic;
 /// <summary>Searches and follows this node's access log, with one batch in memory at a time.</summary>
 public sealed class AccessLogReader(string directory, TimeProvider time)
 {
-    private const int BatchSize = 32;
-
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
-
     public async IAsyncEnumerable<AccessLogBatch> ReadAsync(
         AccessLogStreamRequest request, [EnumeratorCancellation] CancellationToken ct)
     {
@@ -27,14 +23,14 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
             foreach (var batch in Batches(ReadAppended(current, ct).Where(request.Matches)))
                 yield return batch;
             if (!hasSuccessor)
-                await Task.Delay(PollInterval, time, ct);
+                await Task.Delay(TimeSpan.FromMilliseconds(250), time, ct);
             else if (wasDeleted)
                 yield return new AccessLogBatch { Gap = "its log was rotated faster than it was read" };
         }
     }
 
     private static IEnumerable<AccessLogBatch> Batches(IEnumerable<AccessLogEntry> entries) =>
-        entries.Chunk(BatchSize).Select(chunk => new AccessLogBatch { Entries = [.. chunk] });
+        entries.Chunk(32).Select(chunk => new AccessLogBatch { Entries = [.. chunk] });
 
     private static IEnumerable<AccessLogEntry> ReadAppended(AccessLogFile? file, CancellationToken ct)
     {

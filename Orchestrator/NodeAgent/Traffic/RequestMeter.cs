@@ -7,8 +7,6 @@ namespace Orchestrator.NodeAgent.Traffic;
 /// <param name="directory">see <see cref="ProxyFiles"/></param>
 internal sealed class RequestMeter(string directory, TimeProvider time)
 {
-    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(1);
-
     private readonly ProxyControl _control = new(directory, time);
     private readonly RequestArrivals _arrivals = new();
     private readonly long _started = time.GetTimestamp();
@@ -16,7 +14,7 @@ internal sealed class RequestMeter(string directory, TimeProvider time)
     /// <returns>null if the rates are unknown</returns>
     public async Task<ImmutableArray<RequestSample>?> SampleAsync(CancellationToken ct)
     {
-        using var deadline = new Deadline(ReadTimeout, time, ct);
+        using var deadline = new Deadline(TimeSpan.FromSeconds(1), time, ct);
         try
         {
             var reports = await _control.SendAsync(new ProxyRequest { WantsLoad = true }, deadline.Token);

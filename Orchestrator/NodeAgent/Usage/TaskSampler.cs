@@ -15,8 +15,6 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
     /// <summary>One timeout for all runtime calls of a round, so that a hung engine cannot delay the samples.</summary>
     internal static readonly TimeSpan RuntimeTimeout = TimeSpan.FromSeconds(1);
 
-    private const int ConcurrentCalls = 4;
-
     /// <summary>Rates that the runtime has not refreshed for so long are no longer reported.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(30);
 
@@ -63,7 +61,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
         {
             await Parallel.ForEachAsync(
                 pidLookups.Concat(statsCalls).OrderBy(pair => pair.Value.CalledAt),
-                new ParallelOptions { MaxDegreeOfParallelism = ConcurrentCalls, CancellationToken = deadline.Token },
+                new ParallelOptions { MaxDegreeOfParallelism = 4, CancellationToken = deadline.Token },
                 (pair, token) => CallAsync(pair.Key, pair.Value, token));
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)

@@ -28,7 +28,7 @@ internal sealed class BindSourceDisks(string directory, Func<IEnumerable<string>
         {
             var known = File.Exists(record) ? File.ReadAllText(record) : "/";
             if (known != "/" && !mounted.Contains(known) && !HostPaths.HasContent(source))
-                throw new RuntimeException(RuntimeFailure.Pending, $"{source} is empty, because its disk is not "
+                throw RuntimeException.Pending($"{source} is empty, because its disk is not "
                     + $"mounted at {known}: mount it. To start without that disk, create any file in {source}");
             var resolved = WithoutLinks(source);
             var present = mounted.Where(point => $"{resolved}/".StartsWith($"{point}/", StringComparison.Ordinal))

@@ -38,8 +38,9 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
             if (Mentions("no space left on device"))
                 text = "a disk is full. The retention applies only after a successful backup, so enlarge the "
                     + $"repository, or delete snapshots with restic forget --prune: {text}";
-            return text.Length == 0 ? $"restic exited with code {Code}"
-                : "restic: " + (text.Length > MaxMessageLength ? text[..MaxMessageLength] + "…" : text);
+            if (text.Length == 0)
+                return $"restic exited with code {Code}";
+            return "restic: " + (text.Length > MaxMessageLength ? text[..MaxMessageLength] + "…" : text);
         }
     }
 

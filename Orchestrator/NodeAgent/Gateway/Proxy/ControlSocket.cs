@@ -6,7 +6,6 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy;
 /// <summary>The socket on which the daemon sends configurations and reads counters, one request at a time.</summary>
 internal sealed class ControlSocket(string path) : IDisposable
 {
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(100);
 
     // Clients delete a socket that refuses connections, so it is renamed into place only once it listens.
@@ -40,7 +39,7 @@ internal sealed class ControlSocket(string path) : IDisposable
         var isHandedOver = false;
         try
         {
-            using var limit = new CancellationTokenSource(RequestTimeout, time);
+            using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(10), time);
             var request = await FrameStream.ReadFrameAsync<ProxyRequest>(stream, ProxyFiles.MaxFrameBytes, limit.Token);
 
             // Leaves the thread that polls all sockets, which applying a large configuration would stall.

@@ -41,8 +41,9 @@ internal static class GatewayRequests
         var token = ChallengeToken(target);
 
         // The response depends only on the account key, so every node can serve any ACME challenge.
-        if (!token.IsEmpty && table.AcmeThumbprint.Length > 0 && table.Hosts.Exact(host) is { UsesAcme: true })
-            return new LocalReply(StatusCodes.Status200OK, $"{token}.{table.AcmeThumbprint}");
+        var thumbprint = table.Settings.AcmeThumbprint;
+        if (!token.IsEmpty && thumbprint.Length > 0 && table.Hosts.Exact(host) is { UsesAcme: true })
+            return new LocalReply(StatusCodes.Status200OK, $"{token}.{thumbprint}");
         var (route, hasDotSegment) = table.Match(host, target);
         // The catch-all route (*) gets no challenges: its owner could get a certificate for any name of the nodes.
         if (route is null || (!token.IsEmpty && route.Spec.Host == DomainName.Any))
@@ -94,7 +95,7 @@ internal static class GatewayRequests
     private static LocalReply Redirect(Exchange exchange, ProxyTable table, ReadOnlySpan<char> host, bool toHttps)
     {
         var port = "";
-        if (table.Placement is { } placement)
+        if (table.Settings.Placement is { } placement)
         {
             var standardPort = GatewayPlacement.Default.PortOf(exchange.IsHttps); // 80 or 443
             var dialledPort = (uint?)exchange.Http.Request.Host.Port ?? standardPort;

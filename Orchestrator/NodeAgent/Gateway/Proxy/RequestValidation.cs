@@ -36,6 +36,7 @@ internal static class RequestValidation
         if (scheme < 0)
             return null;
         var path = target.IndexOfAny(['/', '?'], scheme + 3);
-        return path < 0 ? "/" : target[path] == '/' ? target[path..] : $"/{target[path..]}";
+        var rest = path < 0 ? "" : target[path..];
+        return rest.StartsWith('/') ? rest : $"/{rest}";
     }
 }

@@ -13,14 +13,13 @@ internal sealed record TransferHost(IVolumeRuntime Runtime, TimeProvider Clock, 
     /// <exception cref="RuntimeException">Rejected: the volume is gone</exception>
     public async Task<string> LocateAsync(VolumeReference volume, CancellationToken ct) =>
         await Runtime.LocateVolumeAsync(volume, ct)
-        ?? throw new RuntimeException(RuntimeFailure.Rejected, $"volume {volume.Name} was deleted");
+        ?? throw RuntimeException.Rejected($"volume {volume.Name} was deleted");
 
     /// <summary>Fails if the volume is in use: an unmanaged container may run after the tasks have stopped.</summary>
     /// <returns>the volume's directory</returns>
     public async Task<string> LocateUnusedAsync(VolumeReference volume, CancellationToken ct) =>
         await Runtime.FindVolumeUserAsync(volume, ct) is { } user
-            ? throw new RuntimeException(
-                RuntimeFailure.Rejected, $"container {user} uses volume {volume.Name}: stop that container first")
+            ? throw RuntimeException.Rejected($"container {user} uses volume {volume.Name}: stop that container first")
             : await LocateAsync(volume, ct);
 
     /// <summary>Pulls the images, creates any missing volumes, and returns the volumes' directories.</summary>

@@ -63,9 +63,11 @@ internal sealed class TreeIndex
     /// <summary>Ends the blocks of an entry, or the index.</summary>
     public static void WriteEnd(BinaryWriter writer) => writer.Write(0);
 
-    public void NextBlock() => Block = _reader!.ReadCount(max: TreeWire.BlockBytes) is var length and > 0
-        ? new TreeBlock(_reader!.ReadInt64(), length, _reader.ReadHash())
-        : null;
+    public void NextBlock()
+    {
+        var length = _reader!.ReadCount(max: TreeWire.BlockBytes);
+        Block = length > 0 ? new TreeBlock(_reader!.ReadInt64(), length, _reader.ReadHash()) : null;
+    }
 
     /// <summary>Advances to the next entry, which is a directory's first child if it has one.</summary>
     public void Next()

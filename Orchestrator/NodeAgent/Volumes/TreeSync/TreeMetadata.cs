@@ -6,7 +6,6 @@ namespace Orchestrator.NodeAgent.Volumes.TreeSync;
 internal static class TreeMetadata
 {
     private const int MaxAttributes = 4096;
-    private const string AclPrefix = "system.posix_acl_";
 
     /// <param name="buffer"><see cref="TreeWire.BlockBytes"/> long, which is the kernel's limit for attributes</param>
     public static void Send(BinaryWriter writer, SafeFileHandle file, TreeStatus status, byte[] buffer)
@@ -51,7 +50,7 @@ internal static class TreeMetadata
     private static IEnumerable<string> NamesOf(SafeFileHandle file, byte[] buffer) =>
         TreeSyscalls.ListAttributes(file, buffer).Where(IsCopied);
 
-    private static bool IsAcl(string name) => name.StartsWith(AclPrefix, StringComparison.Ordinal);
+    private static bool IsAcl(string name) => name.StartsWith("system.posix_acl_", StringComparison.Ordinal);
 
     /// <summary>Other attributes, such as SELinux labels, belong to the host or its file system.</summary>
     private static bool IsCopied(string name) => IsAcl(name) || name is "security.capability" or "security.NTACL"

@@ -39,10 +39,12 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         return isFinal;
     }
 
+    private TreeOperation ReadOperation() => (TreeOperation)input.ReadByte();
+
     private void ApplyDirectory(SafeFileHandle directory)
     {
         GrantOwnerAccess(directory);
-        while ((TreeOperation)input.ReadByte() is var operation and not TreeOperation.Close)
+        for (var operation = ReadOperation(); operation != TreeOperation.Close; operation = ReadOperation())
         {
             var name = input.ReadName();
             _path.Add(name);
@@ -112,7 +114,7 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
     private void ApplyContent(SafeFileHandle content)
     {
         var dirtyBytes = 0;
-        while ((TreeOperation)input.ReadByte() is var operation and not TreeOperation.Close)
+        for (var operation = ReadOperation(); operation != TreeOperation.Close; operation = ReadOperation())
         {
             dirtyBytes += ApplyBlock(operation, content);
             if (dirtyBytes < WriteBackBytes)

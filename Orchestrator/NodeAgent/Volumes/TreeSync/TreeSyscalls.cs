@@ -52,9 +52,8 @@ internal static class TreeSyscalls
             return Errno.Last == Errno.ENOENT ? names : throw Failure("list the directory");
         try
         {
-            while (LibC.readdir(stream) is var entry and not 0)
-                if (Encoding.Latin1.GetString(LibC.NameOf(entry)) is var name and not ("." or ".."))
-                    names.Add(name);
+            for (var entry = LibC.readdir(stream); entry != 0; entry = LibC.readdir(stream))
+                names.Add(Encoding.Latin1.GetString(LibC.NameOf(entry)));
             if (Errno.Last is not (0 or Errno.ENOENT))
                 throw Failure("list the directory");
         }
@@ -62,6 +61,7 @@ internal static class TreeSyscalls
         {
             _ = LibC.closedir(stream);
         }
+        names.RemoveAll(name => name is "." or "..");
         names.Sort(StringComparer.Ordinal);
         return names;
     }

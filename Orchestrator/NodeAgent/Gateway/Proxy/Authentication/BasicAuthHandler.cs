@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
+using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
 
@@ -82,10 +83,8 @@ internal sealed class BasicAuthHandler
 
             // An unknown user takes as long as a known one.
             var hash = _hashes.GetValueOrDefault(user);
-            var matches = await Task.Factory.StartNew(
-                () => PasswordHashes.Verify(password, hash ?? _hashes.Values.First()), CancellationToken.None,
-                TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
-                TaskScheduler.Default);
+            var matches = await DedicatedThread.RunAsync(
+                () => PasswordHashes.Verify(password, hash ?? _hashes.Values.First()));
             if (!matches || hash is null)
                 return LocalReply.Unauthorized;
             if (_verified.Count >= MaxVerified)

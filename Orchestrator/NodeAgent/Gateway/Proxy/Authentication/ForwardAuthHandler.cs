@@ -17,8 +17,6 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
     private const int MaxBodyBytes = 1024 * 1024;
     private const string SetCookie = "Set-Cookie";
 
-    private static readonly TimeSpan AuthTimeout = TimeSpan.FromSeconds(10);
-
     /// <summary>These headers could misdescribe the request, or make the response conditional.</summary>
     private static readonly string[] WithheldPrefixes =
         ["X-Forwarded-", "X-Original-", "Forwarded", "X-Real-IP", "Host", "If-", "Range", "Sec-WebSocket-"];
@@ -58,7 +56,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
     private async Task<LocalReply?> SendAsync(Exchange exchange)
     {
         var aborted = exchange.Http.RequestAborted;
-        using var deadline = new Deadline(AuthTimeout, exchange.Time, aborted);
+        using var deadline = new Deadline(TimeSpan.FromSeconds(10), exchange.Time, aborted);
         ForwardingHeaders.RemoveForged(exchange);
         List<Backend> tried = [];
         while (tried.Count < MaxAttempts && ChooseBackend(tried, exchange.Time.GetTimestamp()) is { } backend)

@@ -66,13 +66,11 @@ internal sealed class Http10Requests(ProxyLimits limits, TimeProvider time)
         var closing = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
 
         // As in Kestrel, the header timeout starts with the first byte.
-        using var limit = new CancellationTokenSource(limits.KeepAliveTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(
-            limit.Token, closing.ConnectionClosedRequested);
+        using var deadline = new Deadline(limits.KeepAliveTimeout, time, closing.ConnectionClosedRequested);
         long scanned = 0;
         for (var isFirst = true; ; isFirst = false)
         {
-            var read = await input.ReadAsync(linked.Token);
+            var read = await input.ReadAsync(deadline.Token);
             var buffer = read.Buffer;
             var kind = Scan(buffer, ref scanned);
             if (kind != Head.Incomplete || read.IsCompleted || buffer.Length > MaxHeadBytes)
@@ -83,7 +81,7 @@ internal sealed class Http10Requests(ProxyLimits limits, TimeProvider time)
             }
             input.AdvanceTo(buffer.Start, buffer.End);
             if (isFirst)
-                limit.CancelAfter(limits.HeadersTimeout);
+                deadline.Restart(limits.HeadersTimeout);
         }
     }
 

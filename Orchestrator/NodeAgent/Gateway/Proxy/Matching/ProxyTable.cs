@@ -24,8 +24,7 @@ internal sealed class ProxyTable
         ProxyProtocolPeers = new AddressRanges(config.Settings.ProxyProtocolPeers);
         Clients = new TaskClients(config.Networks);
         SourceAddress = SourceOf(config);
-        AcmeThumbprint = config.Settings.AcmeThumbprint;
-        Placement = config.Settings.Placement;
+        Settings = config.Settings;
         HasRoutes = config.Services.Any(service => !service.Http.Routes.IsEmpty);
         foreach (var service in config.Services)
             foreach (var address in service.VirtualAddresses)
@@ -56,9 +55,7 @@ internal sealed class ProxyTable
 
     public IPAddress? SourceAddress { get; }
 
-    public string AcmeThumbprint { get; }
-
-    public GatewayPlacement? Placement { get; }
+    public ProxySettings Settings { get; }
 
     public bool HasRoutes { get; }
 

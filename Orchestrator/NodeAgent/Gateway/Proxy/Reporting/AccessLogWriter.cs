@@ -93,14 +93,12 @@ internal sealed class AccessLogWriter(string directory, TimeProvider time, long 
 
     private bool TryAppend(ReadOnlySpan<byte> lines)
     {
-        var names = AccessLogFiles.Names;
         try
         {
             // A draining proxy writes the same files. The lock is a separate file, so that readers never hold it.
             using var exclusive = File.OpenHandle(
                 Path.Combine(directory, "lock"), FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
-            var current = Path.Combine(directory, names[0]);
-            using var file = File.OpenHandle(current, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
+            using var file = File.OpenHandle(PathOf(0), FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
             var length = RandomAccess.GetLength(file);
             try
             {
@@ -112,9 +110,9 @@ internal sealed class AccessLogWriter(string directory, TimeProvider time, long 
                 throw;
             }
             if (length + lines.Length >= maxBytes)
-                for (var older = names.Length - 1; older > 0; older--)
-                    if (Path.Combine(directory, names[older - 1]) is var newer && File.Exists(newer))
-                        File.Move(newer, Path.Combine(directory, names[older]), overwrite: true);
+                for (var older = AccessLogFiles.Names.Length - 1; older > 0; older--)
+                    if (File.Exists(PathOf(older - 1)))
+                        File.Move(PathOf(older - 1), PathOf(older), overwrite: true);
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -122,6 +120,8 @@ internal sealed class AccessLogWriter(string directory, TimeProvider time, long 
             return false;
         }
     }
+
+    private string PathOf(int generation) => Path.Combine(directory, AccessLogFiles.Names[generation]);
 
     private sealed record Line(
         DateTimeOffset Time, ProxyService Service, string Caller, string Client, string Method, bool IsHttps,

@@ -21,9 +21,15 @@ internal sealed class RequestHold(Exchange exchange, Upstream upstream, HeldRequ
     private bool _isReleased;
 
     /// <summary>Why <see cref="WaitAsync"/> returned no task.</summary>
-    public LocalReply Rejection => exchange.Http.RequestAborted.IsCancellationRequested ? LocalReply.ClientClosed
-        : upstream.IsClosed ? LocalReply.NoTask
-        : LocalReply.HoldTimeout;
+    public LocalReply Rejection
+    {
+        get
+        {
+            if (exchange.Http.RequestAborted.IsCancellationRequested)
+                return LocalReply.ClientClosed;
+            return upstream.IsClosed ? LocalReply.NoTask : LocalReply.HoldTimeout;
+        }
+    }
 
     /// <returns>null if a limit is reached</returns>
     public static RequestHold? TryBegin(Exchange exchange, Upstream upstream, HeldRequests held, HoldPolicy policy)
@@ -55,7 +61,7 @@ internal sealed class RequestHold(Exchange exchange, Upstream upstream, HeldRequ
             var pause = upstream.Service.Tasks.Any(task => task.IsSuspended) ? SuspensionPoll : left;
             if (mustPause)
                 pause = RetryPause + (PausePerRequest * (held.Count - 1));
-            await changed.WaitAsync(pause < left ? pause : left, exchange.Time, aborted)
+            await changed.WaitAsync(TimeSpans.Min(pause, left), exchange.Time, aborted)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -15,10 +15,12 @@ internal static class StickyCookies
             return null;
         var cookies = exchange.Http.Request.Headers.Cookie.ToString().AsSpan();
         foreach (var range in cookies.Split(';'))
-            if (cookies[range].Trim() is var cookie && cookie.StartsWith(name) && cookie[name.Length..] is ['=', ..]
-                && ulong.TryParse(
-                    cookie[(name.Length + 1)..], NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var hash))
+        {
+            var cookie = cookies[range].Trim();
+            if (cookie.StartsWith(name) && cookie[name.Length..] is ['=', .. var value]
+                && ulong.TryParse(value, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var hash))
                 return hash;
+        }
         return null;
     }
 
