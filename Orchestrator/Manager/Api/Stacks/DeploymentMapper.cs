@@ -32,8 +32,8 @@ internal static class DeploymentMapper
         };
     }
 
-    /// <summary>The images of the last successful revision, followed by those of services that were added since. The
-    /// added services are omitted if the newest revision has failed, because its images must not be reused.</summary>
+    /// <summary>The images of the last successful revision, followed by those of services that were added since. If the
+    /// newest revision failed after a successful one, the latter are omitted: its images must not be reused.</summary>
     public static IReadOnlyList<DeployedImageDto> ImagesOf(StateSnapshot state, string stack)
     {
         var history = new StackRevisions(state, stack);

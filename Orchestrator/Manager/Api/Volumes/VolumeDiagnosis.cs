@@ -57,17 +57,14 @@ internal static class VolumeDiagnosis
         var host = node.Description.Hostname;
         foreach (var found in (node.Description.Volumes?.Volumes ?? []).Where(found => found.IsLocal))
             // CopyOf is the name under which services mount the volume. A bound copy is the one that all tasks use.
-            if (CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } current] && !HasRecord(found, current))
+            if (!state.Volumes.ContainsKey($"{found.CopyOf}/{node.Key}/{found.Name}") // no record with its key
+                && CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } current]
+                && !state.CopiesOf(current.Name).Any(copy => copy.Id == found.Id)) // and none with its ID
                 yield return new(Severity.Warn, Check, $"node {host} has an unused volume named {NameOf(current)}",
                     $"tasks use Docker volume {current.EngineName} on node {current.Hostname}, which may be older "
                     + "after a restore or an upgrade",
                     "compare their data; to switch, scale the service to 0 and run swarmnet volume reset "
                     + $"--node {host} --copy {found.Name} {EngineNames.Arguments(current.Name)}");
-
-        // A record matches by its key, which is NAME/NODE/ENGINE-NAME, or by its ID.
-        bool HasRecord(EngineVolume found, Volume current) =>
-            state.Volumes.ContainsKey($"{found.CopyOf}/{node.Key}/{found.Name}")
-            || state.CopiesOf(current.Name).Any(copy => copy.Id == found.Id);
     }
 
     private static string NameOf(Volume volume) => Namespaces.Qualify(volume.Namespace, volume.DisplayName);
