@@ -9,9 +9,10 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 internal sealed class ImageImporter(
     EngineImages engine, ImageRecords records, ImageLoader loader, ImageTracker tracker, TimeProvider time)
 {
+    /// <param name="onStored">called while the repository is still locked</param>
     /// <returns>false if the sender must resend the image with the layers that it omitted</returns>
     public async Task<bool> ImportPushAsync(
-        ImageStreamRequest request, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
+        ImageStreamRequest request, Stream transfer, Func<long, bool> hasSpace, Action onStored, CancellationToken ct)
     {
         var pushed = ParsePushed(request.Image);
         var name = PushedReference.EngineNameOf(request.Image);
@@ -25,7 +26,6 @@ internal sealed class ImageImporter(
         {
             var added = RecordOf(await InspectLoadedAsync(name, ct));
             await RecordPushAsync(added with { TaggedAt = request.TaggedAt, Signature = request.Signature }, ct);
-            return true;
         }
         catch (Exception e) when (e is RuntimeException or OperationCanceledException)
         {
@@ -34,6 +34,8 @@ internal sealed class ImageImporter(
                 all.Any(record => record.Name == name) ? all : all.Add(RecordOf(stored))));
             throw;
         }
+        onStored();
+        return true;
 
         ImageRecord RecordOf(ImageInspectResponse stored) =>
             new(name, stored.ID, time.GetUtcNow(), $"{PushedReference.TagOf(pushed)}@{pushed.Digest}")
@@ -43,9 +45,10 @@ internal sealed class ImageImporter(
             };
     }
 
+    /// <param name="onStored">called while the repository is still locked</param>
     /// <returns>false if the sender must resend the image with the layers that it omitted</returns>
     public async Task<bool> ImportPeerCopyAsync(
-        ImageStreamRequest request, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
+        ImageStreamRequest request, Stream transfer, Func<long, bool> hasSpace, Action onStored, CancellationToken ct)
     {
         var tag = request.PeerTag;
         var header = await ImageTransfer.BeginAsync(transfer, ct);
@@ -56,6 +59,7 @@ internal sealed class ImageImporter(
         var added = new ImageRecord(
             tag, id, time.GetUtcNow(), Blobs: loaded.Blobs, CopyOf: PushedReference.EngineNameOf(request.Image));
         records.Update(all => all.RemoveAll(record => record.Name == tag && record.Id == id).Add(added));
+        onStored();
         return true;
     }
 

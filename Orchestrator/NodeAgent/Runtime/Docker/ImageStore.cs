@@ -76,20 +76,16 @@ public sealed class ImageStore
     /// <summary>Stores the whole image or nothing.</summary>
     /// <param name="hasSpace">called before each layer, with the bytes that the engine is still going to write</param>
     /// <returns>false if layers were omitted and the engine rejected the transfer</returns>
-    public async Task<bool> ImportAsync(
+    public Task<bool> ImportAsync(
         ImageStreamRequest request, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
     {
-        if (IsPeerCopy(request))
-        {
-            if (!await _importer.ImportPeerCopyAsync(request, transfer, hasSpace, ct))
-                return false;
-            Requests.Complete(request.PeerTag, error: ""); // the tasks that wait for the copy continue
-            return true;
-        }
-        if (!await _importer.ImportPushAsync(request, transfer, hasSpace, ct))
-            return false;
-        _rejections.TryRemove(PushedReference.EngineNameOf(request.Image), out _);
-        return true;
+        return IsPeerCopy(request)
+            ? _importer.ImportPeerCopyAsync(request, transfer, hasSpace, WakeWaitingTasks, ct)
+            : _importer.ImportPushAsync(request, transfer, hasSpace, ForgetRejection, ct);
+
+        void WakeWaitingTasks() => Requests.Complete(request.PeerTag, error: "");
+
+        void ForgetRejection() => _rejections.TryRemove(PushedReference.EngineNameOf(request.Image), out _);
     }
 
     /// <param name="scratch">an empty, seekable file, which must stay open while the result is in use</param>

@@ -22,7 +22,7 @@ public static class Shim
 
     /// <summary>Runs the task that the directory describes, once; a second shim for it does nothing. After
     /// writing a run or exit record, it touches the task's marker file, which the daemon watches for changes.</summary>
-    /// <returns>1 if no outcome was recorded; otherwise 0, even if the program could not be started</returns>
+    /// <returns>1 if the spec is unreadable or the start was abandoned; otherwise 0, even if the start failed</returns>
     public static int Run(string directory) => Run(TaskDirectory.At(directory), TimeProvider.System);
 
     private static int Run(TaskDirectory directory, TimeProvider time)
