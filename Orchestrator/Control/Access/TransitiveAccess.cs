@@ -19,7 +19,7 @@ public static class TransitiveAccess
     /// <summary>The host access permissions that a task needs because of its node, beyond those of its spec.</summary>
     public static IEnumerable<HostPermission> HostAccessOnNode(StateSnapshot state, ServiceTask task)
     {
-        if (task.NodeId is not { } id || state.Node(id)?.Description is not { } node)
+        if (state.Node(task.NodeId)?.Description is not { } node)
             yield break;
         if (node.Runtime == NodeDescription.ProcessRuntime)
         {

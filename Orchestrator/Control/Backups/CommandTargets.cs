@@ -14,8 +14,8 @@ public static class CommandTargets
         var view = state.In(run.Namespace);
         var running = VolumeLocks.UsersOf(view, volume)
             .Where(task => task is { Status.State: TaskState.Running, Desired: <= TaskState.Complete }).ToArray();
-        // A job's task (Run > 0) or a read-only user, such as an exporter, is chosen only if there is no other task.
-        var writers = Array.FindAll(running, task => task.Run == 0 && VolumeMounts.CanWrite(view, task, volume));
+        // A job's task or a read-only user, such as an exporter, is chosen only if there is no other task.
+        var writers = Array.FindAll(running, task => !task.IsOfJob() && VolumeMounts.CanWrite(view, task, volume));
         var best = writers.Length > 0 ? writers : running;
         if (best.Length == 0)
             throw StorageException.Conflict(NoTaskMessage(run.Volume));

@@ -67,7 +67,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     public static ServiceTask? WriterOf(StateSnapshot state, Volume copy) =>
         new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.DisplayName)
             .SelectMany(service => state.TasksOf(service.Id).Values)
-            .Where(task => task.Run == 0) // excludes jobs: only their tasks have a run number
+            .Where(task => !task.IsOfJob())
             .Where(task => VolumeMounts.NeedsVolumes(task) && VolumeMounts.CanWrite(state, task, copy))
             .MaxBy(task => task.Meta.CreatedAt);
 

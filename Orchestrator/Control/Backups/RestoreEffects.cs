@@ -31,7 +31,7 @@ public static class RestoreEffects
         if (run.IsDump() && !run.LoadsIntoNewVolume)
             risks.Add(RiskOfLoadInPlace(state, run));
         var hasVolumePerReplica = run.Replica is not null;
-        if (hasVolumePerReplica || run.NodeId is not { } id || state.Node(id) is not { } target)
+        if (hasVolumePerReplica || state.Node(run.NodeId) is not { } target)
             return risks; // the remaining risks concern a single volume on a known target node
         var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
         if (RiskToReplication(state, run, copies) is { } replicationRisk)
@@ -90,12 +90,8 @@ public static class RestoreEffects
             foreach (var mount in OtherDataOf(state, writer, old))
                 yield return $"the restore has no copy of {mount.Source}, so a failure does not undo what the load "
                     + "writes there. If the volume has a dump command, the present data is dumped first";
-        if (UsesHostNetwork(state.SpecOf(writer), target))
+        if (state.SpecOf(writer).UsesHostNetwork() || !target.Description.RunsContainers) // or is a host process
             yield return $"task {state.NameOf(writer)} may listen on the address of node "
                 + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";
     }
-
-    private static bool UsesHostNetwork(ServiceSpec spec, Node node) =>
-        !node.Description.RunsContainers // the node runs tasks as host processes
-        || spec.Template.Networks.Any(attachment => attachment.Network == NodeNetworks.Host);
 }

@@ -110,7 +110,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
     public BackupRun InTemporaryService(BackupRun run, ServiceTask sourceTask)
     {
         // Prefer the source task's node: it has the image, and also the repository if that is a local folder.
-        var sourceNode = options.Node is null && sourceTask.NodeId is { } id ? state.Node(id) : null;
+        var sourceNode = options.Node is null ? state.Node(sourceTask.NodeId) : null;
         var node = sourceNode is { IsReady: true, IsSchedulable: true } ? sourceNode : _nodes.Choose(options);
         return run with { NodeId = node.Id, LoadsIntoNewVolume = true, UsesTemporaryService = true };
     }

@@ -17,7 +17,7 @@ internal sealed class SnapshotPruning(
 
     /// <summary>The run's node if its agent has version 0.3, otherwise null. Such an agent supports only restic's own
     /// retention, which ignores groups, wiped volumes and the minimum age. It therefore deletes nothing.</summary>
-    private NodeDescription? OutdatedNode => run.NodeId is { } id && state.Node(id)?.Description is { } node
+    private NodeDescription? OutdatedNode => state.Node(run.NodeId)?.Description is { } node
         && !node.Capabilities.HasFlag(AgentCapabilities.DataSafety) ? node : null;
 
     public StepCall CallFor(BackupRun member)

@@ -6,9 +6,6 @@ namespace Orchestrator.Control.Certificates;
 /// <summary>Decides where a host's TLS certificate comes from. The default namespace is passed as "". Pure.</summary>
 public static class CertificateSources
 {
-    public static CertificateSource Of(StateSnapshot state, Service service, string host) =>
-        Of(state, service.Spec, host);
-
     public static CertificateSource Of(StateSnapshot state, ServiceSpec spec, string host) =>
         Under(SettingsOf(state), state, spec, host);
 
@@ -41,7 +38,7 @@ public static class CertificateSources
         from service in state.AllNamespaces.Services.Values
         from host in HostsOf(service.Spec)
         where DnsRejection(next, host, service.Namespace) is not null
-        let usesAcmeNow = Of(state.AllNamespaces, service, host) == CertificateSource.Acme
+        let usesAcmeNow = Of(state.AllNamespaces, service.Spec, host) == CertificateSource.Acme
         let losesAcme = usesAcmeNow && DnsRejection(SettingsOf(state), host, service.Namespace) is null
         let switchesToAcme = !usesAcmeNow
             && Under(next, state.AllNamespaces, service.Spec, host) == CertificateSource.Acme

@@ -46,7 +46,7 @@ public static class HttpServices
     public static ImmutableArray<HttpRoute> RoutesOf(StateSnapshot state, Service service) =>
     [
         .. GatewayOptions.RoutesOf(service.Spec)
-            .Select(route => route with { Tls = CertificateSources.Of(state, service, route.Host) }),
+            .Select(route => route with { Tls = CertificateSources.Of(state, service.Spec, route.Host) }),
     ];
 
     /// <returns>the text of the secret's current version, or null if there is none or it is not text</returns>

@@ -70,7 +70,7 @@ public static class PlannedOutages
         // A running task may not be listening yet. Nodes report listening ports only for a service with a domain.
         if (replacement.Status.State == TaskState.Running)
             return GatewayOptions.Domains.IsSet(service.Spec);
-        if (replacement.NodeId is null && state.Task(replacement.Restart!.Replaces) is { } oldTask)
+        if (replacement.NodeId is null && state.ReplacedTaskOf(replacement) is { } oldTask)
             return !NodeEviction.IsNodeLost(state, oldTask);
         return !Restarts.IsFinal(state, replacement);
     }

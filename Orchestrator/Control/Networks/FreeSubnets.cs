@@ -3,24 +3,15 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Networks;
 
 /// <summary>Allocates IPv4 subnets that overlap no network and, if possible, no route of any node. Pure.</summary>
-public sealed class FreeSubnets
+public sealed class FreeSubnets(StateSnapshot state, ClusterSpec spec, IEnumerable<Node> nodes)
 {
     /// <summary>Used when every free subnet of the default pool overlaps a route of some host.</summary>
     private static readonly ImmutableArray<AddressBlock> SparePools =
         [AddressBlock.Parse("172.16.0.0/12"), AddressBlock.Parse("192.168.0.0/16")];
 
-    private readonly ClusterSpec _spec;
-    private readonly ImmutableArray<AddressBlock> _pools;
-    private readonly AddressBlock[] _routes;
-    private readonly List<AddressBlock> _taken;
-
-    public FreeSubnets(StateSnapshot state, ClusterSpec spec, IEnumerable<Node> nodes)
-    {
-        _spec = spec;
-        _pools = [.. PoolsOf(spec).Select(AddressBlock.Parse)];
-        _routes = [.. nodes.SelectMany(RoutesOf).Distinct()];
-        _taken = [.. state.Networks.Values.SelectMany(Subnets.Of)];
-    }
+    private readonly ImmutableArray<AddressBlock> _pools = [.. PoolsOf(spec).Select(AddressBlock.Parse)];
+    private readonly AddressBlock[] _routes = [.. nodes.SelectMany(RoutesOf).Distinct()];
+    private readonly List<AddressBlock> _taken = [.. state.Networks.Values.SelectMany(Subnets.Of)];
 
     public static ImmutableArray<string> PoolsOf(ClusterSpec spec) =>
         spec.AddressPools.IsEmpty ? Defaults.AddressPools : spec.AddressPools;
@@ -43,7 +34,7 @@ public sealed class FreeSubnets
     {
         if (Find(_pools, prefix, []) is not { } fallback) // disregards all routes
             return null;
-        var pools = _spec.AddressPools.IsEmpty ? _pools.AddRange(SparePools) : _pools;
+        var pools = spec.AddressPools.IsEmpty ? _pools.AddRange(SparePools) : _pools;
         // Each attempt avoids only the routes with at least this prefix length, and so fewer than the one before.
         var attempts = _routes.Select(route => route.Prefix).Distinct().Order()
             .Select(minPrefix => Find(pools, prefix, _routes.Where(route => route.Prefix >= minPrefix)));
@@ -56,7 +47,7 @@ public sealed class FreeSubnets
     private AddressBlock? Find(ImmutableArray<AddressBlock> pools, int prefix, IEnumerable<AddressBlock> routes)
     {
         var avoided = _taken.Concat(routes).OrderBy(block => block.First).ToArray();
-        for (var length = Math.Min(prefix, _spec.SubnetSize); length <= _spec.SubnetSize; length++)
+        for (var length = Math.Min(prefix, spec.SubnetSize); length <= spec.SubnetSize; length++)
             foreach (var pool in pools)
             {
                 var next = AddressBlock.Of(pool.First, length, isIpv6: false);

@@ -28,8 +28,8 @@ public static class PublishedPorts
         problem = FirstConflict(state, desired, hostPorts)?.Message;
         if (problem is not null)
             return false;
-        var taken = new HashSet<PortKey>(hostPorts.Keys);
-        taken.UnionWith(endpoint.Ports.Select(PortKey.Of));
+        var taken = new HashSet<HostPort>(hostPorts.Keys);
+        taken.UnionWith(endpoint.Ports.Select(KeyOf));
         var previous = state.Service(desired.Id)?.IngressPorts ?? [];
         foreach (var port in endpoint.Ports.Where(port => port.Mode == PublishMode.Ingress))
         {
@@ -50,12 +50,12 @@ public static class PublishedPorts
         FirstConflict(state.AllNamespaces, desired, HostPortsOf(state.AllNamespaces, desired.Id));
 
     private static PortConflict? FirstConflict(
-        StateSnapshot state, Service desired, Dictionary<PortKey, Service> hostPorts) =>
+        StateSnapshot state, Service desired, Dictionary<HostPort, Service> hostPorts) =>
         desired.Spec.Endpoint?.Ports.Select(port => ConflictOf(state, desired, port, hostPorts))
             .FirstOrDefault(conflict => conflict is not null);
 
     /// <summary>Adds the number that this port had before to the taken ones; null if it had none.</summary>
-    private static uint? TakePrevious(PortConfig port, ImmutableArray<PortConfig> previous, HashSet<PortKey> taken)
+    private static uint? TakePrevious(PortConfig port, ImmutableArray<PortConfig> previous, HashSet<HostPort> taken)
     {
         foreach (var old in previous.Where(old => old.Protocol == port.Protocol && old.Target == port.Target))
         {
@@ -63,14 +63,14 @@ public static class PublishedPorts
             var needsSameName = SlotTargets.IsSlotPort(old.Name) || SlotTargets.IsSlotPort(port.Name);
             if (needsSameName && old.Name != port.Name)
                 continue;
-            if (taken.Add(PortKey.Of(old)))
+            if (taken.Add(KeyOf(old)))
                 return old.Published;
         }
         return null;
     }
 
     /// <summary>Adds a free number of the dynamic range to the taken ones; 0 if none is free.</summary>
-    private static uint TakeFree(StateSnapshot state, ServiceId service, PortConfig port, HashSet<PortKey> taken)
+    private static uint TakeFree(StateSnapshot state, ServiceId service, PortConfig port, HashSet<HostPort> taken)
     {
         const uint Count = LastDynamic - FirstDynamic + 1;
         // Start at a hash, so that concurrently created services rarely collide.
@@ -80,14 +80,14 @@ public static class PublishedPorts
         {
             var chosen = port with { Published = FirstDynamic + (uint)((start + attempts) % Count) };
             if (OwnerOf(state, chosen) is null && ClusterUse(state, chosen) is null
-                && !gateway.Uses(chosen.Protocol, chosen.Published) && taken.Add(PortKey.Of(chosen)))
+                && !gateway.Uses(chosen.Protocol, chosen.Published) && taken.Add(KeyOf(chosen)))
                 return chosen.Published;
         }
         return 0;
     }
 
     private static PortConflict? ConflictOf(
-        StateSnapshot state, Service desired, PortConfig port, Dictionary<PortKey, Service> hostPorts)
+        StateSnapshot state, Service desired, PortConfig port, Dictionary<HostPort, Service> hostPorts)
     {
         if (port is not { Published: not 0, PublishedEnd: 0 })
             return null; // a dynamic port, or a range of host ports
@@ -95,7 +95,7 @@ public static class PublishedPorts
             return InUse(desired, port, owner, "an ingress port");
         if (port.Mode != PublishMode.Ingress)
             return null;
-        if (hostPorts.TryGetValue(PortKey.Of(port), out var other))
+        if (hostPorts.TryGetValue(KeyOf(port), out var other))
             return InUse(desired, port, other, "a host-published port");
         return ClusterUse(state, port) is { } use
             ? new(port, $"port '{port.Published}' is already in use {use}",
@@ -123,30 +123,28 @@ public static class PublishedPorts
     };
 
     /// <summary>Host-mode ports, both requested and dynamically assigned to tasks.</summary>
-    private static Dictionary<PortKey, Service> HostPortsOf(StateSnapshot state, ServiceId except)
+    private static Dictionary<HostPort, Service> HostPortsOf(StateSnapshot state, ServiceId except)
     {
-        var all = new Dictionary<PortKey, Service>();
+        var all = new Dictionary<HostPort, Service>();
         foreach (var service in state.Services.Values)
         {
             if (service.Id == except || service.Spec.Endpoint is not { Ports.IsEmpty: false } endpoint)
                 continue;
             foreach (var port in HostPort.Of(service.Spec))
-                all.TryAdd(new PortKey(port.Protocol, port.Number), service);
+                all.TryAdd(port with { Address = "" }, service);
             var hasDynamicHostPorts = endpoint.Ports.Any(port =>
                 port.Mode == PublishMode.Host && (port.Published == 0 || port.PublishedEnd != 0));
             if (!hasDynamicHostPorts)
                 continue;
             foreach (var task in state.TasksOf(service.Id).Values.Where(TaskTable.OccupiesNode))
                 foreach (var port in task.Allocation?.Ports ?? [])
-                    all.TryAdd(PortKey.Of(port), service);
+                    all.TryAdd(KeyOf(port), service);
         }
         return all;
     }
 
-    private readonly record struct PortKey(PortProtocol Protocol, uint Number)
-    {
-        public static PortKey Of(PortConfig port) => new(port.Protocol, port.Published);
-    }
+    /// <summary>Omits the listen address, because an ingress port takes its number on all addresses.</summary>
+    private static HostPort KeyOf(PortConfig port) => new(port.Protocol, port.Published);
 }
 
 /// <param name="Owner">the name of the service that has the port; null unless it is in the same namespace</param>

@@ -10,10 +10,6 @@ public sealed class TaskAddresses
     private StateSnapshot _state = StateSnapshot.Empty;
     private long _cycle;
 
-    public TaskAddresses()
-    {
-    }
-
     public TaskAddresses(StateSnapshot state) => Begin(state);
 
     /// <summary>Starts a scheduling cycle. Earlier allocations are either in the state or were not committed.</summary>

@@ -6,8 +6,6 @@ namespace Orchestrator.Control.Nodes;
 /// <summary>Evicts tasks from nodes under memory pressure, one at a time in the whole cluster.</summary>
 public sealed class MemoryEvictionController : IController
 {
-    private const string All = "all";
-
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     public string Name => "memory evictions";
@@ -15,7 +13,7 @@ public sealed class MemoryEvictionController : IController
     public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
-        IsEnabled(change.Snapshot) ? [All] : [];
+        IsEnabled(change.Snapshot) ? ["all"] : [];
 
     public ControllerDecision Decide(ReconcileContext context, string key)
     {

@@ -39,7 +39,7 @@ public sealed class NodeController : IController
 
     /// <summary>Finds a task that began to run only after the drain of its node had marked the other tasks.</summary>
     private static string? DrainedNodeOf(StateSnapshot state, string key) =>
-        state.Tasks.TryGetValue(key, out var task) && task.Desired <= TaskState.Complete && LacksDrainMark(state, task)
+        state.Tasks.TryGetValue(key, out var task) && task.IsDesiredToRun() && LacksDrainMark(state, task)
             ? task.NodeId!.Value.Value
             : null;
 
@@ -68,7 +68,7 @@ public sealed class NodeController : IController
     {
         if (context.State.Format < Formats.Lifecycle)
             return [];
-        var tasks = context.State.TasksOn(node.Id).Values.Where(task => task.Desired <= TaskState.Complete);
+        var tasks = context.State.TasksOn(node.Id).Values.Where(task => task.IsDesiredToRun());
         var cancelledMoves = tasks
             .Where(task => task.Eviction is { IsDrain: true } && !NodeEviction.IsDrained(context.State, task))
             .Select(task => Change.Update(StopPermit.CancelMove(task) with { Meta = task.Meta.Touched(context.Now) }));

@@ -41,8 +41,7 @@ public static class NodeEviction
     {
         if (PodIdentity.AwaitsNode(state, task)) // a StatefulSet pod waits until its node returns or is removed
             return true;
-        var isUnfenced =
-            task.NodeId is { } id && state.Node(id) is { Status: { State: NodeState.Down, IsFenced: false } };
+        var isUnfenced = state.Node(task.NodeId) is { Status: { State: NodeState.Down, IsFenced: false } };
         return isUnfenced && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task));
     }
 
@@ -58,7 +57,7 @@ public static class NodeEviction
 
     /// <summary>The task's node is being drained. False while the task waits for its volumes to be moved.</summary>
     public static bool IsDrained(StateSnapshot state, ServiceTask task) =>
-        task.NodeId is { } id && state.Node(id) is { Spec.Availability: Availability.Drain } node
+        state.Node(task.NodeId) is { Spec.Availability: Availability.Drain } node
         && !VolumeDrains.KeepsTask(state, node, task);
 
     /// <summary>Rule 1: a global service's task stays until the other tasks, which may need it, have ended.</summary>
@@ -86,7 +85,7 @@ public static class NodeEviction
     internal static bool WaitsForBudget(TaskPlan plan, ServiceTask task)
     {
         var state = plan.State;
-        if (IsOfJob(task) || task.Status.State != TaskState.Running || !IsDrained(state, task))
+        if (task.IsOfJob() || task.Status.State != TaskState.Running || !IsDrained(state, task))
             return false;
         var deadline = DrainEvictionOf(task)?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!);
         if (deadline is not null && plan.IsDue(deadline.Value))
@@ -125,7 +124,7 @@ public static class NodeEviction
     internal static bool AwaitsDependents(TaskPlan plan, ServiceTask task)
     {
         var state = plan.State;
-        if (IsOfJob(task) || task.Status.State != TaskState.Running || DrainEvictionOf(task) is not { } eviction)
+        if (task.IsOfJob() || task.Status.State != TaskState.Running || DrainEvictionOf(task) is not { } eviction)
             return false;
         if (IsNodeLost(state, task) || !VolumeFailover.IsPinnedByData(state, task) || !HasDrainedClient(state, task))
             return false;
@@ -148,11 +147,9 @@ public static class NodeEviction
     public static Eviction? DrainEvictionOf(ServiceTask task) =>
         task.Eviction is { IsRebalancing: true } ? null : task.Eviction;
 
-    private static bool IsOfGlobalService(ServiceTask task) => task.PinnedNode is not null && !IsOfJob(task);
-
-    private static bool IsOfJob(ServiceTask task) => task.Run != 0; // only jobs have run numbers, starting at 1
+    private static bool IsOfGlobalService(ServiceTask task) => task.PinnedNode is not null && !task.IsOfJob();
 
     /// <summary>A global task's node accepts no new tasks: it is paused, full, unreachable or removed.</summary>
     public static bool IsNodeBlocked(StateSnapshot state, ServiceTask task) =>
-        task.PinnedNode is { } id && !(state.Node(id) is { } node && node.IsSchedulable);
+        task.PinnedNode is { } id && state.Node(id) is not { IsSchedulable: true };
 }

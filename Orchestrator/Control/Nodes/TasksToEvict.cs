@@ -45,9 +45,7 @@ public static class TasksToEvict
 
     /// <returns>why the task's node no longer meets its constraints; null if it does, or if that is unknown</returns>
     public static string? UnmetConstraint(StateSnapshot state, ServiceTask task) =>
-        task.NodeId is { } id && state.Node(id) is { } node && IsInfoReliable(node)
-            ? UnmetConstraint(state, task, node)
-            : null;
+        state.Node(task.NodeId) is { } node && IsInfoReliable(node) ? UnmetConstraint(state, task, node) : null;
 
     /// <summary>For a task with an unmet constraint: whether a replacement could run elsewhere.</summary>
     public static bool HasOtherNode(StateSnapshot state, ServiceTask task)
@@ -94,7 +92,7 @@ public static class TasksToEvict
     {
         var allocated = remaining.Aggregate(
             NodeAllocation.None, (sum, placed) => sum.WithTask(placed.Spec, placed.Record, +1));
-        var capacity = Capacities.Of(node.Description, state.Cluster?.Spec.Overcommit ?? 0);
+        var capacity = Capacities.Of(node.Description, state.Overcommit);
         if (ExceededResource(allocated, capacity, node) is not null) // a task that its data pins could start nowhere
             remaining.RemoveAll(placed => placed.Record.Status.State == TaskState.Running
                 && VolumeFailover.IsPinnedByData(state, placed.Record));

@@ -127,8 +127,8 @@ internal sealed class NodeHolds
         return NodeFilters.FitsWith(allocated, pending.Group, node) ? allocated : null;
     }
 
-    private IEnumerable<PlacedTask> JobsOn(Candidate node) => // only a job's task has a run number
-        _cycle.Preemptions.PlacedTasks.Of(node.Node).Where(placed => placed.Record.Run != 0);
+    private IEnumerable<PlacedTask> JobsOn(Candidate node) =>
+        _cycle.Preemptions.PlacedTasks.Of(node.Node).Where(placed => placed.Record.IsOfJob());
 
     /// <summary>The missing fraction of the scarcest resource that the task requests.</summary>
     private static double Shortage(SchedulingRequest request, Candidate node)

@@ -89,7 +89,7 @@ internal sealed class QueuePreemption(SchedulingCycle cycle, QueueShares shares,
         ApplyPlan(pending, plan, task, $"preempted: another queue reclaimed its {entitlement}");
         CountAndKeepPending(pending, index,
             $"queue {pending.Queue.Name} is reclaiming capacity: waiting for tasks "
-            + $"on node {plan.Candidate.Node.Description.Hostname} to stop");
+            + $"on node {plan.Candidate.Hostname} to stop");
         return true;
     }
 
@@ -129,16 +129,14 @@ internal sealed class QueuePreemption(SchedulingCycle cycle, QueueShares shares,
 
     /// <summary>Whether the task replaces one that rebalancing has yet to stop. That justifies no preemption.</summary>
     private bool IsRebalancingMove(ServiceTask task) =>
-        cycle.State.ReplacedTaskOf(task) is { Eviction.IsRebalancing: true } old && !IsDesiredToStop(old);
-
-    private static bool IsDesiredToStop(ServiceTask task) => task.Desired > TaskState.Complete; // Shutdown or Remove
+        cycle.State.ReplacedTaskOf(task) is { Eviction.IsRebalancing: true } old && old.IsDesiredToRun();
 
     /// <summary>Whether the task should wait for the capacity of the task that it replaces, which is stopping and not
     /// overdue. The search for victims may miss that task's node: the search skips some nodes, and a host port, replica
     /// limit or anti-affinity rule may exclude the node until the old task has stopped.</summary>
     private bool AwaitsPredecessor(ServiceTask task)
     {
-        if (cycle.State.ReplacedTaskOf(task) is not { NodeId: { } node, Eviction: null } old || !IsDesiredToStop(old))
+        if (cycle.State.ReplacedTaskOf(task) is not { NodeId: { } node, Eviction: null } old || old.IsDesiredToRun())
             return false;
         if (!old.Status.State.HoldsResources() || cycle.State.Node(node) is not { IsSchedulable: true })
             return false;

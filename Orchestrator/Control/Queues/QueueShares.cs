@@ -47,7 +47,7 @@ public sealed class QueueShares
         var capacity = new Dictionary<string, long>(StringComparer.Ordinal);
         foreach (var node in state.Nodes.Values.Where(AddsCapacity))
         {
-            var resources = Capacities.Of(node.Description, state.Cluster?.Spec.Overcommit ?? 0);
+            var resources = Capacities.Of(node.Description, state.Overcommit);
             Add(ResourceNames.Cpu, resources.NanoCpus);
             Add(ResourceNames.Memory, resources.MemoryBytes);
             if (!resources.Generic.IsEmpty)

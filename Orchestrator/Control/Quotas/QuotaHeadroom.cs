@@ -23,6 +23,10 @@ public static class QuotaHeadroom
     }
 
     /// <param name="perTask">0 for a task without a limit, which no quota admits</param>
-    private static decimal TasksThatFit(long? quota, decimal used, decimal perTask) =>
-        quota is not { } limit ? int.MaxValue : perTask == 0 ? 0 : Math.Max(0, Math.Floor((limit - used) / perTask));
+    private static decimal TasksThatFit(long? quota, decimal used, decimal perTask)
+    {
+        if (quota is not { } limit)
+            return int.MaxValue;
+        return perTask == 0 ? 0 : Math.Max(0, Math.Floor((limit - used) / perTask));
+    }
 }

@@ -54,8 +54,8 @@ public readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes, 
     /// <returns>the current spec first</returns>
     private static ServiceSpec[] SpecsInUse(StateSnapshot state, Service service)
     {
-        var inUse = state.TasksOf(service.Id).Values
-            .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
+        var inUse = state.ActiveTasksOf(service.Id)
+            .Where(task => !task.Status.State.IsTerminal())
             .Select(task => (ulong?)task.Revision)
             .Append(service.UpdateStatus is { State: UpdateState.Updating } update ? update.From : null);
         return

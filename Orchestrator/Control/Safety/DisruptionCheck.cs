@@ -134,8 +134,6 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
     {
         if (rule.StopConcurrency == StopConcurrency.None) // no limit on concurrent stops
             return [];
-        if (!_peers.TryGetValue(task.ServiceId, out var others))
-            _peers[task.ServiceId] = others = DatabasePeers.OthersOf(State, State.Service(task.ServiceId)!);
-        return others;
+        return _peers.GetOrAdd(task.ServiceId, id => DatabasePeers.OthersOf(State, State.Service(id)!));
     }
 }

@@ -45,7 +45,7 @@ public static class EngineUses
     /// <summary>Each task is on a drained node, where it is about to stop, or cannot be scheduled.</summary>
     private static bool WaitsForNode(StateSnapshot state, Service service)
     {
-        var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
+        var tasks = state.ActiveTasksOf(service.Id).ToList();
         return tasks.Count > 0 && tasks.TrueForAll(task => task.NodeId is { } node
             ? state.Node(node) is { Spec.Availability: Availability.Drain }
             : task.Status.Error.Length > 0);

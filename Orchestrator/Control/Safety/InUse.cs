@@ -31,9 +31,8 @@ public sealed class InUse(StateSnapshot state)
     {
         if (service.Revision == 1) // it was never updated, so it has no other spec
             return [service.Spec];
-        var revisions = state.TasksOf(service.Id).Values
-            .Where(task => task.Desired <= TaskState.Complete // not marked for shutdown
-                && (!task.Status.State.IsTerminal() || service.UpdateStatus is { IsPaused: true }))
+        var revisions = state.ActiveTasksOf(service.Id)
+            .Where(task => !task.Status.State.IsTerminal() || service.UpdateStatus is { IsPaused: true })
             .Select(task => task.Revision).ToHashSet();
         revisions.UnionWith((service.Job?.Runs ?? []).Where(run => run.IsActive).Select(run => run.Revision));
         if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } rollbackTarget })

@@ -10,7 +10,7 @@ internal sealed class PeerHealth(StateSnapshot state, Service peer)
     private readonly ServiceTask[] _history = [.. state.TasksOf(peer.Id).Values];
 
     /// <summary>The tasks that are not being shut down.</summary>
-    public IEnumerable<ServiceTask> CurrentTasks => _history.Where(task => task.Desired <= TaskState.Complete);
+    public IEnumerable<ServiceTask> CurrentTasks => _history.Where(task => task.IsDesiredToRun());
 
     public NodeId? LastHealthyNode => OnceHealthyTasks.MaxBy(task => task.Meta.CreatedAt)?.NodeId;
 
@@ -44,7 +44,7 @@ internal sealed class PeerHealth(StateSnapshot state, Service peer)
     /// <summary>Shows that an update took the peer down. The state of the replacement is no evidence: without a health
     /// check, it looks ready between its crashes.</summary>
     public bool HasStoppedHealthyTaskSince(DateTimeOffset since) =>
-        OnceHealthyTasks.Any(task => task.Desired > TaskState.Complete && task.Meta.UpdatedAt >= since);
+        OnceHealthyTasks.Any(task => !task.IsDesiredToRun() && task.Meta.UpdatedAt >= since);
 
     private bool IsInCrashLoop(ServiceTask current)
     {
@@ -59,7 +59,7 @@ internal sealed class PeerHealth(StateSnapshot state, Service peer)
     /// <summary>The loss of a task's node counts as a change, although it does not update the task's record.</summary>
     private DateTimeOffset LastChangeOf(ServiceTask task)
     {
-        var node = task.NodeId is { } id ? state.Node(id) : null;
+        var node = state.Node(task.NodeId);
         var isLostSinceUpdate = node is { IsReady: false } && node.Status.Since > task.Meta.UpdatedAt;
         return isLostSinceUpdate ? node!.Status.Since : task.Meta.UpdatedAt;
     }

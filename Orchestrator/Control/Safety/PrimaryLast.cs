@@ -14,16 +14,14 @@ internal sealed class PrimaryLast(StateSnapshot state, Func<ServiceTask, bool> i
     /// <returns>null if they may stop now</returns>
     public string? ReasonToWait(IEnumerable<ServiceTask> tasks) => tasks
         .Where(task => task.Status.IsServing && Primaries.PassesProbe(state, task))
-        .Select(task => ReasonOf(task.ServiceId)).FirstOrDefault(reason => reason is not null);
+        .Select(task => _reasons.GetOrAdd(task.ServiceId, ReasonOf)).FirstOrDefault(reason => reason is not null);
 
     private string? ReasonOf(ServiceId service)
     {
-        if (_reasons.TryGetValue(service, out var known))
-            return known;
         var replicas = state.TasksOf(service).Values.Where(task => task.Desired <= TaskState.Running).ToArray();
         var primaries = replicas.Where(task => Primaries.PassesProbe(state, task))
             .Select(task => task.SlotKey).ToHashSet();
         var standby = Array.Find(replicas, task => !primaries.Contains(task.SlotKey) && isPending(task));
-        return _reasons[service] = standby is null ? null : $"the primary stops after {state.NameOf(standby)}";
+        return standby is null ? null : $"the primary stops after {state.NameOf(standby)}";
     }
 }

@@ -14,7 +14,7 @@ internal sealed class ReadyReplicas
         var slots = new HashSet<TaskSlot>();
         foreach (var task in state.TasksOf(service.Id).Values)
         {
-            var isDesired = task.Desired <= TaskState.Complete; // the higher desired states tell the task to stop
+            var isDesired = task.IsDesiredToRun();
             if (!isDesired && !IsDrainedGlobalTaskWithData(state, task) && !IsEvictedGlobalTask(state, task))
                 continue;
             slots.Add(task.SlotKey);
@@ -59,6 +59,6 @@ internal sealed class ReadyReplicas
     /// <summary>A global service normally needs no task on a drained node. But if the task has local data that
     /// cannot fail over to another node, its replica counts as unavailable.</summary>
     private static bool IsDrainedGlobalTaskWithData(StateSnapshot state, ServiceTask task) =>
-        task.PinnedNode is { } node && state.Node(node) is { Spec.Availability: Availability.Drain }
+        state.Node(task.PinnedNode) is { Spec.Availability: Availability.Drain }
         && DisruptionCheck.HasBudget(state, task) && VolumeFailover.IsPinnedByData(state, task);
 }

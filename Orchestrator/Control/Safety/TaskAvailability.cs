@@ -14,12 +14,8 @@ internal sealed class TaskAvailability(StateSnapshot state)
 
     public static bool HasDependencies(ServiceTask task) => task.Allocation is { Shared.IsEmpty: false };
 
-    public ReadyReplicas ReplicasOf(ServiceId service)
-    {
-        if (!_replicas.TryGetValue(service, out var replicas))
-            _replicas[service] = replicas = new(state, state.Service(service)!, IsReady);
-        return replicas;
-    }
+    public ReadyReplicas ReplicasOf(ServiceId service) =>
+        _replicas.Entry(service) ??= new(state, state.Service(service)!, IsReady);
 
     public void CountAsStopped(IEnumerable<ServiceTask> tasks)
     {

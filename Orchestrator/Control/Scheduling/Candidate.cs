@@ -5,49 +5,40 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>A node during scheduling, like kube-scheduler's NodeInfo, with counters for one group of tasks.</summary>
-internal sealed class Candidate
+/// <param name="overcommit">the fraction by which CPU and memory may be overcommitted</param>
+internal sealed class Candidate(int index, Node node, NodeAllocation allocated, double overcommit)
 {
     private const string ClassicSlotsLabel = "containerslots";
 
     /// <summary>Belongs to the <see cref="TaskGroupContext"/> that used this node last.</summary>
     public GroupCounters Counters;
 
-    /// <param name="overcommit">the fraction by which CPU and memory may be overcommitted</param>
-    public Candidate(int index, Node node, NodeAllocation allocated, double overcommit)
-    {
-        Index = index;
-        Node = node;
-        Allocated = allocated;
-        Capacity = Capacities.Of(node.Description, overcommit);
-        TieBreaker = StableHash.Of(node.Id.Value);
-        MaxTasks = LimitIn(node.Spec.Labels, LabelNames.Slots)
-            ?? LimitIn(node.Description.EngineLabels, ClassicSlotsLabel) ?? int.MaxValue;
-        (IsDiskFull, IsUnderMemoryPressure) = (node.IsDiskFull, MemoryPressure.Of(node) is not null);
-    }
-
     /// <summary>The node's position when sorted by ID.</summary>
-    public int Index { get; }
+    public int Index { get; } = index;
 
-    public Node Node { get; }
+    public Node Node { get; } = node;
+
+    public string Hostname => Node.Description.Hostname;
 
     /// <summary>Cached from the node's labels, because every placement reads it.</summary>
-    public bool IsDiskFull { get; }
+    public bool IsDiskFull { get; } = node.IsDiskFull;
 
     /// <inheritdoc cref="IsDiskFull"/>
-    public bool IsUnderMemoryPressure { get; }
+    public bool IsUnderMemoryPressure { get; } = MemoryPressure.Of(node) is not null;
 
-    public NodeAllocation Allocated { get; set; }
+    public NodeAllocation Allocated { get; set; } = allocated;
 
     /// <summary>Current only while <see cref="NodeLoads.IsActive"/>.</summary>
     public NodeLoad? Load { get; set; }
 
-    public NodeResources Capacity { get; }
+    public NodeResources Capacity { get; } = Capacities.Of(node.Description, overcommit);
 
     /// <summary>Stable across runs.</summary>
-    public ulong TieBreaker { get; }
+    public ulong TieBreaker { get; } = StableHash.Of(node.Id.Value);
 
     /// <summary>The limit for new placements. The node may run more: see <see cref="EvictionLimitOf"/>.</summary>
-    public int MaxTasks { get; }
+    public int MaxTasks { get; } = LimitIn(node.Spec.Labels, LabelNames.Slots)
+        ?? LimitIn(node.Description.EngineLabels, ClassicSlotsLabel) ?? int.MaxValue;
 
     /// <summary>The limit for evictions. Classic Swarm's label may be stale, and only blocks new tasks.</summary>
     public static int EvictionLimitOf(Node node) => LimitIn(node.Spec.Labels, LabelNames.Slots) ?? int.MaxValue;

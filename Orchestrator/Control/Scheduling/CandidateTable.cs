@@ -1,6 +1,7 @@
 using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
+using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Scheduling;
 
@@ -19,7 +20,7 @@ internal sealed class CandidateTable
 
     public CandidateTable(StateSnapshot state, UsageSnapshot? usage = null)
     {
-        _overcommit = OvercommitOf(state);
+        _overcommit = state.Overcommit;
         All = [.. state.Nodes.Values.Select(
             (node, at) => new Candidate(at, node, state.AllocatedOn(node.Id), _overcommit))];
         _byId = All.ToDictionary(candidate => candidate.Node.Key, StringComparer.Ordinal);
@@ -55,30 +56,36 @@ internal sealed class CandidateTable
     /// <returns>false if the set of nodes or the overcommit changed; the table must then be rebuilt</returns>
     public bool TryUpdate(StateSnapshot state, UsageSnapshot? usage = null)
     {
-        if (state.Nodes.Count != Count || OvercommitOf(state) != _overcommit)
+        if (state.Nodes.Count != Count || state.Overcommit != _overcommit)
             return false;
         Loads.BeginCycle(state, usage);
-        // Both maps are sorted by node ID, so one merge pass pairs them.
-        using var allocations = state.AllocatedByNode.GetEnumerator();
-        var hasAllocation = allocations.MoveNext();
-        var at = 0;
-        foreach (var node in state.Nodes.Values)
-        {
-            while (hasAllocation && string.CompareOrdinal(allocations.Current.Key, node.Key) < 0)
-                hasAllocation = allocations.MoveNext();
-            var reserved = hasAllocation && allocations.Current.Key == node.Key
-                ? allocations.Current.Value : NodeAllocation.None;
-            if (!TryUpdate(at++, node, reserved))
+        var reservations = Join(state.AllocatedByNode, NodeAllocation.None);
+        foreach (var ((candidate, reserved), node) in reservations.Zip(state.Nodes.Values))
+            if (!TryUpdate(candidate, node, reserved))
                 return false;
-        }
         return true;
     }
 
-    private static double OvercommitOf(StateSnapshot state) => state.Cluster?.Spec.Overcommit ?? 0;
-
-    private bool TryUpdate(int at, Node node, NodeAllocation allocated)
+    /// <summary>Pairs each node with its entry in the map. Both are sorted by node ID, so one merge pass does that,
+    /// without a lookup per node.</summary>
+    public IEnumerable<(Candidate Node, T Entry)> Join<T>(SortedMap<T> byNode, T missing)
     {
-        var candidate = All[at];
+        using var entries = byNode.GetEnumerator();
+        var hasEntry = entries.MoveNext();
+        foreach (var node in All)
+        {
+            while (hasEntry && string.CompareOrdinal(entries.Current.Key, node.Node.Key) < 0)
+                hasEntry = entries.MoveNext();
+            var isMatch = hasEntry && entries.Current.Key == node.Node.Key;
+            yield return (node, isMatch ? entries.Current.Value : missing);
+            if (isMatch)
+                hasEntry = entries.MoveNext();
+        }
+    }
+
+    private bool TryUpdate(Candidate candidate, Node node, NodeAllocation allocated)
+    {
+        var at = candidate.Index;
         if (!ReferenceEquals(candidate.Node, node))
         {
             if (candidate.Node.Id != node.Id)

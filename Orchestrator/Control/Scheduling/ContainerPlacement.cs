@@ -30,7 +30,7 @@ public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Rejec
             if (reason is null)
                 eligible.Add(candidate);
             else
-                rejections.Add($"{candidate.Node.Description.Hostname}: {reason}");
+                rejections.Add($"{candidate.Hostname}: {reason}");
         }
         rejections.Sort(StringComparer.Ordinal);
         var best = eligible.OrderBy(candidate => group.RankOf(candidate).SoftViolations)

@@ -67,7 +67,7 @@ internal static class NodeFilters
         PressureToleration.Memory,
         SecurityFilters.ProcessRuntime,
         NodeFilter.Of("resources", FilterScope.Capacity, HasResources, "insufficient resources on",
-            RequeueEvents.TaskEnds | RequeueEvents.Capacity, RejectionDetails.Resources),
+            RequeueEvents.TaskEnds | RequeueEvents.Capacity, ResourceShortage.Of),
         NodeFilter.Of("constraints", FilterScope.Static, MeetsConstraints, "scheduling constraints not satisfied on",
             RequeueEvents.NodeLabels, RejectionDetails.Constraints),
         NodeFilter.Of("affinities", FilterScope.Group, (group, candidate) => group.Affinities.AreMet(candidate),

@@ -33,8 +33,7 @@ internal sealed class RetainedResources(StateSnapshot state, CandidateTable tabl
     /// one of its dependencies; otherwise null</returns>
     public static ServiceTask? PredecessorOf(StateSnapshot state, ServiceTask task)
     {
-        var isJob = task.Run != 0;
-        if (isJob || task.NodeId is not null
+        if (task.IsOfJob() || task.NodeId is not null
             || state.ReplacedTaskOf(task) is not { NodeId: not null, Desired: TaskState.Shutdown } replaced)
             return null;
         if (IsStoppedByUpdateOrLock(replaced, task.Revision))

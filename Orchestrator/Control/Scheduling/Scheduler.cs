@@ -39,7 +39,7 @@ public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, Immutable
 /// hints, and skips the group until one of them occurs.</remarks>
 public sealed class Scheduler
 {
-    private readonly TaskAddresses _addresses = new();
+    private readonly TaskAddresses _addresses = new(StateSnapshot.Empty);
     private RankingCache? _rankings;
     private Dictionary<GroupKey, RequeueEvents> _awaitedEvents = [];
 

@@ -40,7 +40,7 @@ public sealed class BlockedStops(StateSnapshot state)
     {
         if (ExcludedTasks.IsExcluded(state, task, service.Spec))
             return StopCause.Update; // the spec of a global service now excludes the task's node
-        var (progress, replacements) = RolloutOf(service);
+        var (progress, replacements) = _rollouts.Entry(service.Id) ??= RolloutOf(service);
         var replacement = replacements.GetValueOrDefault(progress.SlotOf(task));
         // An unschedulable replacement may need the task's resources, so even start-first must stop the task.
         var needsRoom = replacement is not null && UpdateDeadlocks.IsUnschedulable(replacement);
@@ -77,12 +77,10 @@ public sealed class BlockedStops(StateSnapshot state)
 
     private Rollout RolloutOf(Service service)
     {
-        if (_rollouts.TryGetValue(service.Id, out var known))
-            return known;
         // This plan is never applied, so it gets a dummy time and a dummy ID generator.
         var plan = new TaskPlan(new ReconcileContext(state, Now: default, new IdSource(static _ => { })), service.Id);
         var progress = new UpdateProgress(plan, service);
-        return _rollouts[service.Id] = new(progress, progress.Replacements());
+        return new(progress, progress.Replacements());
     }
 
     private sealed record Rollout(UpdateProgress Progress, Dictionary<TaskSlot, ServiceTask> Replacements);

@@ -27,6 +27,6 @@ public sealed record FailingSlot(ServiceTask Newest, ServiceTask? Failed, int Fa
         if (earlierFailures == 0 || hasEnded
             || (task.Status.State == TaskState.Running && now - task.Restart!.NotBefore >= Defaults.StableRun))
             return null;
-        return new FailingSlot(task, state.Task(task.Restart!.Replaces), earlierFailures, task.Restart.NotBefore);
+        return new FailingSlot(task, state.ReplacedTaskOf(task), earlierFailures, task.Restart!.NotBefore);
     }
 }

@@ -46,8 +46,8 @@ public static class FailureCauses
             return task;
         var predecessor = FailingSlot.Of(state, task, now)?.Failed; // null unless the slot has crashed recently
         // An exit with code 0 is not a crash, so also check the predecessor of any task that is being restarted.
-        if (predecessor is null && task is { Status.State: < TaskState.Running, Restart: { } restart })
-            predecessor = state.Task(restart.Replaces);
+        if (predecessor is null && task.Status.State < TaskState.Running)
+            predecessor = state.ReplacedTaskOf(task);
         return predecessor is not null && HasFailed(state, predecessor) ? predecessor : null;
     }
 

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
@@ -68,7 +69,7 @@ internal sealed class UpdateProgress
     public bool IsDueForUpdate(ServiceTask task)
     {
         var isHalted = Update.Status is { IsPaused: true } || Update.IsBlocked; // blocked: it awaits a job or a node
-        if (task.Run != 0 || isHalted || !Update.IsOutdated(task))
+        if (task.IsOfJob() || isHalted || !Update.IsOutdated(task))
             return false;
         if (Update.IsNodeBlocked(task)) // a global service's task, whose node would accept no replacement
             return false;

@@ -37,7 +37,7 @@ public static class Pruning
         var takesData = WritableSourcesOf(pruned)
             .Any(source => gained.Exists(other => MountSources.Overlap(source, other)));
         var takesPort = HostPortsOf(next).Except(HostPortsOf(old)).Intersect(HostPortsOf(pruned)).Any();
-        var mayTakeUndeclaredPort = old is null && UsesHostNetwork(next) && UsesHostNetwork(pruned);
+        var mayTakeUndeclaredPort = old is null && next.UsesHostNetwork() && pruned.UsesHostNetwork();
         return takesData || takesPort || mayTakeUndeclaredPort;
     }
 
@@ -150,7 +150,4 @@ public static class Pruning
     private static IEnumerable<(PortProtocol, uint)> HostPortsOf(ServiceSpec? spec) => (spec?.Endpoint?.Ports ?? [])
         .Where(port => port is { Mode: PublishMode.Host, Published: > 0 })
         .Select(port => (port.Protocol, port.Published));
-
-    private static bool UsesHostNetwork(ServiceSpec spec) =>
-        spec.Template.Networks.Any(attachment => attachment.Network == NodeNetworks.Host);
 }

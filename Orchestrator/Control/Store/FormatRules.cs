@@ -64,8 +64,12 @@ public static class FormatRules
         _ => Formats.Lowest,
     };
 
-    internal static int OfNetwork(SwarmNetwork network) =>
-        !network.SharedWith.IsEmpty ? V12 : network.ExtraSubnets.IsEmpty ? V5 : V10;
+    internal static int OfNetwork(SwarmNetwork network) => network switch
+    {
+        { SharedWith.IsEmpty: false } => V12,
+        { ExtraSubnets.IsEmpty: false } => V10,
+        _ => V5,
+    };
 
     internal static int OfNamespace(ClusterNamespace ns) => ns.Queue is null ? V12 : V15;
 
@@ -102,8 +106,12 @@ public static class FormatRules
         _ => V14,
     };
 
-    internal static int OfFile(SecretOrConfig secretOrConfig) =>
-        secretOrConfig.Driver is not null ? V16 : TemplatedFiles.HasPodFields(secretOrConfig) ? V14 : V9;
+    internal static int OfFile(SecretOrConfig secretOrConfig) => secretOrConfig switch
+    {
+        { Driver: not null } => V16,
+        _ when TemplatedFiles.HasPodFields(secretOrConfig) => V14,
+        _ => V9,
+    };
 
     internal static int OfGateway(GatewaySettings settings) => settings.Placement is null ? V13 : V17;
 

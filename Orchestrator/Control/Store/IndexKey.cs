@@ -88,22 +88,16 @@ public static class IndexKey
         _ => [],
     };
 
-    private static IEnumerable<string> OfService(Service service)
-    {
-        foreach (var kind in IndexedKinds)
-            foreach (var target in SpecReferences.Of(service.Spec, kind))
-                yield return PrefixOf(service.Spec.Namespace, kind, target) + service.Key;
-        foreach (var key in OfAddresses(service.VirtualAddresses.AddRange(service.PrimaryAddresses)))
-            yield return key;
-        foreach (var address in service.PrimaryAddresses)
-            yield return OnPrimaries(address.Network) + service.Key;
-        foreach (var port in service.IngressPorts)
-            yield return Port(port);
-        foreach (var key in RouteIndex.IndexKeysOf(service).Concat(RouteIndexKeys.Of(service)))
-            yield return key;
-        foreach (var key in FeatureIndex.IndexKeysOf(service)) // lets controllers find services by feature
-            yield return key;
-    }
+    private static IEnumerable<string> OfService(Service service) =>
+    [
+        .. IndexedKinds.SelectMany(kind => OfReferences(service.Spec, kind, service.Key)),
+        .. OfAddresses(service.VirtualAddresses.AddRange(service.PrimaryAddresses)),
+        .. service.PrimaryAddresses.Select(address => OnPrimaries(address.Network) + service.Key),
+        .. service.IngressPorts.Select(Port),
+        .. RouteIndex.IndexKeysOf(service),
+        .. RouteIndexKeys.Of(service),
+        .. FeatureIndex.IndexKeysOf(service), // lets controllers find services by feature
+    ];
 
     /// <summary>Revisions outlive their service, so these keys also find dependents that are being removed.</summary>
     private static IEnumerable<string> OfRevision(ServiceRevision revision)

@@ -7,7 +7,8 @@ internal static class PluginEvents
     {
         var wasEnabled = batch.Before.All(StoredKinds.Plugins).GetValueOrDefault(change.Key) is { Enabled: true };
         var isEnabled = change.Value is PluginRecord { Enabled: true };
-        var action = wasEnabled == isEnabled ? "update" : isEnabled ? "enable" : "disable";
+        var toggle = isEnabled ? "enable" : "disable";
+        var action = wasEnabled == isEnabled ? "update" : toggle;
         batch.Add(Table.Plugins, action, change.Key, StringMap.Empty.Add("name", change.Key));
     });
 }

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;
@@ -62,7 +61,7 @@ internal sealed class ReservationTable(SortedMap<ReservedAmount> stored)
     {
         if (amount == 0)
             return;
-        ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(_changes ??= [], (ns, resource), out _);
+        ref var sum = ref (_changes ??= []).Entry((ns, resource));
         sum = new(sum.Total + amount, sum.Stopping + (isStopping ? amount : 0));
     }
 }

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Orchestrator.Core.Primitives.Collections;
 using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.Core.Model.ServiceTask>;
 
@@ -86,14 +85,8 @@ public sealed class ServiceObjectIndex(SortedMap<ServiceObjects> byService, int 
     private readonly SortedMapBuilder<ServiceObjects> _byService = byService.ToBuilder();
     private readonly Dictionary<string, ServiceObjectsBuilder> _builders = new(changes, StringComparer.Ordinal);
 
-    internal ServiceObjectsBuilder this[ServiceId service]
-    {
-        get
-        {
-            ref var builder = ref CollectionsMarshal.GetValueRefOrAddDefault(_builders, service.Value, out _);
-            return builder ??= new(_byService.GetValueOrDefault(service.Value, ServiceObjects.None));
-        }
-    }
+    internal ServiceObjectsBuilder this[ServiceId service] =>
+        _builders.Entry(service.Value) ??= new(_byService.GetValueOrDefault(service.Value, ServiceObjects.None));
 
     public SortedMap<ServiceObjects> ToImmutable()
     {

@@ -5,41 +5,27 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Store;
 
 /// <summary>Builds the next snapshot, updating the tables and all their indexes together.</summary>
-internal sealed class StateBuilder
+/// <param name="changes">an upper bound on the number of changes</param>
+internal sealed class StateBuilder(StateSnapshot state, int changes)
 {
-    private readonly StateSnapshot _state;
-
     /// <summary>By table number; null until the first write. Tasks are in <see cref="_tasks"/> instead.</summary>
-    private readonly ITableBuilder?[] _tables;
+    private readonly ITableBuilder?[] _tables = new ITableBuilder?[state.Tables.Length];
 
-    private readonly SortedMapBuilder<string> _names;
-    private readonly GroupedMapBuilder<Volume> _volumesByNode;
-    private readonly IndexBuilder _indexEntries; // unique keys, such as ports, and references between objects
-    private readonly ServiceObjectIndex _byService; // each service's revisions and tasks
-    private readonly TaskTable _tasks;
+    private readonly SortedMapBuilder<string> _names = state.Names.ToBuilder();
+    private readonly GroupedMapBuilder<Volume> _volumesByNode = new(state.VolumesByNode);
+    private readonly IndexBuilder _indexEntries = new(state.IndexEntries); // unique keys, such as ports, and references
+    private readonly ServiceObjectIndex _byService = new(state.ByService, changes); // revisions and tasks
+    private readonly TaskTable _tasks = new(state);
     private TaskStatus? _lastStatus;
 
-    /// <param name="changes">an upper bound on the number of changes</param>
-    public StateBuilder(StateSnapshot state, int changes)
-    {
-        _state = state;
-        _tables = new ITableBuilder?[state.Tables.Length];
-        _names = state.Names.ToBuilder();
-        _volumesByNode = new(state.VolumesByNode);
-        _indexEntries = new IndexBuilder(state.IndexEntries);
-        Format = state.Format;
-        _byService = new ServiceObjectIndex(state.ByService, changes);
-        _tasks = new TaskTable(state, _byService);
-    }
-
     /// <summary>The version of the state's format. <see cref="Formats"/> names the first one of each feature.</summary>
-    public int Format { get; set; }
+    public int Format { get; set; } = state.Format;
 
     public IStoreObject? Find(Table table, string key)
     {
         if (table == Table.Tasks)
             return _tasks.Find(key);
-        return _tables[(int)table] is { } written ? written.Find(key) : StoredKinds.Of(table).Find(_state, key);
+        return _tables[(int)table] is { } written ? written.Find(key) : StoredKinds.Of(table).Find(state, key);
     }
 
     /// <summary>Stores the object, unless another one has its name or one of its unique keys, such as a port.</summary>
@@ -116,7 +102,7 @@ internal sealed class StateBuilder
         RemoveName(table, stored);
         _indexEntries.Remove(stored);
         if (stored is ServiceTask task)
-            _tasks.Remove(task);
+            _tasks.Remove(task, _byService[task.ServiceId]);
         else
             Writable(table).Remove(stored.Key);
         if (stored is StandaloneContainer container)
@@ -149,7 +135,7 @@ internal sealed class StateBuilder
 
     private ImmutableArray<object> BuildTables()
     {
-        var tables = _state.Tables.AsSpan().ToArray();
+        var tables = state.Tables.AsSpan().ToArray();
         for (var i = 0; i < tables.Length; i++)
             if (_tables[i] is { } written)
                 tables[i] = written.ToImmutable();
@@ -157,10 +143,10 @@ internal sealed class StateBuilder
         return ImmutableCollectionsMarshal.AsImmutableArray(tables);
     }
 
-    private ITableBuilder Writable(Table table) => _tables[(int)table] ??= StoredKinds.Of(table).ToBuilder(_state);
+    private ITableBuilder Writable(Table table) => _tables[(int)table] ??= StoredKinds.Of(table).ToBuilder(state);
 
     private Node? FindNode(NodeId id) =>
-        _tables[(int)Table.Nodes] is { } written ? (Node?)written.Find(id.Value) : _state.Node(id);
+        _tables[(int)Table.Nodes] is { } written ? (Node?)written.Find(id.Value) : state.Node(id);
 
     private Rejection? PutTask(ServiceTask? old, ServiceTask task, ObjectMeta meta)
     {

@@ -102,6 +102,9 @@ public sealed class StateSnapshot
     /// <summary>Null until remote access or an image policy is first set up.</summary>
     public AccessSettings? Access => All(StoredKinds.Access).GetValueOrDefault(AccessSettings.OnlyKey);
 
+    /// <summary>The fraction by which a node's CPU and memory may be overcommitted.</summary>
+    public double Overcommit => Cluster?.Spec.Overcommit ?? 0;
+
     public HeartbeatTimeouts HeartbeatTimeouts => HeartbeatTimeouts.Of(Cluster?.Spec, Nodes.Count);
 
     /// <summary>If false, the default view needs no filter, because no object can outlive its namespace.</summary>

@@ -1,10 +1,9 @@
-using System.Runtime.InteropServices;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;
 
 /// <summary>Builds the next state snapshot's task table, and updates the task indexes by node and by service.</summary>
-public sealed class TaskTable(StateSnapshot state, ServiceObjectIndex byService)
+public sealed class TaskTable(StateSnapshot state)
 {
     private readonly SortedMapBuilder<ServiceTask> _all = state.Tasks.ToBuilder();
     private readonly SortedMapBuilder<ServiceTask> _unscheduled = state.Unscheduled.ToBuilder();
@@ -65,9 +64,8 @@ public sealed class TaskTable(StateSnapshot state, ServiceObjectIndex byService)
         PutDependent(old, task);
     }
 
-    public bool Remove(ServiceTask task)
+    internal void Remove(ServiceTask task, ServiceObjectsBuilder objects)
     {
-        var objects = byService[task.ServiceId];
         AddToNodeTotals(task, objects, -1);
         _reservations.Replace(task, null, objects.Revisions);
         objects.Tasks.Remove(task.Key);
@@ -78,13 +76,13 @@ public sealed class TaskTable(StateSnapshot state, ServiceObjectIndex byService)
         if (task.NodeId is { } node)
             _byNode.Open(node.Value).Remove(task.Key);
         RemoveDependent(task);
-        return _all.Remove(task.Key);
+        _all.Remove(task.Key);
     }
 
     /// <summary>Standalone containers count against their node like tasks.</summary>
     public void AddToNodeTotals(StandaloneContainer container, int sign)
     {
-        ref var allocated = ref CollectionsMarshal.GetValueRefOrAddDefault(_allocated, container.NodeId.Value, out _);
+        ref var allocated = ref _allocated.Entry(container.NodeId.Value);
         allocated = (allocated ?? state.AllocatedOn(container.NodeId)).With(container, sign);
     }
 
@@ -126,7 +124,7 @@ public sealed class TaskTable(StateSnapshot state, ServiceObjectIndex byService)
         if (task is null || !OccupiesNode(task))
             return;
         var node = task.NodeId!.Value;
-        ref var allocated = ref CollectionsMarshal.GetValueRefOrAddDefault(_allocated, node.Value, out _);
+        ref var allocated = ref _allocated.Entry(node.Value);
         allocated = (allocated ?? state.AllocatedOn(node))
             .WithTask(objects.Revisions.Find(task.Revision)!.Spec, task, sign);
         objects.CountPlaced(node.Value, sign);

@@ -73,7 +73,7 @@ public static class HostPathPins
     {
         var spec = state.SpecOf(task);
         var record = WithPendingChange(state.Placements[KeyOf(spec)]);
-        var isShuttingDown = task.Desired > TaskState.Complete;
+        var isShuttingDown = !task.IsDesiredToRun();
         if (record.Pin is not { } pin || isShuttingDown || task.NodeId is not { } id || state.Node(id) is not { } node)
             return;
         if (VolumeMounts.HasRun(task))

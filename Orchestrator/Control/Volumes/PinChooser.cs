@@ -86,7 +86,7 @@ internal sealed class PinChooser(
         var hostsByPath = group.SelectMany(member => member.NodesWithContent);
         return nodes.Where(node => node.IsSchedulable).DefaultIfEmpty(nodes[0])
             .OrderByDescending(node => hostsByPath.Count(hosts => hosts.Contains(node.Description.Hostname)))
-            .ThenBy(node => state.TasksOn(node.Id).Values.Count(task => task.Desired <= TaskState.Complete)).ToList();
+            .ThenBy(node => state.TasksOn(node.Id).Values.Count(task => task.IsDesiredToRun())).ToList();
     }
 
     private List<Node> EligibleNodesOriginFirst(List<ServicePaths> services) => state.Nodes.Values

@@ -17,7 +17,7 @@ public static class VolumeAdoption
             where VolumeMounts.HasRun(task) && state.Service(task.ServiceId) is not null
             from mount in VolumeMounts.Of(state, task)
             // The first task in this order decides a replica's node: one that should still run, and then the newest.
-            orderby task.Desired <= TaskState.Complete descending, task.Meta.CreatedAt descending
+            orderby task.IsDesiredToRun() descending, task.Meta.CreatedAt descending
             select (task, mount)).ToArray();
         foreach (var (task, mount) in uses)
             Adopt(state, changeSet, task, mount);

@@ -72,7 +72,7 @@ public static class VolumeMounts
         Of(state, task).Any(mount => mount.Name == volume.Name && !mount.Mount.ReadOnly);
 
     /// <summary>A rejected task still needs its volumes until it is retried.</summary>
-    public static bool NeedsVolumes(ServiceTask task) => task.Desired <= TaskState.Complete
+    public static bool NeedsVolumes(ServiceTask task) => task.IsDesiredToRun()
         && (!task.Status.State.IsTerminal() || task.Status.State == TaskState.Rejected);
 
     /// <summary>The tasks on the volume's node that mount it, in any state.</summary>
@@ -83,7 +83,7 @@ public static class VolumeMounts
     public static Dictionary<int, ServiceTask> LastRunOf(StateSnapshot state, ServiceId service) =>
         state.TasksOf(service).Values.Where(HasRun).GroupBy(task => task.Slot).ToDictionary(
             slot => slot.Key,
-            slot => slot.MaxBy(task => (task.Desired <= TaskState.Complete, task.Meta.CreatedAt))!);
+            slot => slot.MaxBy(task => (task.IsDesiredToRun(), task.Meta.CreatedAt))!);
 
     public static bool HasRun(ServiceTask task) => task.NodeId is not null && (task.RunningSince is not null
         || task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Failed);

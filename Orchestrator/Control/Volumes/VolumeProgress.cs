@@ -30,7 +30,7 @@ public static class VolumeProgress
     private static void ApplyStatus(
         StateSnapshot state, VolumeChangeSet volumes, ServiceTask task, VolumeMount mount, HashSet<TaskId> endedNow)
     {
-        var hasStarted = VolumeMounts.HasRun(task) && task.Desired <= TaskState.Complete;
+        var hasStarted = VolumeMounts.HasRun(task) && task.IsDesiredToRun();
         if (volumes.ActiveOn(mount.Name, task.NodeId!.Value) is not { } copy)
         {
             // The task was placed just before the cluster began to track volumes, so its copy is recorded now.

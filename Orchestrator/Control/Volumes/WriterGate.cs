@@ -23,7 +23,7 @@ public sealed class WriterGate
     {
         _state = state;
         _liveBySlot = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
-        var active = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray(); // not being shut down
+        var active = tasks.Where(task => task.IsDesiredToRun()).ToArray(); // not being shut down
         _otherWriters = OtherWriters(state, tasks, active)
             .SelectMany(task => SourcesOf(state, task), (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);

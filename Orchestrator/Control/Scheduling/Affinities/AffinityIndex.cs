@@ -87,13 +87,11 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, C
         .Concat(placed.Of(service).Select(placement => placement.Node));
 
     private bool HasDesiredTask(ServiceId service, Candidate candidate) => state.TasksOn(candidate.Node.Id).Values
-        .Any(task => task.ServiceId == service && IsDesiredToRun(task) && !HasReplacement(task));
-
-    private static bool IsDesiredToRun(ServiceTask task) => task.Desired <= TaskState.Complete;
+        .Any(task => task.ServiceId == service && task.IsDesiredToRun() && !HasReplacement(task));
 
     /// <summary>A task on a lost node is still desired, but must not attract its replacement to that node.</summary>
     private bool HasReplacement(ServiceTask task) => state.TasksOf(task.ServiceId).Values
-        .Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey && IsDesiredToRun(other));
+        .Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey && other.IsDesiredToRun());
 
     private int[] NodesByImage(Affinity affinity) => _nodesByImage.Entry(affinity.Text) ??= table.All
         .Where(candidate => affinity.MatchesAny(candidate.Node.Description.Images.AsSpan())

@@ -44,10 +44,12 @@ public sealed class Explainer
                 .Select(node => new EligibleNode(node.Candidate.Node, node.ScoreIn(group)))],
             Rejections = [.. UnschedulableReason.ByCount(counts)
                 .Select(count => Summarize(group, count.Key, [.. byFailingFilter[count.Key]]))],
-            Reason = ordered.Count > 0 ? ""
-                : group.Locality.Required.IsEmpty ? UnschedulableReason.Of(group, counts).Text
-                : group.Locality.ExplainRejection(group, _table).Text,
+            Reason = ordered.Count > 0 ? "" : WhyUnschedulable().Text,
         };
+
+        UnschedulableReason WhyUnschedulable() => group.Locality.Required.IsEmpty
+            ? UnschedulableReason.Of(group, counts)
+            : group.Locality.ExplainRejection(group, _table);
     }
 
     public NodeVerdict VerdictOf(ServiceRevision revision, Node node, ServiceTask? task = null)
@@ -63,7 +65,7 @@ public sealed class Explainer
     public static NodeVerdict? VerdictOf(
         StateSnapshot state, ServiceTask task, DateTimeOffset now, UsageSnapshot? usage = null)
     {
-        if (task.NodeId is not { } id || state.Node(id) is not { } node
+        if (state.Node(task.NodeId) is not { } node
             || state.Revision(task.ServiceId, task.Revision) is not { } revision)
             return null;
         var withoutTask = StateStore.After(state, Transaction.Of(Change.Delete(task)), out _);

@@ -17,7 +17,7 @@ public sealed record NodeExplanation(
         var explainer = new Explainer(state, now, usage);
         PendingTasks[] pending = [.. PendingTasks.Of(state)];
         return new(
-            node, state.AllocatedOn(node.Id), Capacities.Of(node.Description, state.Cluster?.Spec.Overcommit ?? 0),
+            node, state.AllocatedOn(node.Id), Capacities.Of(node.Description, state.Overcommit),
             [.. pending.Take(MaxPendingShown)
                 .Select(tasks => new PendingVerdict(tasks, explainer.VerdictOf(tasks.Revision, node)))],
             Math.Max(0, pending.Length - MaxPendingShown));

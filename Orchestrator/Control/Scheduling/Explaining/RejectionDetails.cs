@@ -43,9 +43,6 @@ public static class RejectionDetails
         ? Version(candidate.Node, "pushed images")
         : new("the node runs tasks as processes, not from images", "use a node with a Docker engine");
 
-    internal static RejectionDetail Resources(TaskGroupContext group, Candidate candidate) =>
-        ResourceShortage.Of(group.Request, candidate);
-
     internal static RejectionDetail Constraints(TaskGroupContext group, Candidate candidate)
     {
         var node = candidate.Node;

@@ -4,9 +4,9 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 
 internal static class ResourceShortage
 {
-    public static RejectionDetail Of(SchedulingRequest request, Candidate candidate)
+    public static RejectionDetail Of(TaskGroupContext group, Candidate candidate)
     {
-        Dimension[] lacking = [.. Dimensions(request, candidate)
+        Dimension[] lacking = [.. Dimensions(group.Request, candidate)
             .Where(item => !NodeFilters.HasRoomFor(item.Requested, item.Used, item.Capacity))];
         return new(string.Join("; ", lacking.Select(Describe)), Remedy(lacking));
     }

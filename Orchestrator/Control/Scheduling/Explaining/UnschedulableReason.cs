@@ -27,8 +27,7 @@ internal sealed record UnschedulableReason(string Text, RequeueEvents RequeueOn)
             return new("no suitable node (the cluster has no nodes); retried when a node joins", RequeueEvents.All);
         var reasons = ByCount(counts).Select(count => count.Key.Explain(group, count.Value));
         var requeueOn = counts.Keys.Aggregate(RequeueEvents.None, (all, filter) => all | filter.RequeueOn);
-        var retry = requeueOn == RequeueEvents.None ? "" : $"; retried when {DescribeEvents(requeueOn)}";
-        return new($"no suitable node ({string.Join("; ", reasons)}){retry}", requeueOn);
+        return WithRetryHint($"no suitable node ({string.Join("; ", reasons)})", requeueOn);
     }
 
     /// <param name="node">null if the node was removed</param>
@@ -37,10 +36,8 @@ internal sealed record UnschedulableReason(string Text, RequeueEvents RequeueOn)
         if (node is null)
             return new("the task's node was removed", RequeueEvents.NodeReady);
         var filter = NodeFilters.All.FirstFailing(group, node)!;
-        var retry = filter.RequeueOn == RequeueEvents.None ? "" : $"; retried when {DescribeEvents(filter.RequeueOn)}";
-        return new(
-            $"node {node.Node.Description.Hostname} cannot take the task ({filter.Detail(group, node).Problem}){retry}",
-            filter.RequeueOn);
+        return WithRetryHint(
+            $"node {node.Hostname} cannot take the task ({filter.Detail(group, node).Problem})", filter.RequeueOn);
     }
 
     public static IEnumerable<KeyValuePair<NodeFilter, int>> ByCount(IReadOnlyDictionary<NodeFilter, int> counts) =>
@@ -49,6 +46,9 @@ internal sealed record UnschedulableReason(string Text, RequeueEvents RequeueOn)
     /// <summary>For example: <c>a task ends, or a node gains capacity</c>.</summary>
     public static string DescribeEvents(RequeueEvents requeueOn) => string.Join(", or ",
         new[] { Sentence("a task", TaskVerbs, requeueOn), Sentence("a node", NodeVerbs, requeueOn) }.OfType<string>());
+
+    private static UnschedulableReason WithRetryHint(string text, RequeueEvents requeueOn) =>
+        new(requeueOn == RequeueEvents.None ? text : $"{text}; retried when {DescribeEvents(requeueOn)}", requeueOn);
 
     private static string? Sentence(string subject, (RequeueEvents Event, string Verb)[] verbs, RequeueEvents requeueOn)
     {

@@ -100,7 +100,7 @@ internal sealed class NodeLoads(CandidateTable table)
     private bool UpdatePredictors(ResourceWeights weights, bool[] isOutdated)
     {
         var (hasNewWeights, hasNewLoads) = (weights != _lastWeights, false);
-        foreach (var (node, tasks) in NodesWithTasks())
+        foreach (var (node, tasks) in table.Join(_state.ByNode, SortedMap<ServiceTask>.Empty))
         {
             var isNew = node.Load is null || hasNewWeights;
             if (isNew)
@@ -110,22 +110,6 @@ internal sealed class NodeLoads(CandidateTable table)
             isOutdated[node.Index] = predictor.Update(sample, tasks);
         }
         return hasNewLoads;
-    }
-
-    /// <summary>Both lists are sorted by node ID, so one merge pass pairs them, without a lookup per node.</summary>
-    private IEnumerable<(Candidate Node, SortedMap<ServiceTask> Tasks)> NodesWithTasks()
-    {
-        using var entries = _state.ByNode.GetEnumerator();
-        var hasEntry = entries.MoveNext();
-        foreach (var node in table.All)
-        {
-            while (hasEntry && string.CompareOrdinal(entries.Current.Key, node.Node.Key) < 0)
-                hasEntry = entries.MoveNext();
-            var hasTasks = hasEntry && entries.Current.Key == node.Node.Key;
-            yield return (node, hasTasks ? entries.Current.Value : SortedMap<ServiceTask>.Empty);
-            if (hasTasks)
-                hasEntry = entries.MoveNext();
-        }
     }
 
     /// <summary>The estimates depend on the services' average usage, and on the smallest node capacity.</summary>

@@ -91,7 +91,7 @@ internal sealed class PriorityPreemption(SchedulingCycle cycle, Preemptor preemp
 
     private static string WaitingReason(EvictionPlan plan)
     {
-        var name = plan.Candidate.Node.Description.Hostname;
+        var name = plan.Candidate.Hostname;
         return plan.Victims.Length switch
         {
             0 => $"waiting for tasks on node {name} to stop",

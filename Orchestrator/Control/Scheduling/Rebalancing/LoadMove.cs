@@ -28,8 +28,8 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
         var sourceAfter = source.Load.LowScoreWith(added: default);
         var targetAfter = target.Load!.HighScoreWith(Added);
         return HasUsableLoad(target) && sourceBefore - targetAfter >= Margin
-            ? $"the load of {Name(source)} is {Percent(sourceBefore)}%; after the move, {Percent(sourceAfter)}%, "
-                + $"and {Percent(targetAfter)}% on {Name(target)}"
+            ? $"the load of {source.Hostname} is {Percent(sourceBefore)}%; after the move, {Percent(sourceAfter)}%, "
+                + $"and {Percent(targetAfter)}% on {target.Hostname}"
             : null;
     }
 
@@ -43,7 +43,7 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
         var rankingGap = group.RankOf(source).CachedRank.LoadScore - group.RankOf(target).CachedRank.LoadScore;
         return rankingGap >= Margin
             && target.Load!.HighScoreWith(Added) < Math.Max(HighLoad, source.Load!.LowScoreWith(Freed))
-            ? $"{onSource + 1} of its tasks on {Name(source)}, {onTarget} on {Name(target)}"
+            ? $"{onSource + 1} of its tasks on {source.Hostname}, {onTarget} on {target.Hostname}"
             : null;
     }
 
@@ -53,6 +53,4 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
         || !node.Node.Description.Capabilities.HasFlag(AgentCapabilities.UsageReports);
 
     private static long Percent(long score) => (score + (NodeLoad.OnePercent / 2)) / NodeLoad.OnePercent;
-
-    private static string Name(Candidate node) => node.Node.Description.Hostname;
 }

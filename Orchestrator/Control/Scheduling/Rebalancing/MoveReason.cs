@@ -46,7 +46,7 @@ internal static class MoveReason
     {
         var (onSource, onTarget) = (group.RankOf(source).TasksOfService, group.RankOf(target).TasksOfService);
         if (onSource > onTarget)
-            return $"{onSource + 1} of its tasks on {Hostname(source)}, {onTarget} on {Hostname(target)}";
+            return $"{onSource + 1} of its tasks on {source.Hostname}, {onTarget} on {target.Hostname}";
         return onSource < onTarget || hasDependents ? null : ByReservations(group.Request, source, target);
     }
 
@@ -54,22 +54,20 @@ internal static class MoveReason
     {
         if (request is { NanoCpus: 0, MemoryBytes: 0 })
             return source.Allocated.Tasks <= target.Allocated.Tasks ? null
-                : $"{source.Allocated.Tasks + 1} tasks of all services on {Hostname(source)}, "
-                    + $"{target.Allocated.Tasks} on " + Hostname(target);
+                : $"{source.Allocated.Tasks + 1} tasks of all services on {source.Hostname}, "
+                    + $"{target.Allocated.Tasks} on {target.Hostname}";
         var (cpu, targetCpu) = (NodeRank.CpuAfter(request, source), NodeRank.CpuAfter(request, target));
         var (memory, targetMemory) = (NodeRank.MemoryAfter(request, source), NodeRank.MemoryAfter(request, target));
         if ((request.NanoCpus > 0 && cpu - targetCpu <= MinShareGain)
             || (request.MemoryBytes > 0 && memory - targetMemory <= MinShareGain))
             return null;
         return request.NanoCpus > 0
-            ? $"{cpu / NodeRank.OnePercent:0}% of {Hostname(source)}'s CPUs are reserved; after the move, "
-                + $"{targetCpu / NodeRank.OnePercent:0}% of {Hostname(target)}'s"
-            : $"{memory / NodeRank.OnePercent:0}% of {Hostname(source)}'s memory is reserved; after the move, "
-                + $"{targetMemory / NodeRank.OnePercent:0}% of {Hostname(target)}'s";
+            ? $"{cpu / NodeRank.OnePercent:0}% of {source.Hostname}'s CPUs are reserved; after the move, "
+                + $"{targetCpu / NodeRank.OnePercent:0}% of {target.Hostname}'s"
+            : $"{memory / NodeRank.OnePercent:0}% of {source.Hostname}'s memory is reserved; after the move, "
+                + $"{targetMemory / NodeRank.OnePercent:0}% of {target.Hostname}'s";
     }
 
     private static string LabelValue(TaskGroupContext group, Candidate candidate, int level) =>
         group.Request.SpreadKeys[level].ValueOf(candidate.Node) is { Length: > 0 } value ? value : "(none)";
-
-    private static string Hostname(Candidate candidate) => candidate.Node.Description.Hostname;
 }

@@ -36,7 +36,7 @@ internal sealed class MoveSimulation(StateSnapshot initial, DateTimeOffset now, 
         Nodes.Loads.Activate(Colocation.Placed); // loads are computed only on demand
         foreach (var task in State.AllNamespaces.Tasks.Values)
         {
-            var isLeaving = task.Desired > TaskState.Complete || task.Eviction is not null;
+            var isLeaving = !task.IsDesiredToRun() || task.Eviction is not null;
             if (!isLeaving || !task.Status.State.HoldsResources() || Nodes.Find(task.NodeId) is not { } source)
                 continue;
             var load = LoadOf([task]);

@@ -23,7 +23,7 @@ public static class RebalanceBlocker
             return new(service, "its tasks follow the tasks whose network or volumes they share", IsTemporary: false);
         // Tasks that share a task's network or volumes would have to move with it, so their data counts too.
         if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.AllDependentsOf(task, state).Append(task))
-            .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinnedByData(state, task)))
+            .Any(task => task.IsDesiredToRun() && VolumeFailover.IsPinnedByData(state, task)))
             return new(service, "its tasks stay with local volumes; move those with the command volume move",
                 IsTemporary: false);
         if (!withLocalData && LocalDataOwners(state, service) is { } subject)
@@ -35,7 +35,7 @@ public static class RebalanceBlocker
     /// <returns>a description of the tasks with local data; null if there are none</returns>
     private static string? LocalDataOwners(StateSnapshot state, Service service)
     {
-        var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
+        var tasks = state.ActiveTasksOf(service.Id).ToList();
         if (tasks.Exists(HasLocalData))
             return "its tasks";
         return tasks.SelectMany(task => SharedTasks.AllDependentsOf(task, state)).Any(HasLocalData)
@@ -48,8 +48,7 @@ public static class RebalanceBlocker
 
     private static string? BusyReason(StateSnapshot state, Service service)
     {
-        if (service.UpdateStatus?.State is UpdateState.Updating or UpdateState.Paused
-            or UpdateState.RollbackStarted or UpdateState.RollbackPaused)
+        if (service.UpdateStatus is { IsInProgress: true } or { IsPaused: true })
             return "an update is in progress";
         return state.TasksOf(service.Id).Values.Select(task => BusyReason(state, service, task))
             .FirstOrDefault(reason => reason is not null);
@@ -57,8 +56,10 @@ public static class RebalanceBlocker
 
     private static string? BusyReason(StateSnapshot state, Service service, ServiceTask task)
     {
-        if (task.Desired > TaskState.Complete)
-            return task.Status.State.HoldsResources() && IsOnReadyNode(state, task) ? "some tasks are stopping" : null;
+        if (!task.IsDesiredToRun())
+            return task.Status.State.HoldsResources() && state.Node(task.NodeId) is { IsReady: true }
+                ? "some tasks are stopping"
+                : null;
         if (task.Eviction is not null)
             return "some tasks are being moved";
         if (task.Revision != service.TemplateRevision
@@ -66,7 +67,4 @@ public static class RebalanceBlocker
             return "an update is in progress";
         return task.Status.State is TaskState.Running or TaskState.Complete ? null : "not all tasks are running";
     }
-
-    private static bool IsOnReadyNode(StateSnapshot state, ServiceTask task) =>
-        task.NodeId is { } node && state.Node(node)?.IsReady == true;
 }

@@ -47,7 +47,7 @@ public sealed class SourceReturnController : IController
     /// data, or by the data of a task that shares its network or volumes.</summary>
     private static bool MayMove(StateSnapshot state, ServiceTask task, Node target)
     {
-        var isJobOrGlobal = task.Run != 0 || task.PinnedNode is not null;
+        var isJobOrGlobal = task.IsOfJob() || task.PinnedNode is not null;
         if (isJobOrGlobal || task.Eviction is not null || !SharedTasks.IsActive(task))
             return false;
         var movingTogether = DisruptionCheck.WithDependents(state, [task]);

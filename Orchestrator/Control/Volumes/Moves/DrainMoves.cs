@@ -98,7 +98,7 @@ public static class DrainMoves
     {
         var servicesUsingVolumes = group.Copies.SelectMany(new InUse(state).Volumes.ServicesOf);
         var peerNodes = servicesUsingVolumes.SelectMany(service => DatabasePeers.OthersOf(state, service))
-            .SelectMany(peer => state.TasksOf(peer.Id).Values).Where(task => task.Desired <= TaskState.Complete)
+            .SelectMany(peer => state.TasksOf(peer.Id).Values).Where(task => task.IsDesiredToRun())
             .Select(task => task.NodeId ?? task.PinnedNode).ToHashSet();
         return state.Nodes.Values.Where(node => node.IsSchedulable && MemoryPressure.Of(node) is null)
             .OrderBy(node => node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure))

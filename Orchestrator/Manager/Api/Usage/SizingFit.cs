@@ -49,7 +49,7 @@ internal sealed class SizingFit(StateSnapshot state, Service service)
     /// <param name="replaced">the reservations of the service's current tasks on the node</param>
     private long TasksFitting(Node node, IEnumerable<NodeResources> replaced, NodeResources task)
     {
-        var capacity = Capacities.Of(node.Description, state.Cluster?.Spec.Overcommit ?? 0);
+        var capacity = Capacities.Of(node.Description, state.Overcommit);
         var used = state.AllocatedOn(node.Id);
         var (cpu, memory) = (capacity.NanoCpus - used.NanoCpus, capacity.MemoryBytes - used.MemoryBytes);
         foreach (var reserved in replaced)

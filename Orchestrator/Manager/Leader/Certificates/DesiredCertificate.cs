@@ -17,7 +17,7 @@ internal sealed record DesiredCertificate(string Namespace, CertificateSource So
             .Where(item => GatewayOptions.Domains.IsSet(item.Spec)).OrderBy(item => item.Meta.CreatedAt))
             foreach (var host in CertificateSources.HostsOf(service.Spec))
             {
-                var source = CertificateSources.Of(state, service, host);
+                var source = CertificateSources.Of(state, service.Spec, host);
                 if (source == CertificateSource.None)
                     continue;
                 var desired = new DesiredCertificate(service.Namespace, source,
