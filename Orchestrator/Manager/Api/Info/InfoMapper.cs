@@ -1,6 +1,5 @@
 using System.Globalization;
 using Orchestrator.Contracts;
-using Orchestrator.Core.Scheduling;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Nodes;
@@ -49,7 +48,7 @@ internal static class InfoMapper
         ApiVersion = ApiVersions.Text(ApiVersions.Newest),
         MinApiVersion = ApiVersions.Text(ApiVersions.Oldest),
         Os = "linux",
-        Arch = Platforms.Normalize(engine.Architecture),
+        Arch = GoArchitecture(engine.Architecture),
         KernelVersion = Wire.OrNull(engine.KernelVersion),
         Components =
         [
@@ -60,7 +59,7 @@ internal static class InfoMapper
                 Details = StringMap.Empty
                     .Add("ApiVersion", ApiVersions.Text(ApiVersions.Newest))
                     .Add("MinAPIVersion", ApiVersions.Text(ApiVersions.Oldest))
-                    .Add("Arch", Platforms.Normalize(engine.Architecture))
+                    .Add("Arch", GoArchitecture(engine.Architecture))
                     .Add("Os", "linux")
                     .Add("KernelVersion", engine.KernelVersion)
                     .Add("Experimental", "false"),
@@ -115,4 +114,11 @@ internal static class InfoMapper
     private static IReadOnlyList<string> Of(LocalEngine engine, string type) =>
         [.. engine.Plugins.Where(plugin => plugin.StartsWith(type + "/", StringComparison.Ordinal))
             .Select(plugin => plugin[(type.Length + 1)..])];
+
+    private static string GoArchitecture(string uname) => uname switch
+    {
+        "x86_64" => "amd64",
+        "aarch64" => "arm64",
+        _ => uname,
+    };
 }
