@@ -14,7 +14,7 @@ public sealed record ArchivedImage(
 /// Finds the images in the output of <c>docker save</c> or in an OCI archive. Nothing is extracted: paths and links
 /// are only keys in a table of byte ranges, so they cannot reach the file system.
 /// </summary>
-public sealed class ImageArchive
+public sealed class ImageArchive(Stream tar)
 {
     private const int MaxEntries = 100_000;
     private const int MaxLinks = 16;
@@ -24,10 +24,7 @@ public sealed class ImageArchive
 
     private readonly Dictionary<string, ArchiveRange> _files = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _links = new(StringComparer.Ordinal);
-    private readonly Stream _tar;
     private int _documents;
-
-    private ImageArchive(Stream tar) => _tar = tar;
 
     /// <param name="tar">uncompressed and seekable</param>
     /// <returns>at least one image; one for each complete platform of a multi-platform OCI image</returns>
@@ -53,8 +50,8 @@ public sealed class ImageArchive
 
     private void ReadEntries()
     {
-        _tar.Position = 0;
-        using var reader = new TarReader(_tar, leaveOpen: true);
+        tar.Position = 0;
+        using var reader = new TarReader(tar, leaveOpen: true);
         for (var count = 0; NextEntry(reader) is { } entry; count++)
         {
             if (count == MaxEntries)
@@ -65,7 +62,7 @@ public sealed class ImageArchive
             else if (entry.EntryType is TarEntryType.HardLink)
                 _links[path] = Normalize("", entry.LinkName);
             else if (entry.EntryType is TarEntryType.RegularFile or TarEntryType.V7RegularFile)
-                _files[path] = entry.Length <= _tar.Length - Math.Max(entry.DataOffset, 0)
+                _files[path] = entry.Length <= tar.Length - Math.Max(entry.DataOffset, 0)
                     ? new ArchiveRange(Math.Max(entry.DataOffset, 0), entry.Length)
                     : throw new InvalidDataException("it is truncated");
         }
@@ -141,8 +138,8 @@ public sealed class ImageArchive
         if (++_documents > MaxDocuments)
             throw new InvalidDataException($"it has more than {MaxDocuments} manifests and configurations");
         var bytes = new byte[range.Length];
-        _tar.Position = range.Offset;
-        _tar.ReadExactly(bytes);
+        tar.Position = range.Offset;
+        tar.ReadExactly(bytes);
         return bytes;
     }
 

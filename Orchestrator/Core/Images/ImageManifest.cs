@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Images;
 
@@ -24,15 +25,15 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
     {
         using var document = JsonDocument.Parse(json);
         var root = AsObject(document.RootElement);
-        var type = ManifestMediaTypes.Contains(contentType ?? "") ? contentType! : Text(root, "mediaType");
+        var type = ManifestMediaTypes.Contains(contentType ?? "") ? contentType! : root.Text("mediaType");
         if (root.TryGetProperty("manifests", out var list) && list.ValueKind == JsonValueKind.Array)
         {
             var platforms = list.EnumerateArray().Select(PlatformOf).Where(IsKnown).Distinct();
             var linuxDigests = list.EnumerateArray().Where(entry => PlatformOf(entry).Os == "linux")
-                .Select(entry => Text(entry, "digest")).Where(digest => ImageName.IsDigest(digest));
+                .Select(entry => entry.Text("digest")).Where(digest => ImageName.IsDigest(digest));
             return new ImageManifest(type, [.. platforms], "") { FirstImage = linuxDigests.FirstOrDefault("") };
         }
-        var config = root.TryGetProperty("config", out var blob) ? Text(AsObject(blob), "digest") : "";
+        var config = root.TryGetProperty("config", out var blob) ? AsObject(blob).Text("digest") : "";
         return ImageName.IsDigest(config)
             ? new ImageManifest(type, [], config)
             : throw new JsonException("expected a version 2 manifest or a manifest list");
@@ -59,7 +60,7 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
         AsObject(entry).TryGetProperty("platform", out var platform) ? Platform(AsObject(platform)) : default;
 
     private static ImagePlatform Platform(JsonElement part) =>
-        new(Text(part, "architecture"), Text(part, "os"), Text(part, "variant"));
+        new(part.Text("architecture"), part.Text("os"), part.Text("variant"));
 
     /// <summary>Manifest lists also contain build attestations, which have the platform <c>unknown</c>.</summary>
     private static bool IsKnown(ImagePlatform platform) =>
@@ -67,7 +68,4 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
 
     private static JsonElement AsObject(JsonElement value) =>
         value.ValueKind == JsonValueKind.Object ? value : throw new JsonException("expected a JSON object");
-
-    private static string Text(JsonElement part, string name) =>
-        part.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
 }

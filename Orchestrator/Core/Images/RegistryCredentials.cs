@@ -78,9 +78,7 @@ public sealed class RegistryCredentials
     /// <summary>Normalizes a configured server address to the registry host used in image names.</summary>
     public static string HostOf(string server)
     {
-        var start = server.IndexOf("://", StringComparison.Ordinal) is var scheme and >= 0 ? scheme + 3 : 0;
-        var end = server.IndexOf('/', start);
-        var host = end < 0 ? server[start..] : server[start..end];
+        var host = server.Split("://", 2)[^1].Split('/')[0];
         return host is "index.docker.io" or "registry-1.docker.io" ? ImageName.DockerHub : host;
     }
 

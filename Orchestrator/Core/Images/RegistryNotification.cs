@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Images;
 
@@ -7,7 +8,7 @@ public static class RegistryNotification
 {
     /// <summary>Whether no event gives a tag a new image, as with pulls and layer uploads. False if unknown.</summary>
     public static bool ChangesNoTag(ReadOnlyMemory<byte> body) => !body.IsEmpty && IsJsonWhere(body, root =>
-        Member(root, "events") is { ValueKind: JsonValueKind.Array } events
+        root.Member("events") is { ValueKind: JsonValueKind.Array } events
             ? events.EnumerateArray().All(IsOtherDistributionEvent)
             : IsOtherHarborEvent(root));
 
@@ -38,44 +39,38 @@ public static class RegistryNotification
     /// <summary>Reads the formats of distribution, Docker Hub and Harbor. An unknown part is empty.</summary>
     private static IEnumerable<(string Repository, string Tag)> PushesIn(JsonElement root)
     {
-        if (Member(root, "events") is { ValueKind: JsonValueKind.Array } events)
+        if (root.Member("events") is { ValueKind: JsonValueKind.Array } events)
             return events.EnumerateArray().Where(item => !IsOtherDistributionEvent(item))
-                .Select(item => Member(item, "target")).Select(push => (Text(push, "repository"), Text(push, "tag")));
-        if (Member(root, "push_data") is { ValueKind: JsonValueKind.Object } hub)
-            return [(Text(Member(root, "repository"), "repo_name"), Text(hub, "tag"))];
-        var data = Member(root, "event_data") is { ValueKind: JsonValueKind.Object } own ? own : Member(root, "data");
-        return Member(data, "resources") is { ValueKind: JsonValueKind.Array } resources
-            ? resources.EnumerateArray().Select(item => (Text(Member(data, "repository"), "name"), Text(item, "tag")))
+                .Select(item => item.Member("target")).Select(push => (push.Text("repository"), push.Text("tag")));
+        if (root.Member("push_data") is { ValueKind: JsonValueKind.Object } hub)
+            return [(root.Member("repository").Text("repo_name"), hub.Text("tag"))];
+        var data = root.Member("event_data") is { ValueKind: JsonValueKind.Object } own ? own : root.Member("data");
+        return data.Member("resources") is { ValueKind: JsonValueKind.Array } resources
+            ? resources.EnumerateArray().Select(item => (data.Member("repository").Text("name"), item.Text("tag")))
             : [];
     }
 
-    private static bool IsOtherDistributionEvent(JsonElement item) => Text(item, "action") switch
+    private static bool IsOtherDistributionEvent(JsonElement item) => item.Text("action") switch
     {
         "pull" or "mount" or "delete" => true,
-        "push" => Text(Member(item, "target"), "url").Split('/') is [.., "blobs", _] || IsPushByDigest(item),
+        "push" => item.Member("target").Text("url").Split('/') is [.., "blobs", _] || IsPushByDigest(item),
         _ => false,
     };
 
     /// <summary>The images of a multi-platform index are pushed without a tag, before the index.</summary>
     private static bool IsPushByDigest(JsonElement item)
     {
-        var target = Member(item, "target");
-        return Text(target, "digest").Length > 0 && Text(target, "tag").Length == 0;
+        var target = item.Member("target");
+        return target.Text("digest").Length > 0 && target.Text("tag").Length == 0;
     }
 
     /// <summary>Harbor sends its own format or CloudEvents.</summary>
     private static bool IsOtherHarborEvent(JsonElement root)
     {
-        var type = Text(root, "type");
+        var type = root.Text("type");
         var isHarbor = type.StartsWith("harbor.", StringComparison.Ordinal)
-            || (type.Length > 0 && Member(root, "event_data").ValueKind == JsonValueKind.Object);
+            || (type.Length > 0 && root.Member("event_data").ValueKind == JsonValueKind.Object);
         return isHarbor && !type.Contains("push", StringComparison.OrdinalIgnoreCase)
             && !type.Contains("replication", StringComparison.OrdinalIgnoreCase);
     }
-
-    private static JsonElement Member(JsonElement parent, string name) =>
-        parent.ValueKind == JsonValueKind.Object && parent.TryGetProperty(name, out var value) ? value : default;
-
-    private static string Text(JsonElement parent, string name) =>
-        Member(parent, name) is { ValueKind: JsonValueKind.String } text ? text.GetString()! : "";
 }

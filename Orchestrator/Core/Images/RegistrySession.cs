@@ -153,7 +153,8 @@ internal sealed class RegistrySession(
         await using var stream = await response.Content.ReadAsStreamAsync(ct);
         using var body = new MemoryStream();
         var buffer = new byte[16 * 1024];
-        while (await stream.ReadAsync(buffer, ct) is var count and > 0)
+        int count;
+        while ((count = await stream.ReadAsync(buffer, ct)) > 0)
         {
             if (body.Length + count > MaxBody)
                 throw new IOException($"the response is larger than {MaxBody >> 20} MiB");

@@ -157,8 +157,11 @@ public static class AutoscaleSyntax
             : -1;
 
     /// <returns>NaN if the text is invalid</returns>
-    private static double ParseNumber(string text) =>
-        OptionTypes.ParseDecimal(text) is >= 0 and <= 1e18 and var number ? number : double.NaN;
+    private static double ParseNumber(string text)
+    {
+        var number = OptionTypes.ParseDecimal(text);
+        return number is >= 0 and <= 1e18 ? number : double.NaN;
+    }
 
     private static double ParseBytes(string text)
     {

@@ -69,8 +69,11 @@ public static class CanaryOptions
     private static string? NeedsAnalysis(ServiceOption option, ServiceSpec spec) =>
         Analysis.IsSet(spec) ? null : $"{option.DisplayName} has no effect without {Analysis.Flag}";
 
-    private static ParsedValue<double> ParseTolerance(string text) =>
-        ParseDecimal(text) is >= 0 and <= MaxTolerance and var points
+    private static ParsedValue<double> ParseTolerance(string text)
+    {
+        var points = ParseDecimal(text);
+        return points is >= 0 and <= MaxTolerance
             ? new(points)
             : new(0, $"a number from 0 to {MaxTolerance}, such as 0.5");
+    }
 }

@@ -56,9 +56,11 @@ public static class DomainName
         IsPrivate(host) || ExampleSuffixes.Any(suffix => IsUnder(host, suffix));
 
     /// <summary>Whether a certificate for that name is valid for the host. Both are in lower case.</summary>
-    public static bool Covers(string name, string host) => name == host
-        || (IsWildcard(name) && host.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot
-            && host.AsSpan(dot).SequenceEqual(name.AsSpan(1)));
+    public static bool Covers(string name, string host)
+    {
+        var dot = host.IndexOf('.', StringComparison.Ordinal);
+        return name == host || (IsWildcard(name) && dot > 0 && host.AsSpan(dot).SequenceEqual(name.AsSpan(1)));
+    }
 
     private static bool IsUnder(string host, string suffix) => host.EndsWith(suffix, StringComparison.Ordinal)
         && (host.Length == suffix.Length || host[^(suffix.Length + 1)] == '.');

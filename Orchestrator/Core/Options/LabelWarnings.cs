@@ -55,14 +55,15 @@ public static class LabelWarnings
 
     private static string Warning(string scope, string label, IEnumerable<string> known)
     {
-        var rightPlace = ServiceLabels.Contains(label) ? "service label (--label, or deploy.labels in a Compose file)"
-            : ClusterLabels.Contains(label) ? "cluster label"
-            : LabelNames.OfNode.Contains(label) ? "node label"
-            : null;
-        if (rightPlace is not null)
-            return $"{scope} label {label} has no effect: set it as a {rightPlace}";
+        var problem = $"{scope} label {label} has no effect";
+        if (ServiceLabels.Contains(label))
+            return $"{problem}: set it as a service label (--label, or deploy.labels in a Compose file)";
+        if (ClusterLabels.Contains(label))
+            return $"{problem}: set it as a cluster label";
+        if (LabelNames.OfNode.Contains(label))
+            return $"{problem}: set it as a node label";
         var suggestion = Nearest(label, known) is { } name ? $". Did you mean {LabelNames.Prefix}{name}?" : "";
-        return $"unknown {scope} label {label} has no effect" + suggestion;
+        return $"unknown {problem}{suggestion}";
     }
 
     /// <summary>Compares without the common prefix, which would make all names look similar.</summary>

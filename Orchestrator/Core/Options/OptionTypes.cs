@@ -13,10 +13,11 @@ public static class OptionTypes
         Choice([("true", true), ("false", false)]) with { FlagKind = FlagKind.Switch };
 
     /// <summary>Null means <c>never</c>.</summary>
-    public static OptionType<TimeSpan?> DurationOrNever { get; } = new("never|duration", text =>
-        text == Never ? new(null)
-        : DurationSyntax.TryParse(text, out var duration) ? new(duration)
-        : new(null, "never or a duration such as 10m"))
+    public static OptionType<TimeSpan?> DurationOrNever { get; } = new("never|duration", text => text switch
+    {
+        Never => new(null),
+        _ => DurationSyntax.TryParse(text, out var time) ? new(time) : new(null, "never or a duration such as 10m"),
+    })
     {
         Normalize = text => text == Never ? text : NormalizeDuration(text),
     };

@@ -26,7 +26,8 @@ internal sealed partial class PluginOutput(string plugin, TimeProvider time, ILo
         var (last, dropped) = ("", 0L);
         try
         {
-            while (await output.ReadAsync(buffer, ct) is var count and > 0)
+            int count;
+            while ((count = await output.ReadAsync(buffer, ct)) > 0)
             {
                 foreach (var c in new ArraySegment<char>(buffer, 0, count))
                     if (c == '\n')

@@ -4,8 +4,6 @@ namespace Orchestrator.Core.Primitives;
 
 public static class Amounts
 {
-    private const long Billion = 1_000_000_000;
-
     /// <summary>Binary units with four digits: <c>64MiB</c>, <c>1.5GiB</c>.</summary>
     public static string OfBytes(long bytes)
     {
@@ -17,5 +15,5 @@ public static class Amounts
         return value.ToString("G4", CultureInfo.InvariantCulture) + units[unit];
     }
 
-    public static string OfCpus(long billionths) => DecimalText.Of(billionths, Billion);
+    public static string OfCpus(long billionths) => DecimalText.Of(billionths, SizeSyntax.NanoCpusPerCpu);
 }

@@ -11,8 +11,6 @@ public enum BackupFault
     NotABackup,
     NewerVersion,
     WrongPassphrase,
-
-    /// <summary>The file is truncated.</summary>
     Truncated,
 
     /// <summary>The file was modified or corrupted.</summary>

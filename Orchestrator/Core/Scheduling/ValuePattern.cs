@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
+using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Core.Scheduling;
 
@@ -39,12 +40,8 @@ public static class ValuePattern
 
     public static bool IsRegex(string text) => text is ['/', .., '/'];
 
-    private static IPAddress? AddressOf(string text)
-    {
-        if (!IPAddress.TryParse(text, out var address))
-            return null;
-        return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-    }
+    private static IPAddress? AddressOf(string text) =>
+        IPAddress.TryParse(text, out var address) ? ClientAddress.Unmap(address) : null;
 
     private static Regex Compile(Expression expression, ExpressionValue value, bool ignoresCase)
     {

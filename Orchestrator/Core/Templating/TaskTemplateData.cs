@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Diagnostics;
+using System.Globalization;
 using Orchestrator.Core.Model;
 using Orchestrator.Core.Primitives.Templates;
 
@@ -27,8 +28,8 @@ internal sealed class TaskTemplateData(TemplateContext context) : ITemplateData<
             [".Node.Platform.Architecture"] = task => task.Platform.Architecture,
             [".Task.ID"] = task => task.TaskId.Value,
             [".Task.Name"] = task => task.TaskName,
-            [".Task.Slot"] = task => task.SlotText,
-            [".Task.Ordinal"] = task => task.OrdinalText,
+            [".Task.Slot"] = task => task.Slot == 0 ? "" : task.Slot.ToString(CultureInfo.InvariantCulture),
+            [".Task.Ordinal"] = task => Math.Max(task.Slot - 1, 0).ToString(CultureInfo.InvariantCulture),
             [".Task.IP"] = task => task.TaskAddress.Length > 0 ? task.TaskAddress : task.NodeAddress,
         }.ToFrozenDictionary(StringComparer.Ordinal);
 

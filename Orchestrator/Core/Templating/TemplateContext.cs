@@ -1,4 +1,3 @@
-using System.Globalization;
 using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Templating;
@@ -67,10 +66,6 @@ public sealed record TemplateContext
             TaskAddress = FirstAddress(spec.Template, task.Addresses.Select(nic => (nic.Network.Value, nic.Address))),
         };
     }
-
-    internal string SlotText => Slot == 0 ? "" : Slot.ToString(CultureInfo.InvariantCulture);
-
-    internal string OrdinalText => Math.Max(Slot - 1, 0).ToString(CultureInfo.InvariantCulture);
 
     private static string FirstAddress(TaskTemplate template, IEnumerable<(string Network, string Address)> joined)
     {

@@ -166,8 +166,7 @@ internal sealed partial class GroupAdmission(
     {
         if (request.MemberId == 0)
             throw new RejectedException(400, "0 is not a valid member ID");
-        if (!IPEndPoint.TryParse(request.Address, out var address) || address.Port == 0
-            || address.Address.Equals(IPAddress.Any) || address.Address.Equals(IPAddress.IPv6Any))
+        if (!IPEndPoint.TryParse(request.Address, out var address) || address.Port == 0 || address.Address.IsWildcard())
             throw new RejectedException(400, $"'{request.Address}' is not an address that other managers can "
                 + "reach: specify IP:PORT with --advertise-addr");
         return address;

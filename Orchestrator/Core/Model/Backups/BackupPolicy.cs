@@ -1,6 +1,5 @@
 using MessagePack;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.Model;
 
@@ -65,8 +64,6 @@ public sealed record BackupSettings
 {
     /// <summary>The wildcard in <see cref="CommandAccess"/>: the policy's author may exec into every task.</summary>
     public const string AnyAccess = "*";
-
-    public static readonly TimeSpan DefaultDowntime = BackupDefaults.MaxDowntime;
 
     [Key(0)] public required BackupRepository Repository { get; init; }
 

@@ -11,11 +11,11 @@ public static class EngineNames
     public static string Of(string ns, string name) => ns.Length == 0 ? name : $"{Prefix}{ns}_{name}";
 
     /// <returns>empty for the default namespace</returns>
-    public static string NamespaceOf(string engineName) =>
-        engineName.StartsWith(Prefix, StringComparison.Ordinal)
-        && engineName.IndexOf('_', Prefix.Length) is > 0 and var end
-            ? engineName[Prefix.Length..end]
-            : "";
+    public static string NamespaceOf(string engineName)
+    {
+        var end = engineName.StartsWith(Prefix, StringComparison.Ordinal) ? engineName.IndexOf('_', Prefix.Length) : -1;
+        return end < 0 ? "" : engineName[Prefix.Length..end];
+    }
 
     public static string DisplayName(string engineName) => NamespaceOf(engineName) is { Length: > 0 } ns
         ? engineName[(Prefix.Length + ns.Length + 1)..]

@@ -65,12 +65,11 @@ public static class Dependencies
         var sources = items.GroupBy(item => item[0], StringComparer.OrdinalIgnoreCase)
             .Select(same => new Dependency(same.Key) { Volumes = true, ReadOnly = same.Last() is [_, "ro"] })
             .ToImmutableArray();
-        var expected = items.Any(item => !IsName(item[0]) || item is [_, not ("ro" or "rw")])
-            ? "a comma-separated list of SERVICE or SERVICE:ro"
-            : items.Length > MaxSources ? $"at most {MaxSources} services"
-            : items.Length != sources.Length ? "each service only once"
-            : null;
-        return new(sources, expected);
+        if (items.Any(item => !IsName(item[0]) || item is [_, not ("ro" or "rw")]))
+            return new(sources, "a comma-separated list of SERVICE or SERVICE:ro");
+        if (items.Length > MaxSources)
+            return new(sources, $"at most {MaxSources} services");
+        return new(sources, items.Length == sources.Length ? null : "each service only once");
     }
 
     /// <summary>A possible service name or ID.</summary>

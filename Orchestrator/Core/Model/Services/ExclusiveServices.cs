@@ -37,11 +37,10 @@ public static class ExclusiveServices
             mount => mount is { Type: MountType.Volume, Volume: null or { Driver: null } });
 
     internal static string? Conflict(ServiceSpec spec) =>
-        spec.Update?.Order == UpdateOrder.StartFirst ? StartFirstError("UpdateConfig")
-        : spec.Rollback?.Order == UpdateOrder.StartFirst ? StartFirstError("RollbackConfig")
-        : null;
+        OrderError("UpdateConfig", spec.Update) ?? OrderError("RollbackConfig", spec.Rollback);
 
-    private static string StartFirstError(string field) =>
-        $"{field}.Order: start-first briefly runs two tasks in a slot, but label {ServiceOptions.Exclusive.Label} "
-        + "allows only one: use stop-first, or remove the label";
+    private static string? OrderError(string field, UpdatePolicy? policy) => policy?.Order == UpdateOrder.StartFirst
+        ? $"{field}.Order: start-first briefly runs two tasks in a slot, but label {ServiceOptions.Exclusive.Label} "
+            + "allows only one: use stop-first, or remove the label"
+        : null;
 }

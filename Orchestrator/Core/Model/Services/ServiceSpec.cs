@@ -85,8 +85,11 @@ public sealed record ServiceMode
     [Key(3)] public ulong TotalCompletions { get; init; } = 1;
 
     /// <summary>The number of concurrent tasks. Not meaningful for global modes.</summary>
-    public ulong Concurrency => Kind != ModeKind.ReplicatedJob ? Replicas
-        : MaxConcurrent == 0 ? TotalCompletions : Math.Min(MaxConcurrent, TotalCompletions);
+    public ulong Concurrency => Kind switch
+    {
+        ModeKind.ReplicatedJob => MaxConcurrent == 0 ? TotalCompletions : Math.Min(MaxConcurrent, TotalCompletions),
+        _ => Replicas,
+    };
 
     public bool IsJob => Kind is ModeKind.ReplicatedJob or ModeKind.GlobalJob;
 

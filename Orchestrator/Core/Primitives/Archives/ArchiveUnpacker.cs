@@ -110,7 +110,8 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
             }
         }
         // The reader stops at the first empty header. Only padding may follow.
-        while (archive.Read(_buffer) is var count and > 0)
+        int count;
+        while ((count = archive.Read(_buffer)) > 0)
             if (_buffer.AsSpan(0, count).ContainsAnyExcept((byte)0))
                 throw new TaskAccessException(TaskFailure.Failed, "the archive has data after its end marker");
     }

@@ -21,8 +21,11 @@ public sealed record CopyPlan(string Directory, string Name)
     public const string Contents = ".";
 
     /// <summary>The name of a source path's copy in an existing directory.</summary>
-    public static string NameOf(string path) =>
-        Path.GetFileName(path.TrimEnd('/')) is var name and not ("" or "..") ? name : Contents;
+    public static string NameOf(string path)
+    {
+        var name = Path.GetFileName(path.TrimEnd('/'));
+        return name is "" or ".." ? Contents : name;
+    }
 
     /// <param name="source">the result of <see cref="NameOf"/></param>
     /// <param name="destination">an absolute path, with the trailing slash that the user typed</param>

@@ -95,8 +95,9 @@ public static class FileCalls
 
     private static int DescriptorOf(SafeFileHandle handle) => (int)handle.DangerousGetHandle();
 
-    private static SafeFileHandle? Open(int parent, string name, int flags, uint mode) =>
-        LibC.openat(parent, LibC.CString(name), flags | LibC.O_CLOEXEC, mode) is var descriptor and >= 0
-            ? new SafeFileHandle(descriptor, ownsHandle: true)
-            : null;
+    private static SafeFileHandle? Open(int parent, string name, int flags, uint mode)
+    {
+        var descriptor = LibC.openat(parent, LibC.CString(name), flags | LibC.O_CLOEXEC, mode);
+        return descriptor < 0 ? null : new SafeFileHandle(descriptor, ownsHandle: true);
+    }
 }

@@ -38,17 +38,13 @@ public sealed record TemplateAction(ImmutableArray<TemplateToken> Tokens, int Po
 /// Splits a Go text/template into literal text and actions, and actions into tokens. Drops comments and the white
 /// space next to trim markers. <see cref="TemplateParser"/> interprets the tokens.
 /// </summary>
-public sealed class TemplateLexer
+public sealed class TemplateLexer(string source, bool isPortable)
 {
     private const string Open = "{{";
     private const string Close = "}}";
     private const string TrimmingClose = "-}}";
 
-    private readonly string _text;
-    private readonly bool _isPortable;
     private int _position;
-
-    private TemplateLexer(string text, bool isPortable) => (_text, _isPortable) = (text, isPortable);
 
     /// <param name="isPortable">accept only what agents of all versions accept. Otherwise a quoted string may contain
     /// line breaks and unknown escapes, and a comment ends with its action</param>
@@ -62,11 +58,11 @@ public sealed class TemplateLexer
         var trimsAfter = false;
         while (true)
         {
-            var open = _text.IndexOf(Open, _position, StringComparison.Ordinal);
+            var open = source.IndexOf(Open, _position, StringComparison.Ordinal);
             var marker = open + Open.Length;
             var trimsBefore = open >= 0
-                && marker + 1 < _text.Length && _text[marker] == '-' && char.IsWhiteSpace(_text[marker + 1]);
-            var literal = _text[_position..(open < 0 ? _text.Length : open)];
+                && marker + 1 < source.Length && source[marker] == '-' && char.IsWhiteSpace(source[marker + 1]);
+            var literal = source[_position..(open < 0 ? source.Length : open)];
             literal = trimsAfter ? literal.TrimStart() : literal;
             literal = trimsBefore ? literal.TrimEnd() : literal;
             if (literal.Length > 0)
@@ -81,23 +77,23 @@ public sealed class TemplateLexer
         }
     }
 
-    private bool IsComment() => _text.AsSpan(_position).TrimStart().StartsWith("/*", StringComparison.Ordinal);
+    private bool IsComment() => source.AsSpan(_position).TrimStart().StartsWith("/*", StringComparison.Ordinal);
 
     /// <returns>whether to trim the white space after the comment</returns>
     private bool SkipComment(int open)
     {
-        var end = _text.IndexOf("/*", _position, StringComparison.Ordinal) + 2;
-        if (_isPortable)
+        var end = source.IndexOf("/*", _position, StringComparison.Ordinal) + 2;
+        if (isPortable)
         {
-            end = _text.IndexOf("*/", end, StringComparison.Ordinal) + 2;
+            end = source.IndexOf("*/", end, StringComparison.Ordinal) + 2;
             if (end < 2)
                 throw new TemplateException("the comment is not closed: */ is missing", open);
         }
-        var close = _text.IndexOf(Close, end, StringComparison.Ordinal);
+        var close = source.IndexOf(Close, end, StringComparison.Ordinal);
         if (close < 0)
             throw new TemplateException("the action is not closed: }} is missing", open);
-        var rest = _text[end..close];
-        if (_isPortable && rest is not ("" or " -"))
+        var rest = source[end..close];
+        if (isPortable && rest is not ("" or " -"))
             throw new TemplateException("a comment must fill its action: }} must follow */", end);
         _position = close + Close.Length;
         return rest.EndsWith(" -", StringComparison.Ordinal);
@@ -114,7 +110,7 @@ public sealed class TemplateLexer
             trimsAfter = isSpaced && Accept(TrimmingClose);
             if (trimsAfter || Accept(Close))
                 return new TemplateAction(tokens.ToImmutable(), open, start);
-            if (_position == _text.Length)
+            if (_position == source.Length)
                 throw new TemplateException("the action is not closed: }} is missing", open);
             var (kind, text) = ReadToken();
             tokens.Add(new TemplateToken(kind, text, start, isSpaced));
@@ -123,7 +119,7 @@ public sealed class TemplateLexer
 
     private (TemplateTokenKind Kind, string Text) ReadToken()
     {
-        switch (_text[_position])
+        switch (source[_position])
         {
             case '"':
                 return (TemplateTokenKind.Text, ReadQuoted());
@@ -138,9 +134,9 @@ public sealed class TemplateLexer
             case ':' when Accept(":="):
                 return (TemplateTokenKind.Punctuation, ":=");
             case '|' or '(' or ')' or ',' or '=':
-                return (TemplateTokenKind.Punctuation, _text[_position++].ToString());
+                return (TemplateTokenKind.Punctuation, source[_position++].ToString());
             case '-' or (>= '0' and <= '9'):
-                var sign = _text[_position++];
+                var sign = source[_position++];
                 return (TemplateTokenKind.Number, sign + TakeWhile(c => char.IsDigit(c) || c == '.'));
             case var c when IsNamePart(c):
                 return (TemplateTokenKind.Name, TakeWhile(IsNamePart));
@@ -154,16 +150,16 @@ public sealed class TemplateLexer
     private string TakeWhile(Func<char, bool> predicate)
     {
         var start = _position;
-        while (_position < _text.Length && predicate(_text[_position]))
+        while (_position < source.Length && predicate(source[_position]))
             _position++;
-        return _text[start.._position];
+        return source[start.._position];
     }
 
     private static bool IsNamePart(char c) => c == '_' || char.IsLetterOrDigit(c);
 
     private bool Accept(string expected)
     {
-        if (string.CompareOrdinal(_text, _position, expected, 0, expected.Length) != 0)
+        if (string.CompareOrdinal(source, _position, expected, 0, expected.Length) != 0)
             return false;
         _position += expected.Length;
         return true;
@@ -171,10 +167,10 @@ public sealed class TemplateLexer
 
     private string ReadRaw()
     {
-        var end = _text.IndexOf('`', _position + 1);
+        var end = source.IndexOf('`', _position + 1);
         if (end < 0)
             throw new TemplateException("the quoted string is not closed: ` is missing", _position);
-        var value = _text[(_position + 1)..end];
+        var value = source[(_position + 1)..end];
         _position = end + 1;
         return value;
     }
@@ -183,9 +179,9 @@ public sealed class TemplateLexer
     {
         var begin = _position++;
         var value = new StringBuilder();
-        while (_position < _text.Length && _text[_position] != '"' && !(_isPortable && _text[_position] == '\n'))
-            value.Append(_text[_position] == '\\' ? ReadEscape() : _text[_position++]);
-        if (_position == _text.Length || _text[_position] != '"')
+        while (_position < source.Length && source[_position] != '"' && !(isPortable && source[_position] == '\n'))
+            value.Append(source[_position] == '\\' ? ReadEscape() : source[_position++]);
+        if (_position == source.Length || source[_position] != '"')
             throw new TemplateException("the quoted string is not closed: \" is missing", begin);
         _position++;
         return value.ToString();
@@ -193,14 +189,14 @@ public sealed class TemplateLexer
 
     private char ReadEscape()
     {
-        var escaped = _position + 1 < _text.Length ? _text[_position + 1] : '\0';
+        var escaped = _position + 1 < source.Length ? source[_position + 1] : '\0';
         var value = escaped switch
         {
             'n' => '\n',
             't' => '\t',
             'r' => '\r',
             '"' or '\\' => escaped,
-            not '\0' when !_isPortable => escaped,
+            not '\0' when !isPortable => escaped,
             _ => throw new TemplateException(
                 $"\\{escaped} is not a valid escape: use \\n, \\t, \\r, \\\" or \\\\", _position),
         };

@@ -22,7 +22,8 @@ public sealed class DescriptorStream(int descriptor) : ForwardStream
     {
         while (!buffer.IsEmpty)
         {
-            if (Posix.write(descriptor, buffer, buffer.Length) is var count and >= 0)
+            var count = Posix.write(descriptor, buffer, buffer.Length);
+            if (count >= 0)
                 buffer = buffer[(int)count..];
             else
                 WaitOrThrow(Posix.POLLOUT);

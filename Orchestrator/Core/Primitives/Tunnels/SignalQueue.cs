@@ -20,16 +20,10 @@ public sealed class SignalQueue : IDisposable
     private readonly Channel<int> _queue =
         Channel.CreateBounded<int>(new BoundedChannelOptions(64) { FullMode = BoundedChannelFullMode.DropOldest });
 
-    private readonly PosixSignalRegistration[] _registrations;
+    private readonly IDisposable[] _registrations;
 
     public SignalQueue() => _registrations =
-    [
-        .. Signals.Select(signal => PosixSignalRegistration.Create(signal.Signal, context =>
-        {
-            context.Cancel = true;
-            _queue.Writer.TryWrite(signal.Number);
-        })),
-    ];
+        [.. Signals.Select(signal => PosixSignals.Handle(signal.Signal, () => _queue.Writer.TryWrite(signal.Number)))];
 
     public ChannelReader<int> Reader => _queue.Reader;
 

@@ -99,7 +99,8 @@ public sealed class TaskChannel : IAsyncDisposable
     public async Task SendAllAsync(Stream source, CancellationToken ct)
     {
         var buffer = new byte[TaskFrame.MaxPayloadBytes];
-        while (await source.ReadAsync(buffer, ct) is var count and > 0)
+        int count;
+        while ((count = await source.ReadAsync(buffer, ct)) > 0)
             await SendAsync(new(TaskFrameKind.Data, buffer.AsMemory(0, count)), ct);
         await SendAsync(TaskFrame.Of(TaskFrameKind.End), ct);
     }

@@ -3,6 +3,7 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Backups;
@@ -69,7 +70,7 @@ internal static partial class BackupRequests
             _ => throw ApiException.Bad("invalid consistency: expected stop, command or live"),
         };
         CheckCombinations(dto, volume, hasCommand: !command.IsEmpty, consistency);
-        var downtime = dto.MaxDowntime is { } limit ? TimeSpan.FromTicks(limit / 100) : BackupSettings.DefaultDowntime;
+        var downtime = dto.MaxDowntime is { } limit ? TimeSpan.FromTicks(limit / 100) : BackupDefaults.MaxDowntime;
         if (dto.MaxDowntime is not null && consistency != BackupConsistency.Stop)
             throw ApiException.Bad("a downtime limit (--max-downtime) applies only to the consistency 'stop'");
         if (downtime < TimeSpan.FromSeconds(1) || downtime > BackupPlanner.PhaseTimeout)

@@ -3,6 +3,7 @@ using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
 
@@ -59,7 +60,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
                 Repository = dto.Repository is null
                     ? policyOwner.Policy.Settings.Repository
                     : BackupAuthorization.Repository(manager, state, BackupRequests.Repository(dto.Repository)),
-                Command = command, MaxDowntime = BackupSettings.DefaultDowntime,
+                Command = command, MaxDowntime = BackupDefaults.MaxDowntime,
                 CommandAccess = command.IsEmpty ? [] : BackupAuthorization.Command(manager, state, volumeOfCommandTask),
             },
         };

@@ -51,8 +51,7 @@ internal static class SwarmRequests
         if (text.Any(c => char.IsWhiteSpace(c) || char.IsControl(c) || c == '/') || text.Count(c => c == ':') == 1)
             throw ApiException.Bad($"DataPathAddr: '{text}' is neither an IP address nor an interface of this host; "
                 + "the port is set for the whole cluster, with DataPathPort at initialization");
-        return IPAddress.TryParse(text, out var address)
-            && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
+        return IPAddress.TryParse(text, out var address) && address.IsWildcard()
             ? throw ApiException.Bad($"DataPathAddr: must be a specific address or interface, not {text}: other hosts "
                 + "send traffic to this address")
             : text;

@@ -186,8 +186,7 @@ internal sealed class ContainerRequest
         Target = number,
         Published = number,
         Mode = PublishMode.Host,
-        HostIp = IPAddress.TryParse(ip, out var address) && !address.Equals(IPAddress.Any)
-            && !address.Equals(IPAddress.IPv6Any) ? address.ToString() : "",
+        HostIp = IPAddress.TryParse(ip, out var address) && !address.IsWildcard() ? address.ToString() : "",
     };
 
     private static IEnumerable<string> Sources(JsonNode? host, string type) => host.Texts("Binds")

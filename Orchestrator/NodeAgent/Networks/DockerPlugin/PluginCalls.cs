@@ -85,13 +85,13 @@ internal sealed class PluginCalls(
     private async Task<JsonObject> CreateEndpointAsync(JsonElement call, CancellationToken ct)
     {
         var endpoint = EndpointIdOf(call);
-        var requestedMac = call.TryGetProperty("Interface", out var given) ? Text(given, "MacAddress") : "";
+        var requestedMac = call.TryGetProperty("Interface", out var given) ? given.Text("MacAddress") : "";
         var engineMac = requestedMac.Length > 0 && PhysicalAddress.TryParse(requestedMac, out var mac) ? mac : null;
         var isTask = call.TryGetProperty("Options", out var options)
-            && Text(options, LabelNames.AttachOption).Length > 0;
+            && options.Text(LabelNames.AttachOption).Length > 0;
         var attachment = isTask
-            ? ParseTaskAttachment(Text(options, LabelNames.AttachOption))
-            : await daemon.JoinAsync(endpoint, Text(call, "NetworkID"), ct); // gets a standalone container's addresses
+            ? ParseTaskAttachment(options.Text(LabelNames.AttachOption))
+            : await daemon.JoinAsync(endpoint, call.Text("NetworkID"), ct); // gets a standalone container's addresses
         string actualMac;
         try
         {
@@ -132,7 +132,7 @@ internal sealed class PluginCalls(
         if (await vethPairs.FindAsync(endpoint, ct) is not { } attachment)
             throw new NetworkException($"the container's interface {VethPair.OuterName(endpoint)} no longer exists");
         var containerDns = DnsOrigin.Of(dnsTable.Current, attachment.Address, namespaceOf: _ => null);
-        if (attachment.HasDefaultRoute && Text(call, "SandboxKey") is { Length: > 0 } sandbox)
+        if (attachment.HasDefaultRoute && call.Text("SandboxKey") is { Length: > 0 } sandbox)
             await dnsRedirects.JoinAsync(endpoint, sandbox, attachment, containerDns.Client, ct);
 
         var response = new JsonObject
@@ -181,13 +181,9 @@ internal sealed class PluginCalls(
 
     private static string EndpointIdOf(JsonElement call)
     {
-        var id = Text(call, "EndpointID");
+        var id = call.Text("EndpointID");
         return id.Length >= MinIdLength && id.All(char.IsAsciiLetterOrDigit)
             ? id
             : throw new PluginException($"'{id}' is not a valid endpoint ID");
     }
-
-    private static string Text(JsonElement item, string name) =>
-        item.ValueKind == JsonValueKind.Object && item.TryGetProperty(name, out var value)
-            && value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
 }

@@ -87,6 +87,5 @@ internal sealed record LocalPortPlan(
 
     /// <returns>null: all addresses</returns>
     private static IPAddress? AddressOf(PortConfig port) =>
-        IPAddress.TryParse(port.HostIp, out var address) && !address.Equals(IPAddress.Any)
-            && !address.Equals(IPAddress.IPv6Any) ? address : null;
+        IPAddress.TryParse(port.HostIp, out var address) && !address.IsWildcard() ? address : null;
 }

@@ -37,7 +37,7 @@ internal static class SocketTable
     {
         var address = new IPAddress(hex.Chunk(8).SelectMany(word => BitConverter.GetBytes(ParseHex(word))).ToArray());
         address = ClientAddress.Unmap(address);
-        return address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? null : address;
+        return address.IsWildcard() ? null : address;
     }
 
     /// <summary>Reads files such as <c>/proc/net/tcp</c>, which start with a header line. SCTP has none.</summary>

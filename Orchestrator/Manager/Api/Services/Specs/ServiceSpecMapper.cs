@@ -77,7 +77,7 @@ internal static class ServiceSpecMapper
         if (!IPAddress.TryParse(text, out var address))
             return text ?? "";
         address = ClientAddress.Unmap(address);
-        return address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? "" : address.ToString();
+        return address.IsWildcard() ? "" : address.ToString();
     }
 
     private static ServiceMode Mode(ServiceModeDto dto)
