@@ -2,6 +2,12 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
+public static class TaskAccessSocket
+{
+    /// <summary>The WebSocket subprotocol.</summary>
+    public const string Protocol = "swarmnet.task.v1";
+}
+
 /// <summary>The task that a name selects for exec, copying or port forwarding.</summary>
 public sealed record TaskTargetDto
 {

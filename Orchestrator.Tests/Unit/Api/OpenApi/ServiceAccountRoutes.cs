@@ -8,13 +8,13 @@ internal static class ServiceAccountRoutes
     [
         new("GET /swarmnet/v1/service-accounts", "listServiceAccounts", "List the namespace's service accounts")
         {
-            Response = RouteBody.Of(ServiceAccountJson.Wire.IReadOnlyListServiceAccountDto),
+            Response = RouteBody.Of(WireJson.Default.IReadOnlyListServiceAccountDto),
         },
         new("POST /swarmnet/v1/service-accounts", "createServiceAccount", "Create a service account")
         {
-            Request = RouteBody.Of(ServiceAccountJson.Wire.ServiceAccountRequestDto),
+            Request = RouteBody.Of(WireJson.Default.ServiceAccountRequestDto),
             Successes = [201],
-            Response = RouteBody.Of(ServiceAccountJson.Wire.ServiceAccountDto),
+            Response = RouteBody.Of(WireJson.Default.ServiceAccountDto),
             Errors = [400, 409],
         },
         new("DELETE /swarmnet/v1/service-accounts/{name}", "removeServiceAccount", "Remove a service account")
