@@ -13,7 +13,7 @@ public static class CommandTargets
     {
         var view = state.In(run.Namespace);
         var running = VolumeLocks.UsersOf(view, volume)
-            .Where(task => task is { Status.State: TaskState.Running, Desired: <= TaskState.Complete }).ToArray();
+            .Where(task => task.Status.State == TaskState.Running && task.IsDesiredToRun()).ToArray();
         // A job's task or a read-only user, such as an exporter, is chosen only if there is no other task.
         var writers = Array.FindAll(running, task => !task.IsOfJob() && VolumeMounts.CanWrite(view, task, volume));
         var best = writers.Length > 0 ? writers : running;

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling.Preemption;
 using Orchestrator.Control.Scheduling.Sharing;
+using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Nodes;
@@ -88,10 +89,9 @@ internal static class MemoryVictims
 
     /// <summary>Whether the task recently replaced an evicted one. A pruned predecessor counts as evicted.</summary>
     private static bool IsInCooldown(ReconcileContext context, ServiceTask task) =>
-        task is { Desired: <= TaskState.Complete, Restart: { } restart }
-        && task.Status.State.HoldsResources()
+        task.IsDesiredToRun() && task.Restart is not null && task.Status.State.HoldsResources()
         && (context.Now - (task.RunningSince ?? task.Meta.CreatedAt)).Duration() < Cooldown
-        && (context.State.Task(restart.Replaces) is not { } predecessor || MemoryPressure.HasEvicted(predecessor));
+        && (context.State.ReplacedTaskOf(task) is not { } predecessor || MemoryPressure.HasEvicted(predecessor));
 
     /// <param name="Priority">the highest priority among the task and the tasks evicted with it</param>
     private sealed record Victim(ServiceTask Task, int Priority, long Used, long Reserved)

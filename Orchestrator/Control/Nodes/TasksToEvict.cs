@@ -30,7 +30,7 @@ public static class TasksToEvict
                 continue;
             if (UnmetConstraint(state, task, node) is { } unmet)
             {
-                if (task is not { Run: 0, Status.State: TaskState.Running }) // Run is 0 outside of jobs
+                if (task.IsOfJob() || task.Status.State != TaskState.Running)
                     toEvict.Add(new TaskToEvict(task, StopCause.Constraints, unmet));
             }
             else if (LostResource(task, node) is { } lost)

@@ -63,7 +63,7 @@ internal static class PeerOutages
 
     /// <summary>An update is replacing the peer's task now.</summary>
     private static bool IsUpdating(StateSnapshot state, Service peer) =>
-        peer.UpdateStatus is { IsInProgress: true, From: { } from } && from != peer.TemplateRevision
+        peer.UpdateStatus is { IsInProgress: true } && peer.UpdateChangesTemplate()
         && !UpdateGate.IsBlocked(state, peer); // blocked: it waits for a job, or for the peer's removal
 
     private static bool HasFailedUpdate(Service peer) =>

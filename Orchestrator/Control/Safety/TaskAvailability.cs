@@ -24,14 +24,13 @@ internal sealed class TaskAvailability(StateSnapshot state)
                 _replicas.GetValueOrDefault(task.ServiceId)?.Remove(task);
     }
 
-    /// <summary>The task is ready, and neither it nor a task whose network or volumes it shares is stopping.
-    /// <c>Run: 0</c> excludes jobs.</summary>
-    public bool IsReady(ServiceTask task) => task is { Run: 0, Status.IsServing: true, NodeId: { } node }
-        && state.Node(node) is { IsDown: false }
+    /// <summary>The task is ready, and neither it nor a task whose network or volumes it shares is stopping.</summary>
+    public bool IsReady(ServiceTask task) => !task.IsOfJob() && task.Status.IsServing
+        && state.Node(task.NodeId) is { IsDown: false }
         && (HasDependencies(task) ? DisruptionCheck.WithDependencies(state, task).All(StaysUp) : StaysUp(task));
 
     public bool IsStarting(ServiceTask task) =>
-        task is { Run: 0, Status.CurrentState: TaskState.Starting } && StaysUp(task);
+        !task.IsOfJob() && task.Status.CurrentState == TaskState.Starting && StaysUp(task);
 
     /// <summary>One of the tasks for each slot that would have no ready task once the stopping ones are gone.</summary>
     public ServiceTask[] SlotsLeftUnready(IEnumerable<ServiceTask> tasks, HashSet<TaskId> stopping) =>

@@ -159,7 +159,7 @@ internal sealed class GroupPlacement(SchedulingCycle cycle, TaskGroup group, Lis
         if (cycle.Tasks[group.From].Restart is null || tasksOfService.Count > MaxTasksForExactSpread)
             return;
         foreach (var task in tasksOfService.Values)
-            if (task is { NodeId: not null, Desired: <= TaskState.Complete })
+            if (task.NodeId is not null && task.IsDesiredToRun())
                 MarkTaskReplacedBy(task);
     }
 

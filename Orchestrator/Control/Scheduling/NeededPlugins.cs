@@ -5,7 +5,6 @@ internal static class NeededPlugins
 {
     private const string LocalVolumes = "local";
     private const string NoLogs = "none";
-    private const string Latest = ":latest";
 
     public static ImmutableArray<string> Of(TaskTemplate template)
     {
@@ -25,6 +24,6 @@ internal static class NeededPlugins
     {
         var kind = requested[..(requested.IndexOf('/') + 1)];
         return !plugins.Any(plugin => plugin.StartsWith(kind, StringComparison.Ordinal))
-            || plugins.Contains(requested) || plugins.Contains(requested + Latest);
+            || plugins.Contains(requested) || plugins.Contains($"{requested}:latest");
     }
 }

@@ -51,7 +51,7 @@ internal static class Reaper
     private static bool IsStillNeeded(TaskPlan plan, ServiceTask old, List<ServiceTask> active) =>
         active.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
         && (active.Any(task => RetainedResources.PredecessorOf(plan.State, task)?.Id == old.Id)
-            || (old.NodeId is { } id && plan.State.Node(id) is { } node && MemoryPressure.Of(node) is not null));
+            || (plan.State.Node(old.NodeId) is { } node && MemoryPressure.Of(node) is not null));
 
     private static bool HasFailed(ServiceTask task) => task.Status.State is TaskState.Failed or TaskState.Rejected;
 
@@ -65,9 +65,9 @@ internal static class Reaper
     /// takes over, and StatefulSet pods that wait for their node to return.</summary>
     private static bool IsOrphan(TaskPlan plan, ServiceTask task)
     {
-        if (task.Status.State.IsTerminal() || task.NodeId is not { } id || plan.IsHidden(task))
+        if (task.Status.State.IsTerminal() || plan.IsHidden(task))
             return false;
-        if (plan.State.Node(id) is not { Status: { State: NodeState.Down } status }
+        if (plan.State.Node(task.NodeId) is not { Status: { State: NodeState.Down } status }
             || PodIdentity.AwaitsNode(plan.State, task))
             return false;
         var timeout = Defaults.OrphanAfter;

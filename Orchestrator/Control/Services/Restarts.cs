@@ -31,8 +31,7 @@ public static class Restarts
     public static RestartRecord? Next(ServiceTask ended, RestartPolicy? policy)
     {
         var condition = policy?.Condition ?? RestartCondition.Any;
-        var isJob = ended.Run > 0; // the runs of a job are numbered from 1
-        if (isJob && condition == RestartCondition.Any)
+        if (ended.IsOfJob() && condition == RestartCondition.Any)
             condition = RestartCondition.OnFailure; // a job must be able to complete
         var succeeded = ended.Status.State == TaskState.Complete;
         if (condition == RestartCondition.None || (condition == RestartCondition.OnFailure && succeeded))
@@ -56,7 +55,7 @@ public static class Restarts
             Failures = failures, // consecutive failures, for the backoff
             Attempts = attempts.Add(end), // restart times, for the policy's MaxAttempts
             // The slot's total failures in this job run. Status.Restarts counts the container's in-place restarts.
-            Failed = isJob ? (ended.Restart?.Failed ?? 0) + ended.Status.Restarts + 1 : 0,
+            Failed = ended.IsOfJob() ? (ended.Restart?.Failed ?? 0) + ended.Status.Restarts + 1 : 0,
         };
     }
 
@@ -72,7 +71,7 @@ public static class Restarts
         return carriedOver with
         {
             Failures = RanStably(ended) ? 0 : carriedOver.Failures,
-            Failed = ended.Run == 0 ? 0 : carriedOver.Failed + ended.Status.Restarts, // counted only in a job's run
+            Failed = ended.IsOfJob() ? carriedOver.Failed + ended.Status.Restarts : 0,
         };
     }
 

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Store;
 using Orchestrator.Control.Traffic;
 using Orchestrator.Control.Volumes;
 
@@ -32,7 +33,7 @@ internal sealed class RevisionChoice(TaskPlan plan, Service service, UpdateConte
 
     public ulong OfSuccessor(ServiceTask replaced)
     {
-        if (replaced.Run > 0) // a job has no rolling update: all tasks of a run have the run's revision
+        if (replaced.IsOfJob()) // a job has no rolling update: all tasks of a run have the run's revision
             return service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Revision ?? replaced.Revision;
         if (IsUpdatedOnlyOnDelete(replaced))
             return IsRestartOfPod(replaced) ? replaced.Revision : service.TemplateRevision;

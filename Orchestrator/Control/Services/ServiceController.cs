@@ -78,7 +78,7 @@ public sealed class ServiceController : IController
             return [];
         // This tests the node, not NodeEviction.IsDrained, which is false for a task that stayed for its volume.
         var ended = now.Tasks.GetValueOrDefault(key) ?? before.Tasks[key];
-        return ended.NodeId is { } id && now.Node(id)?.Spec.Availability == Availability.Drain ? _index.Global : [];
+        return now.Node(ended.NodeId)?.Spec.Availability == Availability.Drain ? _index.Global : [];
     }
 
     private IEnumerable<string> DependentsOf(ServiceId id, StateSnapshot now, StateSnapshot before) =>

@@ -46,11 +46,7 @@ internal sealed class ServiceIndex
         if (service.Spec.Mode.IsGlobal)
             _global.Add(service.Key);
         foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
-        {
-            if (!_dependents.TryGetValue(dependency.Service, out var waiting))
-                _dependents.Add(dependency.Service, waiting = []);
-            waiting.Add(service.Key);
-        }
+            (_dependents.Entry(dependency.Service) ??= []).Add(service.Key);
     }
 
     private void Remove(Service? service)

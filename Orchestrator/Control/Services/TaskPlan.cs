@@ -91,7 +91,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <param name="desired">Shutdown, or Remove to delete them afterwards</param>
     public bool TryStop(IReadOnlyCollection<ServiceTask> tasks, StopCause cause, TaskState desired = TaskState.Shutdown)
     {
-        ServiceTask[] running = [.. tasks.Where(task => _tasks[task.Key].Desired <= TaskState.Complete)];
+        ServiceTask[] running = [.. tasks.Where(task => _tasks[task.Key].IsDesiredToRun())];
         if (RequestStopPermit(running, cause) is not { } permit)
             return false;
         foreach (var task in tasks)

@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 public sealed class UpToDate(StateSnapshot state, Service service)
 {
-    private readonly Dictionary<ulong, bool> _isEquivalentByRevision = [];
+    private readonly Dictionary<ulong, bool?> _isEquivalentByRevision = [];
 
     public bool Includes(ServiceTask task) => RunsTemplate(task) || IsKeptByOnDelete(task);
 
@@ -25,20 +25,15 @@ public sealed class UpToDate(StateSnapshot state, Service service)
         && new UpToDate(state, service).IsEquivalent(task) && NodeEligibility.Allows(node, service.Spec);
 
     private bool IsOnAllowedNode(ServiceTask task) =>
-        task.NodeId is { } id && state.Node(id) is { } node && NodeEligibility.Allows(node, service.Spec);
+        state.Node(task.NodeId) is { } node && NodeEligibility.Allows(node, service.Spec);
 
     /// <summary>With the strategy OnDelete, only a forced update replaces pods.</summary>
     private bool IsKeptByOnDelete(ServiceTask task) => WorkloadUpdates.IsOnDelete(service.Spec)
         && state.SpecOf(task).Template.ForceUpdate >= service.Spec.Template.ForceUpdate;
 
-    private bool IsEquivalent(ServiceTask task)
-    {
-        if (!_isEquivalentByRevision.TryGetValue(task.Revision, out var isEquivalent))
-            _isEquivalentByRevision[task.Revision] = isEquivalent =
-                state.Revision(service.Id, service.TemplateRevision) is { } newest
-                && RunIdentically(state.SpecOf(task), newest.Spec);
-        return isEquivalent;
-    }
+    private bool IsEquivalent(ServiceTask task) => _isEquivalentByRevision.Entry(task.Revision) ??=
+        state.Revision(service.Id, service.TemplateRevision) is { } newest
+        && RunIdentically(state.SpecOf(task), newest.Spec);
 
     private bool RunIdentically(ServiceSpec old, ServiceSpec newest) =>
         TemplateIdentity.AreEquivalent(old, newest) && Attachments(old).SequenceEqual(Attachments(newest))

@@ -13,7 +13,7 @@ internal sealed class UpdateProgress
     private readonly TaskPlan _plan;
     private readonly Service _service;
     private readonly HashSet<TaskSlot>? _slotsAllowedInRetry; // null unless a failed task is being retried
-    private readonly Dictionary<TaskId, bool> _violatesConstraintsCache = [];
+    private readonly Dictionary<TaskId, bool?> _violatesConstraintsCache = [];
 
     public UpdateProgress(TaskPlan plan, Service service)
     {
@@ -82,10 +82,8 @@ internal sealed class UpdateProgress
         if (task is not { Run: 0, PinnedNode: null, Status.State: TaskState.Running }
             || _plan.State.SpecOf(task).Template.Placement is not { Constraints.IsEmpty: false })
             return false;
-        if (!_violatesConstraintsCache.TryGetValue(task.Id, out var violates))
-            _violatesConstraintsCache[task.Id] = violates = TasksToEvict.UnmetConstraint(_plan.State, task) is not null
-                && !TasksToEvict.IsKept(_plan.State, task);
-        return violates;
+        return _violatesConstraintsCache.Entry(task.Id) ??=
+            TasksToEvict.UnmetConstraint(_plan.State, task) is not null && !TasksToEvict.IsKept(_plan.State, task);
     }
 
     /// <summary>The task that stays in each slot and replaces any other. The key is <see cref="SlotOf"/>.</summary>

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Stacks;
@@ -21,7 +22,7 @@ internal sealed class CrashLoops(
         if (rollout.UpToDateTasks.Where(rollout.IsRecovering).MaxBy(CrashesOf) is not { } task || HasRetryLimit(spec))
             return null;
         var restartsInPlace = task.Status.Restarts > 0; // otherwise, this task is the crashed task's replacement
-        var crashedTask = restartsInPlace ? task : context.State.Task(task.Restart!.Replaces);
+        var crashedTask = restartsInPlace ? task : context.State.ReplacedTaskOf(task);
         var error = crashedTask is { Status.Error.Length: > 0 } ? $": {crashedTask.Status.Error}" : "";
         var reason = CrashesOf(task) == 1
             ? $"a task has crashed, and has not recovered yet{error}"

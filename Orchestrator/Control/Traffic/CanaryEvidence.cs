@@ -84,9 +84,8 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     /// <summary>Whether the task replaces one that crashed. The failure count alone is no proof, because a moved task
     /// inherits it. A moved task usually runs before its predecessor is pruned from the history. So if the predecessor
     /// is gone and the task has not run yet, a crash is assumed.</summary>
-    private static bool FollowsCrash(StateSnapshot state, ServiceTask task) =>
-        task.Restart is { Failures: > 0 } restart
-        && (state.Task(restart.Replaces) is { } predecessor
+    private static bool FollowsCrash(StateSnapshot state, ServiceTask task) => task.Restart is { Failures: > 0 }
+        && (state.ReplacedTaskOf(task) is { } predecessor
             ? predecessor.Status.State == TaskState.Failed && TaskExits.CountsAsFailure(predecessor)
             : task.RunningSince is null);
 

@@ -25,9 +25,8 @@ public static class DumpLoads
     internal static Volume? LoadAwaitedBy(
         StateSnapshot state, VolumeChangeSet changeSet, ServiceTask task, ImmutableArray<VolumeMount> mounts)
     {
-        var isJob = task.Run > 0; // only a job's tasks have a run number
         var loading = mounts.Select(mount => changeSet.CopiesOf(mount.Name).FirstOrDefault(IsLoading)).OfType<Volume>();
-        return loading.FirstOrDefault(copy => isJob || !VolumeMounts.CanWrite(state, task, copy))
+        return loading.FirstOrDefault(copy => task.IsOfJob() || !VolumeMounts.CanWrite(state, task, copy))
             ?? LoadingCopyOfDependency(state, changeSet, task);
     }
 

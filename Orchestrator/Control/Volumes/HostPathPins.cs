@@ -73,8 +73,7 @@ public static class HostPathPins
     {
         var spec = state.SpecOf(task);
         var record = WithPendingChange(state.Placements[KeyOf(spec)]);
-        var isShuttingDown = !task.IsDesiredToRun();
-        if (record.Pin is not { } pin || isShuttingDown || task.NodeId is not { } id || state.Node(id) is not { } node)
+        if (record.Pin is not { } pin || !task.IsDesiredToRun() || state.Node(task.NodeId) is not { } node)
             return;
         if (VolumeMounts.HasRun(task))
         {
@@ -88,7 +87,7 @@ public static class HostPathPins
         else if (IsRejectedForMissingPath(task, pin) && NextNodeToTry(state, pin) is { } next)
         {
             var records = RecordsIn(state, spec.Namespace).Select(WithPendingChange);
-            MovePins(WithRecordsSharingData([record], records), id, next, changed);
+            MovePins(WithRecordsSharingData([record], records), node.Id, next, changed);
         }
 
         PlacementRecord WithPendingChange(PlacementRecord stored) =>

@@ -57,8 +57,8 @@ internal sealed class MountingServices(StateSnapshot state, (Service Service, Se
             return false;
         // A global service needs the copy unless its constraints exclude the node, which shows as a lack of a task. But
         // a task is also lacking on a node that accepts none, and between the runs of a job.
-        return !node.IsSchedulable || service.Spec.Mode.IsJob || state.TasksOf(service.Id).Values
-            .Any(task => task.PinnedNode == node.Id && task.IsDesiredToRun());
+        return !node.IsSchedulable || service.Spec.Mode.IsJob
+            || state.ActiveTasksOf(service.Id).Any(task => task.PinnedNode == node.Id);
     }
 
     /// <summary>The slots whose data is needed. A service that is scaled to 0 needs all slots that have data.</summary>

@@ -67,8 +67,8 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     private void RequireStopped(Service service, Node target)
     {
         foreach (var task in state.TasksOf(service.Id).Values)
-            if (task.Status.State.HoldsResources() && task.NodeId is { } id && id != target.Id
-                && state.Node(id) is { IsDown: false } node)
+            if (task.Status.State.HoldsResources() && task.NodeId != target.Id
+                && state.Node(task.NodeId) is { IsDown: false } node)
                 throw StorageException.InUse(
                     $"task {state.NameOf(task)} still runs on node {node.Description.Hostname}. Stop it before you "
                     + $"copy its data: drain the node, or run swarmnet service scale {service.Spec.Name}=0"

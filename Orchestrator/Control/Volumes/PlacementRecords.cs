@@ -48,9 +48,8 @@ public static class PlacementRecords
         var spec = state.SpecOf(task);
         var record = changed.GetValueOrDefault(HostPathPins.KeyOf(spec)) ?? RecordOf(state, spec, now);
         var nodes = record.Nodes.AddRange(Enumerable.Repeat("", Math.Max(0, task.Slot - record.Nodes.Length)));
-        var shouldRun = task.IsDesiredToRun(); // neither Shutdown nor Remove
         var isRunningOrComplete = task.Status.State is TaskState.Running or TaskState.Complete;
-        if (record.NodeOf(task.Slot) is null || (shouldRun && isRunningOrComplete))
+        if (record.NodeOf(task.Slot) is null || (task.IsDesiredToRun() && isRunningOrComplete))
             record = record with { Nodes = nodes.SetItem(task.Slot - 1, task.NodeId!.Value.Value) };
         changed[HostPathPins.KeyOf(spec)] = record;
     }

@@ -67,9 +67,8 @@ public static class Suspensions
             .Where(copy => copy.IsActive && task.Suspension!.Volumes.Contains(copy.EngineName)),
     ];
 
-    /// <summary>Excludes the tasks of jobs: Run is a job's run number, and 0 for all other tasks.</summary>
     private static IEnumerable<ServiceTask> ActiveTasksMounting(StateSnapshot state, Volume copy) =>
-        VolumeLocks.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
+        VolumeLocks.UsersOf(state, copy).Where(task => !task.IsOfJob() && task.IsDesiredToRun());
 
     /// <summary>The task, and the tasks that share its network or volumes and would lose them if it stopped.</summary>
     private static IEnumerable<ServiceTask> WithDependents(StateSnapshot state, ServiceTask task) =>

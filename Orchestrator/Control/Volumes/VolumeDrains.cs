@@ -24,7 +24,7 @@ internal static class VolumeDrains
 
     /// <summary>The task's predecessor on this node was evicted for a backup, restore or move of its volume.</summary>
     private static bool ReplacesEvictedTask(StateSnapshot state, Node node, ServiceTask task) =>
-        task.Restart is { } restart && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
+        state.ReplacedTaskOf(task) is { } old && old.NodeId == node.Id
         && VolumeLocks.EvictedByLock(old); // these operations lock the volume, which evicts its tasks
 
     /// <summary>Whether the task needs this node's copy of a volume. False with <c>--volume-failover</c>: such a volume

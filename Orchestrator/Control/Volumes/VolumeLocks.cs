@@ -26,7 +26,7 @@ public static class VolumeLocks
     /// is a Helm hook, or a service whose completion other services depend on.</summary>
     public static ServiceTask? JobUsing(StateSnapshot state, IEnumerable<Volume> copies) =>
         copies.SelectMany(copy => UsersOf(state, copy))
-            .FirstOrDefault(task => task.Run > 0 || OneShots.IsMigrating(state, task)); // only jobs have runs
+            .FirstOrDefault(task => task.IsOfJob() || OneShots.IsMigrating(state, task));
 
     /// <summary>Also finds a migration whose database uses a copy. A restore does not wait for that one, which may be
     /// stuck on the damaged data.</summary>
@@ -84,8 +84,7 @@ public static class VolumeLocks
         || IsStartingAfterLock(state, task);
 
     private static bool IsStartingAfterLock(StateSnapshot state, ServiceTask task) =>
-        task is { Status.State: < TaskState.Running, Restart: { } restart }
-        && state.Task(restart.Replaces) is { } old && EvictedByLock(old);
+        task.Status.State < TaskState.Running && state.ReplacedTaskOf(task) is { } old && EvictedByLock(old);
 
     /// <summary>The copy's node is ready, reports all users as ended or suspended, and has resumed none.</summary>
     public static bool AreUsersStopped(StateSnapshot state, Volume copy) =>

@@ -23,7 +23,7 @@ public sealed class WriterGate
     {
         _state = state;
         _liveBySlot = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
-        var active = tasks.Where(task => task.IsDesiredToRun()).ToArray(); // not being shut down
+        var active = tasks.Where(task => task.IsDesiredToRun()).ToArray();
         _otherWriters = OtherWriters(state, tasks, active)
             .SelectMany(task => SourcesOf(state, task), (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
@@ -124,8 +124,7 @@ public sealed class WriterGate
 
     private static string Expand(StateSnapshot state, string source, ServiceTask task)
     {
-        if (!source.Contains("{{", StringComparison.Ordinal) || task.NodeId is not { } id
-            || state.Node(id) is not { } node)
+        if (!source.Contains("{{", StringComparison.Ordinal) || state.Node(task.NodeId) is not { } node)
             return source;
         return VolumeMounts.TryExpand(source, TemplateContext.Of(task, state.SpecOf(task), node)) ?? source;
     }

@@ -75,7 +75,7 @@ public static class SharedTasks
     }
 
     /// <summary>The task is assigned or running, and is not being evicted immediately.</summary>
-    public static bool IsActive(ServiceTask task) => task is { NodeId: not null, Desired: <= TaskState.Complete }
+    public static bool IsActive(ServiceTask task) => task.NodeId is not null && task.IsDesiredToRun()
         && task.Status.State.HoldsResources() && task.Eviction is null or { IsGraceful: true };
 
     /// <summary>Whether the source task is still active on the dependent task's node.</summary>

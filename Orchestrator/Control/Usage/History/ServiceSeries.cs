@@ -124,7 +124,7 @@ internal sealed class ServiceSeries(ServiceId id)
             return;
         (_countedTasks, _running, _expectedToReport) = (tasks, 0, 0);
         foreach (var task in tasks.Values)
-            if (task.Status.State == TaskState.Running && task.IsDesiredToRun()) // not being stopped
+            if (task.Status.State == TaskState.Running && task.IsDesiredToRun())
             {
                 _running++;
                 _expectedToReport += task.RunningSince > startedBefore ? 0 : 1;

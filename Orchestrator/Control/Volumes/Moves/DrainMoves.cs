@@ -75,8 +75,9 @@ public static class DrainMoves
         var users = UsersOf(group.Copies).ToArray();
         return new PrimaryLast(state, isPending: HasYetToMove).ReasonToWait(users) is not null;
 
-        bool HasYetToMove(ServiceTask standby) => !users.Contains(standby) && standby.NodeId is { } id
-            && state.Node(id) is { IsDown: false } node && UsersOf(Remaining(state, node)).Contains(standby);
+        bool HasYetToMove(ServiceTask standby) =>
+            !users.Contains(standby) && state.Node(standby.NodeId) is { IsDown: false } node
+            && UsersOf(Remaining(state, node)).Contains(standby);
 
         IEnumerable<ServiceTask> UsersOf(IEnumerable<Volume> copies) =>
             copies.SelectMany(copy => VolumeLocks.UsersOf(state, copy));
@@ -98,7 +99,7 @@ public static class DrainMoves
     {
         var servicesUsingVolumes = group.Copies.SelectMany(new InUse(state).Volumes.ServicesOf);
         var peerNodes = servicesUsingVolumes.SelectMany(service => DatabasePeers.OthersOf(state, service))
-            .SelectMany(peer => state.TasksOf(peer.Id).Values).Where(task => task.IsDesiredToRun())
+            .SelectMany(peer => state.ActiveTasksOf(peer.Id))
             .Select(task => task.NodeId ?? task.PinnedNode).ToHashSet();
         return state.Nodes.Values.Where(node => node.IsSchedulable && MemoryPressure.Of(node) is null)
             .OrderBy(node => node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure))

@@ -145,8 +145,7 @@ public sealed class MoveGroup
 
     /// <summary>A slot that was scaled down keeps its data, but needs no resources or ports.</summary>
     private bool IsScaledDown(ServiceTask simulated) => !_state.SpecOf(simulated).Mode.IsJob
-        && !_state.TasksOf(simulated.ServiceId).Values.Any(
-            task => task.Slot == simulated.Slot && task.IsDesiredToRun());
+        && !_state.ActiveTasksOf(simulated.ServiceId).Any(task => task.Slot == simulated.Slot);
 
     /// <summary>The volumes that a removed service mounted with this one. A redeployment needs them together.</summary>
     private Volume[] CoMountedByRemovedServices(Volume copy)

@@ -225,8 +225,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         return new([Update(WithPhase(VolumeMovePhase.Completed, $"task {state.NameOf(late)} {problem}"))]);
     }
 
-    private static bool IsYetToStart(ServiceTask task) => // Run is 0 unless the task belongs to a job
-        task is { Run: 0, Status.State: not TaskState.Running } && VolumeMounts.NeedsVolumes(task);
+    private static bool IsYetToStart(ServiceTask task) =>
+        !task.IsOfJob() && task.Status.State != TaskState.Running && VolumeMounts.NeedsVolumes(task);
 
     /// <summary>A bound copy is the volume's only active one. Any other copy serves only its listed replicas.</summary>
     private bool MountsAny(ServiceTask task, Volume[] copies) => VolumeMounts.Of(state, task).Any(mount =>
