@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Kubernetes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Options;
@@ -33,8 +34,7 @@ internal static class ServiceMerge
     }
 
     private static bool IsOneTimeJob(ServiceDto service) =>
-        service.Spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null }
-        && new KubeWorkload(service).Name.Kind != KubeKind.CronJob;
+        service.Spec.IsJob() && new KubeWorkload(service).Name.Kind != KubeKind.CronJob;
 
     private static bool IsAutoscaling(string label) => label == ManifestLabels.Autoscaler
         || label == AutoscaleOptions.Policy.Label || label == AutoscaleOptions.Query.Label;

@@ -24,15 +24,15 @@ internal sealed class OutputFile : IDisposable
         if (File.Exists(full) && !overwrite)
             throw new CliException(
                 ExitCode.Conflict, $"{path} exists", null, "Choose another name, or replace it with --force.");
-        return Guarded(path, () => new OutputFile(full, overwrite));
+        return FileErrors.OrThrow(() => new OutputFile(full, overwrite), e => CannotWrite(path, e));
     }
 
     /// <exception cref="CliException">the file cannot be written</exception>
-    public void Publish() => Guarded(_path, () =>
+    public void Publish()
     {
-        DurableFile.Publish(_file, _path, _overwrite);
-        return _isPublished = true;
-    });
+        FileErrors.OrThrow(() => DurableFile.Publish(_file, _path, _overwrite), e => CannotWrite(_path, e));
+        _isPublished = true;
+    }
 
     public void Dispose()
     {
@@ -41,15 +41,6 @@ internal sealed class OutputFile : IDisposable
             File.Delete(_file.Name);
     }
 
-    private static T Guarded<T>(string path, Func<T> write)
-    {
-        try
-        {
-            return write();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new CliException(ExitCode.Failed, $"cannot write {path}: {e.Message}");
-        }
-    }
+    private static CliException CannotWrite(string path, Exception e) =>
+        new(ExitCode.Failed, $"cannot write {path}: {e.Message}");
 }

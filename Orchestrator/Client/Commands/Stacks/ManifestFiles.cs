@@ -111,17 +111,8 @@ internal static partial class ManifestFiles
         }
     }
 
-    private static IReadOnlyList<string>? List(InputFiles files, string path)
-    {
-        try
-        {
-            return files.Context.ListFolder(path);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw CliException.Usage($"folder {path} cannot be read: {e.Message}");
-        }
-    }
+    private static IReadOnlyList<string>? List(InputFiles files, string path) => FileErrors.OrThrow(
+        () => files.Context.ListFolder(path), e => CliException.Usage($"folder {path} cannot be read: {e.Message}"));
 
     private static CliException NotRendered(string what, string folder, string command) => CliException.Usage(
         $"{folder} is {what}, which must be rendered first", null,
