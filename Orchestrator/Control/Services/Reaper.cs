@@ -45,9 +45,9 @@ internal static class Reaper
                 plan.Delete(old);
     }
 
-    /// <summary>Whether an unscheduled replacement needs the old task: to inherit its reserved resources, which
-    /// also lets it return to a drained node (<see cref="VolumeDrains.MayPlaceOn"/>), or to return to a node that has
-    /// memory pressure.</summary>
+    /// <summary>Whether an unscheduled replacement needs the old task: to inherit its reserved resources, to return
+    /// to a paused or full node after a volume lock (<see cref="VolumeDrains.MayPlaceOn"/>), or to return to a node
+    /// that has memory pressure.</summary>
     private static bool IsStillNeeded(TaskPlan plan, ServiceTask old, List<ServiceTask> active) =>
         active.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
         && (active.Any(task => RetainedResources.PredecessorOf(plan.State, task)?.Id == old.Id)
