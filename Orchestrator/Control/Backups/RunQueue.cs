@@ -51,6 +51,7 @@ internal sealed class RunQueue(BackupRun[] unfinished)
 
     /// <summary>Backups of one namespace to one repository run serially, because pruning locks the repository. Other
     /// namespaces wait only during Preparing, because two concurrent initializations would damage it.</summary>
+    /// <param name="run">queued or postponed, so it does not use the repository and cannot block itself</param>
     private bool IsRepositoryBusy(BackupRun run) => _started
         .Where(other => !IsPostponed(other) && SharesRepository(run, other))
         .Any(other => other.Namespace == run.Namespace || other.Phase == BackupPhase.Preparing);

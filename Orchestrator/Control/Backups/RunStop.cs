@@ -39,7 +39,7 @@ internal sealed class RunStop(StateSnapshot state, BackupRun run, RunChangeSet c
 
     private ImmutableArray<Change> RequestStop(Volume[] copies)
     {
-        // A backup also waits for a database migration. A restore does not: it may be stuck on the damaged data.
+        // Only a backup also waits for a migration that is a client of the database: damaged data may have hung it.
         var reachable = Array.FindAll(copies, changes.IsReachable);
         var job = run.IsRestore ? VolumeLocks.JobUsing(state, reachable) : VolumeLocks.JobNeeding(state, reachable);
         if (job is not null)
