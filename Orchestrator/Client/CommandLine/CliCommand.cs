@@ -85,16 +85,10 @@ internal sealed class CliCommand : Command
     /// <summary>The fixed values of the argument, for completion.</summary>
     public IReadOnlyList<string> Choices { get; init; } = [];
 
-    /// <summary>Declares that the command takes exactly one argument, with this syntax.</summary>
-    public string OneArgument
-    {
-        init => (Usage, MinArguments, MaxArguments) = (value, 1, 1);
-    }
-
     /// <summary>Declares that the only argument is the name of this kind of object.</summary>
     public ArgumentKind NameArgument
     {
-        init => (Completes, OneArgument) = (value, value.Name.ToUpperInvariant());
+        init => (Completes, Usage, MinArguments, MaxArguments) = (value, value.Name.ToUpperInvariant(), 1, 1);
     }
 
     /// <summary>Declares that the arguments are one or more names of this kind of object.</summary>

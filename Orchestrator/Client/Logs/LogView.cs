@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Logs;
 
 internal static class LogView
 {
-    private const string All = "all";
+    public const string All = "all";
     private const string AllContainers = "--all-containers";
 
     public static Option[] Flags() =>
@@ -73,7 +73,7 @@ internal static class LogView
         };
     }
 
-    private static string ParseTail(string text) => text == All ? All : Numbers.Text(Invocation.ParseCount(text));
+    public static string ParseTail(string text) => text == All ? All : Numbers.Text(Invocation.ParseCount(text));
 
     private static async Task PrintAsync(
         Invocation cli, IAsyncEnumerable<ReceivedLogLine> frames, LogPrefixes? prefixes, CancellationToken ct)

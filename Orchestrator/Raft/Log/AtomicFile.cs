@@ -1,3 +1,5 @@
+using Orchestrator.Core.Primitives;
+
 namespace Orchestrator.Raft.Log;
 
 /// <summary>Replaces a whole file: after a crash there is the old one or the new one.</summary>
@@ -25,15 +27,7 @@ internal static class AtomicFile
     }
 
     /// <exception cref="LogException">the file exists and cannot be read</exception>
-    public static byte[] Read(string path)
-    {
-        try
-        {
-            return File.ReadAllBytes(path);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new LogException(LogFailure.InputOutput, $"cannot read {path}: {e.Message}", e);
-        }
-    }
+    public static byte[] Read(string path) => FileErrors.OrThrow(
+        () => File.ReadAllBytes(path),
+        e => new LogException(LogFailure.InputOutput, $"cannot read {path}: {e.Message}", e));
 }

@@ -12,7 +12,7 @@ internal static class CompletionCommand
             "swarmnet completion bash > /etc/bash_completion.d/swarmnet",
             "swarmnet completion fish | source",
         ],
-        OneArgument = "bash|zsh|fish",
+        Usage = "bash|zsh|fish",
         Choices = CompletionScripts.Shells,
     };
 

@@ -30,7 +30,7 @@ internal static class CredentialCommands
             "swarmnet user create lead --role operator:shop --role 'viewer:*'",
             "swarmnet user create ci --role deployer:shop --token",
         ],
-        OneArgument = "NAME",
+        Usage = "NAME",
         Flags = [Flag.List("--role", $"Grant a role: {RoleSyntax}", "role"), .. IssueFlags],
     };
 

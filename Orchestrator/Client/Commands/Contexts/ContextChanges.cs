@@ -22,19 +22,19 @@ internal static class ContextChanges
             "swarmnet context create prod --host tcp://10.0.0.1:2376 --host tcp://10.0.0.2:2376 --ca-cert ca.pem",
             "swarmnet context create lab --host ssh://root@lab1",
         ],
-        OneArgument = "NAME", Flags = Settings(),
+        Usage = "NAME", Flags = Settings(),
     };
 
     public static CliCommand BuildUpdate() => new("context update", "Update a context.", UpdateAsync)
     {
         Examples = ["swarmnet context update prod --namespace blue", "swarmnet context update prod --ca-cert ca.pem"],
-        OneArgument = "NAME", Flags = Settings(),
+        Usage = "NAME", Flags = Settings(),
     };
 
     public static CliCommand BuildUse() => new(
         "context use", "Set the current context. The context \"default\" is this host's daemon.", UseAsync)
     {
-        Examples = ["swarmnet context use prod"], OneArgument = "NAME",
+        Examples = ["swarmnet context use prod"], Usage = "NAME",
     };
 
     public static CliCommand BuildRemove() => new("context rm", "Remove contexts and their credentials.", RemoveAsync)

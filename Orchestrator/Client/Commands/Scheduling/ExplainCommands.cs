@@ -22,7 +22,7 @@ internal static class ExplainCommands
         Func<Invocation, CancellationToken, Task> run) => new($"explain {kind}", summary, run)
     {
         Examples = [$"swarmnet explain {kind} {example}", $"swarmnet explain {kind} {example} --format json"],
-        OneArgument = kind == "node" ? "self|NODE" : kind.ToUpperInvariant(),
+        Usage = kind == "node" ? "self|NODE" : kind.ToUpperInvariant(),
         Completes = completes,
         Flags = [Flag.Format("table or json", "-f")],
     };

@@ -10,7 +10,7 @@ internal static class ServiceAccountCommands
         CreateAsync)
     {
         Examples = ["swarmnet service-account create monitor --role viewer"],
-        OneArgument = "NAME",
+        Usage = "NAME",
         Flags = [Flag.List("--role", "Role to grant: ROLE, ROLE:NAMESPACE or ROLE:* (required)", "role")],
     };
 

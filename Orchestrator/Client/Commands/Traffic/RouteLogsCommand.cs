@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Logs;
 using Orchestrator.Client.Rendering;
 using Orchestrator.Client.Transport;
 
@@ -7,8 +8,6 @@ namespace Orchestrator.Client.Commands.Traffic;
 
 internal static class RouteLogsCommand
 {
-    private const string All = "all";
-
     public static CliCommand Build() => new(
         "route logs", "Show the HTTP requests that the gateway and the mesh served on all nodes, oldest first.",
         RunAsync)
@@ -38,7 +37,7 @@ internal static class RouteLogsCommand
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
         var since = cli.Time("--since");
-        var tail = cli.Read("--tail", cli.Text("--tail") ?? (since is null ? "100" : All), ParseTail);
+        var tail = cli.Read("--tail", cli.Text("--tail") ?? (since is null ? "100" : LogView.All), LogView.ParseTail);
         var query = new AccessLogQuery(
             cli.Arguments is [var service] ? service : null, cli.IsOn("--follow"), tail, since, cli.Text("--status"));
         await foreach (var document in cli.Api.StreamAccessLogAsync(query, ct))
@@ -77,6 +76,4 @@ internal static class RouteLogsCommand
 
     private static bool IsUnsafe(char c) => char.GetUnicodeCategory(c) is UnicodeCategory.Control
         or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;
-
-    private static string ParseTail(string text) => text == All ? All : Numbers.Text(Invocation.ParseCount(text));
 }
