@@ -1,7 +1,6 @@
 using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
-using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Scheduling;
 
@@ -59,28 +58,19 @@ internal sealed class CandidateTable
         if (state.Nodes.Count != Count || state.Overcommit != _overcommit)
             return false;
         Loads.BeginCycle(state, usage);
-        var reservations = Join(state.AllocatedByNode, NodeAllocation.None);
-        foreach (var ((candidate, reserved), node) in reservations.Zip(state.Nodes.Values))
-            if (!TryUpdate(candidate, node, reserved))
-                return false;
-        return true;
-    }
-
-    /// <summary>Pairs each node with its entry in the map. Both are sorted by node ID, so one merge pass does that,
-    /// without a lookup per node.</summary>
-    public IEnumerable<(Candidate Node, T Entry)> Join<T>(SortedMap<T> byNode, T missing)
-    {
-        using var entries = byNode.GetEnumerator();
-        var hasEntry = entries.MoveNext();
-        foreach (var node in All)
+        // Both maps are sorted by node ID, so one merge pass pairs them, without a lookup per node.
+        using var allocations = state.AllocatedByNode.GetEnumerator();
+        var hasAllocation = allocations.MoveNext();
+        var at = 0;
+        foreach (var node in state.Nodes.Values)
         {
-            while (hasEntry && string.CompareOrdinal(entries.Current.Key, node.Node.Key) < 0)
-                hasEntry = entries.MoveNext();
-            var isMatch = hasEntry && entries.Current.Key == node.Node.Key;
-            yield return (node, isMatch ? entries.Current.Value : missing);
-            if (isMatch)
-                hasEntry = entries.MoveNext();
+            while (hasAllocation && string.CompareOrdinal(allocations.Current.Key, node.Key) < 0)
+                hasAllocation = allocations.MoveNext();
+            var isMatch = hasAllocation && allocations.Current.Key == node.Key;
+            if (!TryUpdate(All[at++], node, isMatch ? allocations.Current.Value : NodeAllocation.None))
+                return false;
         }
+        return true;
     }
 
     private bool TryUpdate(Candidate candidate, Node node, NodeAllocation allocated)

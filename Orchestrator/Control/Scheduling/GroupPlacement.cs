@@ -151,6 +151,7 @@ internal sealed class GroupPlacement(SchedulingCycle cycle, TaskGroup group, Lis
     /// replicas on one node.</summary>
     private void MarkReplacedTasks()
     {
+        // Fair-share queues split a group into batches, so also mark the tasks that the earlier batches replace.
         for (var index = group.From - group.EarlierTasks; index < group.To; index++)
             MarkTaskReplacedBy(cycle.Tasks[index]);
         // Also ignore the old tasks whose replacements an earlier cycle has placed. With few replicas, counting them

@@ -28,7 +28,23 @@ internal sealed class RandomPlacement(TaskGroupContext group, CandidateTable tab
         }
     }
 
-    private List<Candidate> FindBestNodes() => table.All.Where(candidate => NodeFilters.All.PassAll(group, candidate))
-        .GroupBy(candidate => group.RankOf(candidate).SoftViolations)
-        .MinBy(nodes => nodes.Key)?.ToList() ?? [];
+    private List<Candidate> FindBestNodes()
+    {
+        var best = new List<Candidate>();
+        var fewest = int.MaxValue;
+        foreach (var candidate in table.All)
+        {
+            if (!NodeFilters.All.PassAll(group, candidate))
+                continue;
+            var unmet = group.RankOf(candidate).SoftViolations;
+            if (unmet < fewest)
+            {
+                best.Clear();
+                fewest = unmet;
+            }
+            if (unmet == fewest)
+                best.Add(candidate);
+        }
+        return best;
+    }
 }

@@ -16,9 +16,14 @@ internal sealed record UnschedulableReason(string Text, RequeueEvents RequeueOn)
     ];
 
     /// <summary>Counts the nodes by the first filter that rejects them for a group of identical tasks.</summary>
-    public static UnschedulableReason Of(TaskGroupContext group, CandidateTable table) => Of(group, table.All
-        .Select(candidate => NodeFilters.All.FirstFailing(group, candidate)).OfType<NodeFilter>()
-        .CountBy(filter => filter).ToDictionary());
+    public static UnschedulableReason Of(TaskGroupContext group, CandidateTable table)
+    {
+        var counts = new Dictionary<NodeFilter, int>();
+        foreach (var candidate in table.All)
+            if (NodeFilters.All.FirstFailing(group, candidate) is { } filter)
+                counts.Entry(filter)++;
+        return Of(group, counts);
+    }
 
     /// <param name="counts">rejected nodes per filter; empty if the cluster has no nodes</param>
     public static UnschedulableReason Of(TaskGroupContext group, IReadOnlyDictionary<NodeFilter, int> counts)

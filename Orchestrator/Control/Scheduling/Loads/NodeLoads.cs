@@ -100,8 +100,17 @@ internal sealed class NodeLoads(CandidateTable table)
     private bool UpdatePredictors(ResourceWeights weights, bool[] isOutdated)
     {
         var (hasNewWeights, hasNewLoads) = (weights != _lastWeights, false);
-        foreach (var (node, tasks) in table.Join(_state.ByNode, SortedMap<ServiceTask>.Empty))
+        // The table and the tasks by node are both sorted by node ID, so one merge pass pairs them.
+        using var tasksByNode = _state.ByNode.GetEnumerator();
+        var hasEntry = tasksByNode.MoveNext();
+        foreach (var node in table.All)
         {
+            var order = 1;
+            while (hasEntry && (order = string.CompareOrdinal(tasksByNode.Current.Key, node.Node.Key)) < 0)
+                hasEntry = tasksByNode.MoveNext();
+            var tasks = order == 0 ? tasksByNode.Current.Value : SortedMap<ServiceTask>.Empty;
+            if (order == 0)
+                hasEntry = tasksByNode.MoveNext();
             var isNew = node.Load is null || hasNewWeights;
             if (isNew)
                 (node.Load, hasNewLoads) = (new NodeLoad(node.Node, weights), true);
@@ -129,7 +138,9 @@ internal sealed class NodeLoads(CandidateTable table)
         if (ReferenceEquals(_state.Standalones, _standalones))
             return;
         _standalones = _state.Standalones;
-        _containersByNode = _standalones.Values.Where(entry => entry.IsActive).ToLookup(entry => entry.NodeId);
+        _containersByNode = _standalones.IsEmpty
+            ? null // saves a lookup per node
+            : _standalones.Values.Where(entry => entry.IsActive).ToLookup(entry => entry.NodeId);
         Array.Fill(isOutdated, true);
     }
 

@@ -35,6 +35,7 @@ internal sealed class PreferredNodes(
         if (dependents.PinnedNodes(task.ServiceId).Any())
             return dependents.PinnedNodes(task.ServiceId);
         // 6. Other services that use the same tmpfs or o=bind volume. The cluster stores no records of such volumes.
+        // Data that the task may have left on its last node matters more than these services' present node.
         if (!CanReturnToData(task) && untrackedVolumes.NodesOfOtherUsers(task).Any())
             return untrackedVolumes.NodesOfOtherUsers(task);
         // 7. The slot's last node.

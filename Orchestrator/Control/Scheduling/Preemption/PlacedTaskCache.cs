@@ -19,10 +19,12 @@ internal sealed class PlacedTaskCache(StateSnapshot state)
 
     private PlacedTask[] Read(Node node)
     {
-        var placedTasks = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources())
-            .Select(task => PlacedTask.Of(state, task, PriorityOf)).ToArray();
-        Array.Sort(placedTasks, PlacedTask.Compare);
-        return placedTasks;
+        var placedTasks = new List<PlacedTask>();
+        foreach (var task in state.TasksOn(node.Id).Values)
+            if (task.Status.State.HoldsResources())
+                placedTasks.Add(PlacedTask.Of(state, task, PriorityOf));
+        placedTasks.Sort(PlacedTask.Compare);
+        return [.. placedTasks];
     }
 
     private int PriorityOf(ServiceTask task) => _priorities.Entry(task.ServiceId) ??= Priority.Of(state, task).Level;
