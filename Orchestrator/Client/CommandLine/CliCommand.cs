@@ -98,6 +98,7 @@ internal sealed class CliCommand : Command
         {
             var name = value.Name.ToUpperInvariant();
             (Completes, Usage) = (value, $"{name} [{name}...]");
+            MinArguments = 1; // the name of a kind may have several words
         }
     }
 
