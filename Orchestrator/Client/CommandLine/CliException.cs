@@ -31,6 +31,9 @@ public sealed class CliException(int exitCode, string message, string? where = n
     public static CliException Transient(int exitCode, string message, string where, string? fix = null) =>
         new(exitCode, message, where, fix) { IsTransient = true };
 
+    /// <summary>The same message with another fix. The copy has no status or code, and is not transient.</summary>
+    public CliException WithFix(string? newFix) => new(ExitCode, Message, Where, newFix);
+
     public void WriteTo(TextWriter error)
     {
         error.WriteLine($"Error: {Message}");

@@ -51,6 +51,16 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
 
     public ApiClient Api => _client ??= new ApiClient(Address, context.Clock) { OnWarning = WarnOnce };
 
+    /// <summary>Prints all of the warnings, even those that were shown before.</summary>
+    public void Warn(IEnumerable<string>? warnings)
+    {
+        foreach (var warning in warnings ?? [])
+        {
+            ShownWarnings.Add(warning);
+            Error.WriteLine($"Warning: {warning}");
+        }
+    }
+
     public void WarnOnce(string warning)
     {
         if (ShownWarnings.Add(warning))

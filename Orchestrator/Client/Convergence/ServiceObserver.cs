@@ -54,7 +54,7 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
         if (warnings.Count == 0)
             return;
         printer?.Erase();
-        ServiceUpdateCalls.Warn(cli, warnings);
+        cli.Warn(warnings);
     }
 
     private ServiceSnapshot Observe(ServiceDto service, IReadOnlyList<TaskDto> tasks, IEnumerable<TaskDto> outdated) =>

@@ -1,5 +1,4 @@
 using Orchestrator.Client.Commands;
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Transport;
 
@@ -80,7 +79,7 @@ internal sealed class StackWatcher(Invocation cli, string stack)
     {
         if (status.State == DeploymentStatusDto.Failed)
             throw Failed();
-        ServiceUpdateCalls.Warn(cli, status.Warnings);
+        cli.Warn(status.Warnings);
         return status.State != DeploymentStatusDto.Running;
     }
 

@@ -18,8 +18,11 @@ internal static class ImageFlags
         Flag.Text(Resolve, "When to resolve the tag to a digest, so that all tasks run the same image:\n"
             + "always, changed (only when the image name changes) or never (default always)", "when"),
         Flag.Switch(NoResolve, $"Do not resolve the tag to a digest; equivalent to {Resolve} never"),
-        Flag.Switch(WithAuth, "Send your registry credentials to the nodes; see swarmnet login"),
+        WithAuthFlag(),
     ];
+
+    public static Option WithAuthFlag() =>
+        Flag.Switch(WithAuth, "Send your registry credentials to the nodes; see swarmnet login");
 
     /// <summary>The images may be preloaded on the nodes, where they have no registry digest to match.</summary>
     public static bool MayBePreloaded(ServiceSpecDto spec) =>

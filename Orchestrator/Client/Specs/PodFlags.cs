@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Orchestrator.Client.Commands.Stacks;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;
@@ -105,7 +104,7 @@ internal static class PodFlags
     /// <summary>Copies a scratch (emptyDir) volume's options to each of its mounts, as the API requires.</summary>
     private static void ShareScratchOptions(ServiceSpecDto spec)
     {
-        var mounts = spec.Mounts().Where(mount => mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver);
+        var mounts = spec.Mounts().Where(mount => mount.IsScratch());
         foreach (var drivers in mounts.GroupBy(mount => mount.Source, mount => mount.VolumeOptions!.DriverConfig!))
             foreach (var driver in drivers)
                 driver.Options ??= drivers.FirstOrDefault(other => other.Options is not null)?.Options;

@@ -49,8 +49,7 @@ internal static class AuditCommand
                 new("Status", "STATUS", entry => entry.Status.ToString(CultureInfo.InvariantCulture), IsShown: false),
             ]).Write(cli.Out, result.Entries, cli.Text("--format"));
         await cli.Out.FlushAsync(ct);
-        foreach (var warning in result.Warnings)
-            cli.Error.WriteLine($"Warning: {warning}");
+        cli.Warn(result.Warnings);
         // A script must not take an incomplete search for proof that nothing happened.
         return result.Warnings.Count == 0 ? ExitCode.Ok : ExitCode.Unreachable;
     }

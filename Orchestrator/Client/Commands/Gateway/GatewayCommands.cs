@@ -68,8 +68,7 @@ internal static class GatewayCommands
                 warnings = (await cli.Api.InspectGatewayAsync(ct)).Read().Warnings ?? [];
                 return false;
             }, ct);
-        foreach (var warning in warnings)
-            cli.Error.WriteLine($"Warning: {warning}");
+        cli.Warn(warnings);
     }
 
     private sealed record RangeEdit(string FlagName, string[] Added, string[] Removed)

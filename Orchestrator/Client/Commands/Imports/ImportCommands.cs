@@ -51,7 +51,7 @@ internal static class ImportCommands
         [
             .. SecretSources.Flags, Accept, VolumeChoice, AssumeDown, Timeout,
             Flag.Switch(All, "Cut over everything, one group of linked stacks after the other"),
-            Flag.Switch(ImageFlags.WithAuth, "Send your registry credentials to the nodes; see swarmnet login"),
+            ImageFlags.WithAuthFlag(),
         ],
         "swarmnet import cutover --from unix:///var/run/docker.sock --read-secrets busybox shop",
         "swarmnet import cutover --from ssh://root@manager1 --secrets-dir secrets --all");

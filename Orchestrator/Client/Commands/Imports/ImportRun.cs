@@ -126,7 +126,7 @@ internal sealed class ImportRun : IDisposable
         }
         catch (CliException e)
         {
-            throw new CliException(e.ExitCode, e.Message, e.Where, e.Fix is null ? recovery : $"{e.Fix}\n{recovery}");
+            throw e.WithFix(e.Fix is null ? recovery : $"{e.Fix}\n{recovery}");
         }
         catch (OperationCanceledException)
         {

@@ -35,8 +35,7 @@ internal static class InfoCommand
         text.Line("CPUs", info.NCpu.ToString(CultureInfo.InvariantCulture));
         text.Line("Memory", Amounts.OfBytes(info.MemTotal));
         WriteSwarm(text, info.Swarm);
-        foreach (var warning in info.Warnings ?? [])
-            cli.Error.WriteLine($"Warning: {warning}");
+        cli.Warn(info.Warnings);
     }
 
     private static void WriteSwarm(PrettyText text, SwarmInfoDto swarm)

@@ -69,7 +69,7 @@ internal static class MachineCommands
         }
         catch (CliException e) when (!isImplicit)
         {
-            throw new CliException(e.ExitCode, e.Message, e.Where, $"{e.Fix}\n{IgnoreCluster}".Trim());
+            throw e.WithFix($"{e.Fix}\n{IgnoreCluster}".Trim());
         }
     }
 

@@ -150,8 +150,7 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
         }
         catch (CliException e) when (plan.Installation.CopiesBinary)
         {
-            throw new CliException(e.ExitCode, e.Message, e.Where,
-                $"{e.Fix}\n{UpgradePlanner.DowngradeHint(plan, machine.Facts.BinaryPath)}".Trim());
+            throw e.WithFix($"{e.Fix}\n{UpgradePlanner.DowngradeHint(plan, machine.Facts.BinaryPath)}".Trim());
         }
     }
 

@@ -58,8 +58,7 @@ internal static class NodeListCommand
         catch (CliException e) when (e.Code == ErrorCodes.NoLeader)
         {
             var quorum = (await NameSearch.SwarmInfoAsync(cli, ct)).Quorum;
-            var fix = quorum is null ? e.Fix : $"{QuorumLine.Of(quorum)}\n{e.Fix}";
-            throw new CliException(e.ExitCode, e.Message, e.Where, fix);
+            throw e.WithFix(quorum is null ? e.Fix : $"{QuorumLine.Of(quorum)}\n{e.Fix}");
         }
     }
 

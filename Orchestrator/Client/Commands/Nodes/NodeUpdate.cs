@@ -1,5 +1,3 @@
-using Orchestrator.Client.Commands.Services;
-
 namespace Orchestrator.Client.Commands.Nodes;
 
 internal static class NodeUpdate
@@ -45,7 +43,7 @@ internal static class NodeUpdate
             await NodeDrain.ApplyAsync(cli, node, spec, deadline, cli.IsOn("--wait"), ct);
             return;
         }
-        ServiceUpdateCalls.Warn(cli, await cli.Api.UpdateNodeAsync(node, spec, force: false, ct));
+        cli.Warn(await cli.Api.UpdateNodeAsync(node, spec, force: false, ct));
         cli.Out.WriteLine(cli.Arguments[0]);
     }
 }

@@ -119,8 +119,7 @@ internal static class ServiceNameWriteCommands
 
     private static void Report(Invocation cli, ServiceNameDto name)
     {
-        foreach (var warning in name.Warnings)
-            cli.Error.WriteLine($"Warning: {warning}");
+        cli.Warn(name.Warnings);
         cli.Out.WriteLine(name.Spec.Name);
     }
 }

@@ -20,5 +20,5 @@ internal static class ServicePromoteAbort
     };
 
     private static async Task AbortAsync(Invocation cli, ServiceDto service, CancellationToken ct) =>
-        ServiceUpdateCalls.Warn(cli, (await cli.Api.AbortUpdateAsync(service, ct))?.Warnings);
+        cli.Warn((await cli.Api.AbortUpdateAsync(service, ct))?.Warnings);
 }

@@ -18,7 +18,7 @@ internal static class ServiceRollback
     private static async Task RollBackAsync(Invocation cli, ServiceDto service, CancellationToken ct)
     {
         if (cli.Count("--to") is { } revision)
-            ServiceUpdateCalls.Warn(cli, (await cli.Api.RollBackServiceAsync(service, revision, ct))?.Warnings);
+            cli.Warn((await cli.Api.RollBackServiceAsync(service, revision, ct))?.Warnings);
         else
             await ServiceUpdateCalls.UpdateAsync(cli, service, rollback: true, auth: null, ct);
     }

@@ -22,13 +22,6 @@ internal static class ServiceUpdateCalls
     public static Task<PlacementPlanDto> PlanAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct) =>
         SendAsync(cli, spec, () => cli.Api.PlanPlacementAsync(spec, ct), plan => plan.Warnings, ct);
 
-    public static void Warn(Invocation cli, IReadOnlyList<string>? warnings)
-    {
-        cli.ShownWarnings.UnionWith(warnings ?? []);
-        foreach (var warning in warnings ?? [])
-            cli.Error.WriteLine($"Warning: {warning}");
-    }
-
     /// <summary>Sends a spec if the daemon supports its features. Without ingress, suggests host mode.</summary>
     private static async Task<T> SendAsync<T>(
         Invocation cli, ServiceSpecDto spec, Func<Task<T>> send, Func<T, IReadOnlyList<string>?> warningsOf,
@@ -38,16 +31,14 @@ internal static class ServiceUpdateCalls
         try
         {
             var response = await send();
-            Warn(cli, warningsOf(response));
+            cli.Warn(warningsOf(response));
             return response;
         }
         catch (CliException e) when (e.Code == ErrorCodes.IngressUnavailable
             && spec.EndpointSpec?.Ports?.FirstOrDefault(port => port.PublishMode == "ingress") is { } port)
         {
             var published = port.PublishedPort == 0 ? "" : $"published={port.PublishedPort},";
-            throw new CliException(
-                e.ExitCode, e.Message, e.Where,
-                $"Publish the port in host mode: --publish {published}target={port.TargetPort},mode=host");
+            throw e.WithFix($"Publish the port in host mode: --publish {published}target={port.TargetPort},mode=host");
         }
     }
 }

@@ -38,7 +38,7 @@ internal sealed class ServiceSender(Invocation cli, ServiceChange change)
             try
             {
                 var response = await cli.Api.DeployServiceAsync(current with { Spec = spec }, change.RegistryAuth, ct);
-                ServiceUpdateCalls.Warn(cli, response.Warnings);
+                cli.Warn(response.Warnings);
                 return;
             }
             catch (CliException e) when (e.Code == ErrorCodes.VersionConflict && attempt < MaxUpdateAttempts)

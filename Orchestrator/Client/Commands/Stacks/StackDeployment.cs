@@ -1,5 +1,4 @@
 using Orchestrator.Client.Commands.Access;
-using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -147,7 +146,7 @@ internal sealed class StackDeployment
             if (hasFailed && request.Action.Split(' ') is ["remove", var kind])
                 FileRequests.WarnNotRemoved(request.Cli, $"{kind} {request.Name}", result.Error?.Message);
         }
-        ServiceUpdateCalls.Warn(Cli, [.. warnings.Union(plan.Warnings ?? [])]);
+        Cli.Warn([.. warnings.Union(plan.Warnings ?? [])]);
         AnnounceDeferred(Cli, requests.Where(request => request.Result!.Deferred).Select(request => request.Name));
     }
 

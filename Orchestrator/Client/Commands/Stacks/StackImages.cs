@@ -16,11 +16,7 @@ internal static class StackImages
             ImageFlags.Resolve, "Resolve image tags to digests, so that all tasks run the same image: "
                 + $"always, changed (only images changed in the file), never (default {defaultValue})", "when");
         resolve.DefaultValueFactory = _ => defaultValue;
-        return
-        [
-            resolve,
-            Flag.Switch(ImageFlags.WithAuth, "Send your registry credentials to the nodes; see swarmnet login"),
-        ];
+        return [resolve, ImageFlags.WithAuthFlag()];
     }
 
     public static async Task<ServiceChange> ResolveAsync(Invocation cli, ServiceChange change, CancellationToken ct)

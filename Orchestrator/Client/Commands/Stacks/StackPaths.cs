@@ -1,5 +1,4 @@
 using Orchestrator.Client.Commands.Access;
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks.Paths;
 using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Stacks;
@@ -56,7 +55,7 @@ internal static class StackPaths
             if (change.Desired.Mounts().Any(mount => changes.PopulatedVolumes.Contains(mount.Source ?? "")))
                 failures.AddRange(notices);
             else
-                ServiceUpdateCalls.Warn(cli, notices);
+                cli.Warn(notices);
         }
         RequireNoFailures(failures, "the local files");
 

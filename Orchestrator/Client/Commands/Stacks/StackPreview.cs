@@ -18,7 +18,7 @@ internal static class StackPreview
         var state = await StackState.ReadAsync(cli, plan, prunes, ct);
         plan = await LegacyAliases.OmitAsync(cli, plan, state, ct); // with older managers, new aliases restart tasks
         var changes = StackChanges.Diff(plan, state, prunes);
-        ServiceUpdateCalls.Warn(cli, RenamedData.Check(plan, state, changes)); // a rename may abandon a volume's data
+        cli.Warn(RenamedData.Check(plan, state, changes)); // a rename may abandon a volume's data
         foreach (var change in changes.Services)
             foreach (var name in UnsetVariables(change))
                 cli.Error.WriteLine($"Warning: service {change.Name} loses its variable {name}, which is not set here");

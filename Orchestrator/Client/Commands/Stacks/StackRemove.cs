@@ -79,7 +79,7 @@ internal static class StackRemove
         var networks = await cli.Api.ListNetworksAsync(filter, ct);
         var names = await StackState.TryListNamesAsync(cli, filter, ct);
         var policies = (await cli.Api.TryListBackupPoliciesAsync(ct) ?? []).Where(obj => obj.Stack == stack).ToList();
-        ServiceUpdateCalls.Warn(cli, [.. policies.Select(BackupConflicts.RemovalWarning)]);
+        cli.Warn([.. policies.Select(BackupConflicts.RemovalWarning)]);
         return
         [
             .. policies.Select(obj => new StackItem(

@@ -149,7 +149,7 @@ internal sealed class StackRequests
             try
             {
                 if ((await Cli.Api.CreateNetworkAsync(network, ct)).Warning is { Length: > 0 } warning)
-                    ServiceUpdateCalls.Warn(Cli, [warning]);
+                    Cli.Warn([warning]);
             }
             catch (CliException e) when (IsCreatedConcurrently(e))
             {

@@ -25,7 +25,7 @@ internal static class StackRollback
         var (stack, timeout) = (cli.Arguments[0], ConvergenceOptions.Timeout(cli));
         var requested = cli.Count("--to");
         var plan = await StackHistory.ReadAsync(cli, name => cli.Api.PlanStackRollbackAsync(name, requested, ct));
-        ServiceUpdateCalls.Warn(cli, plan.Warnings);
+        cli.Warn(plan.Warnings);
         var retrier = new DeployRetrier(cli, timeout);
         // Only clusters whose managers all run version 0.5 or later report a Raft index for deployments.
         var supportsAtomic = await cli.Api.GetDeploymentBaseIndexAsync(ct) is not null;
@@ -59,7 +59,7 @@ internal static class StackRollback
         var printedLater = rollback.Changes.Where(change => change.Deferred && !cli.IsOn("--detach")).ToList();
         foreach (var change in rollback.Changes.Where(change => !printedLater.Contains(change)))
             cli.Out.WriteLine(LineOf(change));
-        ServiceUpdateCalls.Warn(cli, rollback.Warnings);
+        cli.Warn(rollback.Warnings);
         StackDeployment.AnnounceDeferred(cli, rollback.Changes.Where(item => item.Deferred).Select(item => item.Name));
         var exitCode = await WaitAsync(cli, stack, rollback, timeout, ct);
         if (exitCode == ExitCode.Ok)
@@ -149,8 +149,7 @@ internal static class StackRollback
         async Task ApplyAsync(StackChangeDto change)
         {
             if (change.Action != StackChangeDto.Remove)
-                ServiceUpdateCalls.Warn(
-                    cli, (await cli.Api.RestoreStackObjectAsync(stack, plan.Revision, change, ct)).Warnings);
+                cli.Warn((await cli.Api.RestoreStackObjectAsync(stack, plan.Revision, change, ct)).Warnings);
             else if (change.Kind == StackChangeDto.Service)
                 await cli.Api.RemoveServiceAsync(change.Name, ct);
             else if (change.Kind == StackChangeDto.BackupPolicy)

@@ -1,5 +1,4 @@
 using Orchestrator.Client.Commands.Backups;
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 
@@ -38,7 +37,7 @@ internal static class BackupConflicts
             .. changes.UndeclaredBackups.Select(item => $"the backup policy of volume {item.Volume} is no longer in "
                 + "the files, but stays in effect: remove it with --prune"),
         ];
-        ServiceUpdateCalls.Warn(cli, warnings);
+        cli.Warn(warnings);
     }
 
     public static string RemovalWarning(BackupPolicyDto policy) => WarningTexts(policy).Removed();

@@ -1,5 +1,4 @@
 using Orchestrator.Client.Commands.Backups;
-using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Stacks.Backups;
 
@@ -43,7 +42,7 @@ internal sealed class BackupPolicyRequests(NamespaceDeploy ns)
         // Each earlier write that had warnings is therefore repeated now, and only its new warnings are shown.
         foreach (var earlier in _changesWithWarnings)
             warnings.AddRange(await SetAsync(earlier));
-        ServiceUpdateCalls.Warn(ns.Cli, [.. warnings.Distinct()]);
+        ns.Cli.Warn([.. warnings.Distinct()]);
 
         async Task<IReadOnlyList<string>> SetAsync(BackupPolicyChange item) =>
             (await ns.Cli.Api.SetBackupPolicyAsync(item.Volume, item.Desired, ct)).Warnings;

@@ -1,4 +1,3 @@
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Volumes;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
@@ -92,7 +91,7 @@ internal sealed class PathPinning(Invocation cli, NamespaceDeploy ns)
 
     private void Report(BoundPathsDto pins, List<BoundPathDto> remotePaths)
     {
-        ServiceUpdateCalls.Warn(cli, pins.Warnings);
+        cli.Warn(pins.Warnings);
         foreach (var path in pins.Paths.Where(path => path.Writable && Changes.AbsolutePaths.ContainsKey(path.Source)))
             cli.Error.WriteLine($"Service {path.Service} writes to {path.Source}, so it stays on "
                 + (path.Confirmed ? $"node {path.Node}." : "the node where it first runs."));
