@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>The admission plugins have accepted the spec.</summary>
@@ -15,12 +13,4 @@ public sealed record SecretDriversDto
 {
     /// <summary>The names of the enabled secret provider plugins.</summary>
     public IReadOnlyList<string> Drivers { get; set; } = [];
-}
-
-[JsonSerializable(typeof(AdmissionReviewDto))]
-[JsonSerializable(typeof(SecretDriversDto))]
-[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
-public sealed partial class ExtensionJson : JsonSerializerContext
-{
-    public static ExtensionJson Wire { get; } = new(WireJson.CopyOptions());
 }

@@ -1,10 +1,10 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
 /// <summary>Serializes all contracts with Docker's names. Null members are omitted unless Docker always includes them.
 /// Unknown members are ignored. Listing a type also lists its members' and elements' types.</summary>
+/// <remarks>The metadata of a type is created on its first use, so a command pays only for its own types.</remarks>
 [JsonSourceGenerationOptions(
     GenerationMode = JsonSourceGenerationMode.Metadata, // with converters, generated writers are never called
     PropertyNameCaseInsensitive = true,
@@ -143,8 +143,4 @@ namespace Orchestrator.Contracts;
 [JsonSerializable(typeof(VolumeRestoreDto))]
 [JsonSerializable(typeof(IReadOnlyList<VolumeSnapshotDto>))]
 [JsonSerializable(typeof(WatchDto))]
-public sealed partial class WireJson : JsonSerializerContext
-{
-    /// <summary>The same settings for a resource's own context, such as <see cref="VolumeJson"/>.</summary>
-    internal static JsonSerializerOptions CopyOptions() => new(Default.Options);
-}
+public sealed partial class WireJson : JsonSerializerContext;

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>A plugin that is installed on a node, configured in the cluster, or both.</summary>
@@ -97,13 +95,4 @@ public sealed record PluginUpdateDto
 public sealed record PluginUpdateResponseDto
 {
     public IReadOnlyList<string> Warnings { get; set; } = [];
-}
-
-[JsonSerializable(typeof(IReadOnlyList<ClusterPluginDto>))]
-[JsonSerializable(typeof(PluginUpdateDto))]
-[JsonSerializable(typeof(PluginUpdateResponseDto))]
-[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
-public sealed partial class PluginJson : JsonSerializerContext
-{
-    public static PluginJson Wire { get; } = new(WireJson.CopyOptions());
 }

@@ -66,17 +66,3 @@ public sealed record PortForwardRequestDto
 {
     public int Port { get; set; }
 }
-
-[JsonSerializable(typeof(TaskTargetDto))]
-[JsonSerializable(typeof(ExecRequestDto))]
-[JsonSerializable(typeof(DownloadRequestDto))]
-[JsonSerializable(typeof(UploadRequestDto))]
-[JsonSerializable(typeof(PortForwardRequestDto))]
-[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
-public sealed partial class TaskAccessJson : JsonSerializerContext
-{
-    /// <summary>The WebSocket subprotocol.</summary>
-    public const string Protocol = "swarmnet.task.v1";
-
-    public static TaskAccessJson Wire { get; } = new(WireJson.CopyOptions());
-}

@@ -11,23 +11,23 @@ internal static class UsageHistoryClient
     public static Task<UsageHistoryDto> GetServiceUsageAsync(
         this ApiClient api, string id, ulong? period, CancellationToken ct) =>
         GetAsync(api, ApiQuery.Path("swarmnet/v1/services", id, "/usage"), period,
-            () => UsageHistoryJson.Wire.UsageHistoryDto, ct);
+            () => WireJson.Default.UsageHistoryDto, ct);
 
     public static Task<UsageHistoryDto> GetNodeUsageAsync(
         this ApiClient api, string id, ulong? period, CancellationToken ct) =>
         GetAsync(api, ApiQuery.Path("swarmnet/v1/nodes", id, "/usage"), period,
-            () => UsageHistoryJson.Wire.UsageHistoryDto, ct);
+            () => WireJson.Default.UsageHistoryDto, ct);
 
     public static Task<RecommendationDto> GetRecommendationAsync(
         this ApiClient api, string id, ulong? period, CancellationToken ct) =>
         GetAsync(api, ApiQuery.Path("swarmnet/v1/services", id, "/recommendation"), period,
-            () => UsageHistoryJson.Wire.RecommendationDto, ct);
+            () => WireJson.Default.RecommendationDto, ct);
 
     public static JsonNode? ToJson(UsageHistoryDto value) =>
-        JsonSerializer.SerializeToNode(value, UsageHistoryJson.Wire.UsageHistoryDto);
+        JsonSerializer.SerializeToNode(value, WireJson.Default.UsageHistoryDto);
 
     public static JsonNode? ToJson(IReadOnlyList<RecommendationDto> value) =>
-        JsonSerializer.SerializeToNode(value, UsageHistoryJson.Wire.IReadOnlyListRecommendationDto);
+        JsonSerializer.SerializeToNode(value, WireJson.Default.IReadOnlyListRecommendationDto);
 
     private static async Task<T> GetAsync<T>(
         ApiClient api, string path, ulong? period, Func<JsonTypeInfo<T>> type, CancellationToken ct)
