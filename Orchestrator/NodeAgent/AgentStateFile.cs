@@ -59,19 +59,12 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
     }
 
     /// <returns>false after a failure, which is logged</returns>
-    public bool Save()
+    public bool Save() => FileErrors.Try(Write, e => LogNotSaved(_path, e));
+
+    private void Write()
     {
-        try
-        {
-            lock (_saving)
-                agent.Options.Encryption.WriteFile(_path, RecordSerializer.Serialize(current()));
-            return true;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            LogNotSaved(_path, e);
-            return false;
-        }
+        lock (_saving)
+            agent.Options.Encryption.WriteFile(_path, RecordSerializer.Serialize(current()));
     }
 
     [LoggerMessage(Level = LogLevel.Warning,

@@ -169,5 +169,5 @@ public sealed record PemCertificate
     };
 
     private static string Printable(string text) =>
-        string.Concat(text.Take(255).Select(c => char.IsControl(c) ? '?' : c));
+        SanitizedText.ReplaceControls(text, '?', maxLength: 255);
 }

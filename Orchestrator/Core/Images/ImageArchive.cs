@@ -1,5 +1,6 @@
 using System.Formats.Tar;
 using System.Text.Json;
+using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Images;
 
@@ -169,7 +170,7 @@ public sealed class ImageArchive(Stream tar)
     }
 
     private static string Quote(string path) =>
-        $"\"{string.Concat(path.Take(200).Select(c => char.IsControl(c) ? '?' : c))}\"";
+        $"\"{SanitizedText.ReplaceControls(path, '?', maxLength: 200)}\"";
 
     private static string BlobPath(JsonElement descriptor) =>
         "blobs/" + Text(descriptor.GetProperty("digest")).Replace(':', '/');

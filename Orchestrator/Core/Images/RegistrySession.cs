@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
+using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Images;
 
@@ -183,7 +184,7 @@ internal sealed class RegistrySession(
         {
             using var json = JsonDocument.Parse(body);
             var text = json.RootElement.GetProperty("errors")[0].GetProperty("message").GetString() ?? "";
-            var sanitized = string.Concat(text.Take(MaxReasonLength).Select(c => char.IsControl(c) ? ' ' : c));
+            var sanitized = SanitizedText.ReplaceControls(text, ' ', MaxReasonLength);
             return sanitized.Length == 0 ? null : sanitized;
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException

@@ -1,4 +1,5 @@
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Plugins;
 
@@ -29,7 +30,7 @@ public sealed class PluginRedaction(PluginManifest manifest, PluginRecord record
         foreach (var chunk in _secretChunks)
             text = text.Replace(chunk, "***", StringComparison.Ordinal);
         var length = Math.Clamp(text.Length - (isTruncated ? ChunkLength : 0), 0, maxLength);
-        return string.Concat(text.Take(length).Select(c => char.IsControl(c) ? ' ' : c)).TrimEnd()
+        return SanitizedText.ReplaceControls(text, ' ', length).TrimEnd()
             + (length < text.Length ? "…" : "");
     }
 }

@@ -69,12 +69,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _stop.CancelAsync();
-        await _running;
-        _stop.Dispose();
-    }
+    public ValueTask DisposeAsync() => _stop.CancelAndDisposeAsync(_running);
 
     private async Task RunAsync(Launch launch, CancellationToken ct)
     {

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Plugins;
 
@@ -38,9 +39,7 @@ public sealed partial class SinkLoops(
         async Task StopAsync((string, ulong) key)
         {
             running.Remove(key, out var entry);
-            await entry.Stop.CancelAsync();
-            await entry.Loop;
-            entry.Stop.Dispose();
+            await entry.Stop.CancelAndDisposeAsync(entry.Loop);
         }
     }
 

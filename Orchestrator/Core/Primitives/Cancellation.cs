@@ -11,4 +11,12 @@ public static class Cancellation
         await source.CancelAsync();
         await Task.WhenAll(tasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
+
+    /// <summary>Cancels, awaits the loop, and then disposes the source. The loop's exception is rethrown.</summary>
+    public static async ValueTask CancelAndDisposeAsync(this CancellationTokenSource source, Task loop)
+    {
+        await source.CancelAsync();
+        await loop;
+        source.Dispose();
+    }
 }

@@ -28,6 +28,13 @@ public static class DurableFile
         FlushDirectory(Path.GetDirectoryName(path)!);
     }
 
+    /// <summary>Replaces the file atomically but without a flush, for content that need not survive a reboot.</summary>
+    public static void ReplaceUnflushed(string path, string text)
+    {
+        File.WriteAllText(path + ".next", text);
+        File.Move(path + ".next", path, overwrite: true);
+    }
+
     /// <summary>Syncs a large file that was written under a temporary name, and renames it.</summary>
     /// <param name="written">the temporary file, still open and in the target's directory</param>
     /// <exception cref="IOException">a disk error, or the target exists and must not be overwritten</exception>

@@ -16,13 +16,19 @@ public static class FileErrors
     }
 
     /// <returns>whether the operation succeeded</returns>
-    public static bool Try(Action operation) => OrElse(
-        () =>
+    public static bool Try(Action operation, Action<Exception>? onError = null)
+    {
+        try
         {
             operation();
             return true;
-        },
-        fallback: false);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            onError?.Invoke(e);
+            return false;
+        }
+    }
 
     /// <param name="failure">turns the file error into the exception to throw</param>
     public static T OrThrow<T>(Func<T> operation, Func<Exception, Exception> failure)

@@ -114,7 +114,7 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
     {
         if (!string.IsNullOrEmpty(secret))
             text = text.Replace(secret, "[redacted]", StringComparison.Ordinal);
-        return string.Concat(text.Take(MaxErrorLength).Select(c => char.IsControl(c) ? ' ' : c)).Trim();
+        return SanitizedText.ReplaceControls(text, ' ', MaxErrorLength).Trim();
     }
 
     /// <param name="loaded">receives the certificates, for disposal</param>

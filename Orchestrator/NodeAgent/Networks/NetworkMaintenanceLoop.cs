@@ -74,17 +74,8 @@ internal sealed partial class NetworkMaintenanceLoop(NetworkContext context, Tim
     }
 
     /// <summary>A failed save, as on a full disk, only affects the view that is used after a reboot.</summary>
-    private void Save(NetworkView view)
-    {
-        try
-        {
-            _viewFile.Save(view);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            LogNotSaved(logger, e.Message);
-        }
-    }
+    private void Save(NetworkView view) =>
+        FileErrors.Try(() => _viewFile.Save(view), e => LogNotSaved(logger, e.Message));
 
     [LoggerMessage(LogLevel.Warning,
         "Cannot save the network state, so after a reboot this host's networks will wait for a manager: {Reason}")]

@@ -12,12 +12,9 @@ internal readonly record struct ProbeResult(bool? IsSuccess, string Reason)
 {
     public static ProbeResult Success { get; } = new(true, "");
 
-    public static ProbeResult Failure(string reason) => new(false, Sanitize(reason));
+    public static ProbeResult Failure(string reason) => new(false, SanitizedText.ReplaceControls(reason, ' '));
 
-    public static ProbeResult NotRun(string reason) => new(null, Sanitize(reason));
-
-    /// <summary>Replaces control characters, such as colour codes, because the text is shown in terminals.</summary>
-    private static string Sanitize(string text) => string.Concat(text.Select(c => char.IsControl(c) ? ' ' : c));
+    public static ProbeResult NotRun(string reason) => new(null, SanitizedText.ReplaceControls(reason, ' '));
 }
 
 /// <summary>Runs one probe against a running task, from inside its network namespace.</summary>

@@ -75,16 +75,11 @@ internal sealed class TaskFileStore(string root)
         {
             _tokens = set;
             foreach (var (task, token) in set.Tokens)
-                try
-                {
-                    var path = IsAvailable ? AccountFolderOf(new TaskId(task)) : null;
-                    if (path is not null && Directory.Exists(path))
-                        new ServiceAccountFolder(path).Write(token, set);
-                }
-                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-                {
-                    failure = e;
-                }
+            {
+                var path = IsAvailable ? AccountFolderOf(new TaskId(task)) : null;
+                if (path is not null && Directory.Exists(path))
+                    FileErrors.Try(() => new ServiceAccountFolder(path).Write(token, set), e => failure = e);
+            }
         }
 
         return failure;

@@ -107,20 +107,10 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
             : null;
     }
 
-    private void Save(HostUptime at)
-    {
-        try
-        {
-            var next = path + ".next";
-            File.WriteAllText(next, string.Create(CultureInfo.InvariantCulture, $"{at.Boot} {at.Time.Ticks}"));
-            File.Move(next, path, overwrite: true);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // This is safe: a restarted daemon would stop its exclusive tasks too early, never too late.
-            LogNotSaved(path, e.Message);
-        }
-    }
+    /// <summary>A failure is safe: a restarted daemon would stop exclusive tasks too early, never too late.</summary>
+    private void Save(HostUptime at) => FileErrors.Try(
+        () => DurableFile.ReplaceUnflushed(path, FormattableString.Invariant($"{at.Boot} {at.Time.Ticks}")),
+        e => LogNotSaved(path, e.Message));
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "cannot write {Path}: {Error}")]
     private partial void LogNotSaved(string path, string error);

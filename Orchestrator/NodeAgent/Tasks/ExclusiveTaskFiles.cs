@@ -72,18 +72,11 @@ internal sealed partial class ExclusiveTaskFiles(string directory, ILogger log)
 
     private bool TryWrite(string path, string text)
     {
-        try
-        {
-            File.WriteAllText(path + ".next", text);
-            File.Move(path + ".next", path, overwrite: true);
-            _isFailing = false;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        _isFailing = !FileErrors.Try(() => DurableFile.ReplaceUnflushed(path, text), e =>
         {
             if (!_isFailing)
                 LogFailed(path, e.Message);
-            _isFailing = true;
-        }
+        });
         return !_isFailing;
     }
 

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Primitives;
 using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Raft.Log;
@@ -69,17 +70,8 @@ public sealed class PosixDisk : ILogDisk
         return handle.IsInvalid ? throw WriteFailed("open", path) : new DiskFile(path, handle);
     }
 
-    private static void Guard(string verb, string path, Action action)
-    {
-        try
-        {
-            action();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new LogException(LogFailure.InputOutput, $"cannot {verb} {path}: {e.Message}", e);
-        }
-    }
+    private static void Guard(string verb, string path, Action action) => FileErrors.OrThrow(
+        action, e => new LogException(LogFailure.InputOutput, $"cannot {verb} {path}: {e.Message}", e));
 
     private static LogException WriteFailed(string verb, string path)
     {

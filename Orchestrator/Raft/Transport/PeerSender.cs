@@ -69,12 +69,7 @@ internal sealed partial class PeerSender : IAsyncDisposable
         _lifetime.CancelAfter(time);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _lifetime.CancelAsync();
-        await _loop;
-        _lifetime.Dispose();
-    }
+    public ValueTask DisposeAsync() => _lifetime.CancelAndDisposeAsync(_loop);
 
     private async Task LoopAsync(CancellationToken ct)
     {

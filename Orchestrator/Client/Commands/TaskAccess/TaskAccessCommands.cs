@@ -39,5 +39,5 @@ internal static class TaskAccessCommands
 
     /// <summary>Messages can hold file names that the task chose, which must not control the terminal.</summary>
     public static string Printable(string text) =>
-        string.Concat(text.TrimEnd('\n').Select(c => char.IsControl(c) ? '?' : c));
+        SanitizedText.ReplaceControls(text.TrimEnd('\n'), '?');
 }

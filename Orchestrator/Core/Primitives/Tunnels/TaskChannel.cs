@@ -107,9 +107,7 @@ public sealed class TaskChannel : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _lifetime.CancelAsync();
-        await Completion;
-        _lifetime.Dispose();
+        await _lifetime.CancelAndDisposeAsync(Completion);
         _ended.Dispose();
         _writing.Dispose();
         _granted.Dispose();

@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Primitives.Linux;
 using Orchestrator.Core.Transport;
 using Orchestrator.Manager.Api.Http;
 
@@ -21,8 +22,6 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool s
     public const string FromHeader = "X-Swarmnet-From";
 
     private const int MaxText = 500;
-    private const int SocketLevel = 1; // SOL_SOCKET
-    private const int PeerCredentials = 17; // SO_PEERCRED
 
     /// <summary>The number of rate limiters; a power of two. Callers share them, which bounds the memory.</summary>
     private const int Buckets = 1024;
@@ -186,7 +185,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool s
         Span<byte> credentials = stackalloc byte[12]; // pid, uid, gid
         try
         {
-            return socket?.GetRawSocketOption(SocketLevel, PeerCredentials, credentials) == credentials.Length
+            return socket?.GetRawSocketOption(LibC.SOL_SOCKET, LibC.SO_PEERCRED, credentials) == credentials.Length
                 ? BinaryPrimitives.ReadUInt32LittleEndian(credentials[4..])
                 : null;
         }

@@ -55,7 +55,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
 
     /// <summary>Truncates untrusted text from a task or server, and makes it safe to print on a terminal.</summary>
     public static string Sanitize(string text) =>
-        string.Concat(text.Take(1000).Select(c => char.IsControl(c) ? ' ' : c));
+        SanitizedText.ReplaceControls(text, ' ', maxLength: 1000);
 
     private string WithNodeName(BackupRun run, string message) =>
         context.Store.Current.Node(run.NodeId ?? context.Self) is { } node

@@ -47,12 +47,7 @@ internal sealed class TransferRelay : IAsyncDisposable
         });
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _lifetime.CancelAsync();
-        await _work;
-        _lifetime.Dispose();
-    }
+    public ValueTask DisposeAsync() => _lifetime.CancelAndDisposeAsync(_work);
 
     private async Task RunAsync(INodeStreams streams, TransferEnd source, TransferEnd target)
     {

@@ -20,12 +20,7 @@ internal sealed class ActivationFeed(HeldRequests held, TimeProvider time) : IAs
         _sending = SendAsync(stream, _stop.Token);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _stop.CancelAsync();
-        await _sending;
-        _stop.Dispose();
-    }
+    public ValueTask DisposeAsync() => _stop.CancelAndDisposeAsync(_sending);
 
     private async Task SendAsync(Stream stream, CancellationToken ct)
     {

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Orchestrator.Core.Primitives.Linux;
 using Orchestrator.NodeAgent.Networks.Linux;
 using Orchestrator.NodeAgent.Networks.Routing;
 
@@ -11,16 +12,13 @@ internal static class HelperSockets
     /// <summary>In the router, the node's network namespace for overlay traffic. Tasks' queries go here.</summary>
     internal static readonly IPEndPoint DnsAddress = new(IPAddress.Parse(OverlayAddresses.DnsAddress), 53);
 
-    private const int SocketLevel = 1;
-    private const int ReusePort = 15;
-
     internal static Socket OpenDns(string router, SocketType type)
     {
         var socket = NamespaceThread.OpenSocket(router, type);
         try
         {
             // A replacement helper binds the port before this one exits.
-            socket.SetRawSocketOption(SocketLevel, ReusePort, BitConverter.GetBytes(1));
+            socket.SetRawSocketOption(LibC.SOL_SOCKET, LibC.SO_REUSEPORT, BitConverter.GetBytes(1));
             socket.Bind(DnsAddress);
             if (type == SocketType.Stream)
                 socket.Listen();

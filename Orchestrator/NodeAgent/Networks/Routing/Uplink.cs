@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Orchestrator.Core.Primitives.Linux;
 using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
@@ -17,7 +18,6 @@ internal sealed class Uplink(NetworkTools tools, NodeNetworkSettings settings, s
     private const int ShortestPrefix6 = 32;
 
     private const int DiscardPort = 9;
-    private const int SocketLevel = 1, BindToDevice = 25; // SOL_SOCKET, SO_BINDTODEVICE
 
     /// <summary>Default ranges that the host keeps only for established connections.</summary>
     private readonly HashSet<UplinkRange> _draining = [];
@@ -135,7 +135,7 @@ internal sealed class Uplink(NetworkTools tools, NodeNetworkSettings settings, s
         using var socket = NamespaceThread.OpenSocket(settings.HostNetns, SocketType.Dgram);
         try
         {
-            socket.SetRawSocketOption(SocketLevel, BindToDevice, "sn0"u8);
+            socket.SetRawSocketOption(LibC.SOL_SOCKET, LibC.SO_BINDTODEVICE, "sn0"u8);
             socket.Ttl = 1;
             socket.SendTo(new byte[1], new IPEndPoint(range.Router, DiscardPort));
             return false;

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Docker.DotNet;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives.Linux;
 using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
@@ -164,10 +165,9 @@ public sealed class DockerRuntime(
     /// <returns>the path of the engine's mount namespace; null if it is the daemon's, or is not visible</returns>
     public async Task<string?> FindMountNamespaceAsync(CancellationToken ct)
     {
-        const int SocketLevel = 1, PeerCredentials = 17;
         var credentials = new byte[3 * sizeof(int)];
         await using (var connection = await client.ConnectAsync(ct))
-            connection.Socket.GetRawSocketOption(SocketLevel, PeerCredentials, credentials);
+            connection.Socket.GetRawSocketOption(LibC.SOL_SOCKET, LibC.SO_PEERCRED, credentials);
         var path = $"/proc/{BitConverter.ToInt32(credentials)}/ns/mnt";
         return new FileInfo(path).LinkTarget is { } ns && ns != new FileInfo("/proc/self/ns/mnt").LinkTarget
             ? path

@@ -48,14 +48,10 @@ internal sealed partial class ImageRecords(string path, ILogger log)
             if (next.SequenceEqual(_entries))
                 return;
             _entries = [.. next];
-            try
-            {
-                DurableFile.Replace(path, JsonSerializer.SerializeToUtf8Bytes(next, ImageRecordJson.Default.Entries));
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                LogUnwritable(log, path, e.Message); // removing images must work on a full disk
-            }
+            FileErrors.Try(
+                () => DurableFile.Replace(
+                    path, JsonSerializer.SerializeToUtf8Bytes(next, ImageRecordJson.Default.Entries)),
+                e => LogUnwritable(log, path, e.Message)); // removing images must work on a full disk
         }
         Changed();
     }

@@ -112,7 +112,7 @@ internal static class TreeWire
     public static IOException ErrorAt(IEnumerable<string> path, Exception cause)
     {
         var text = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(string.Join('/', path)));
-        var shown = string.Concat(text.Take(MaxNameBytes).Select(c => char.IsControl(c) ? '?' : c));
+        var shown = SanitizedText.ReplaceControls(text, '?', MaxNameBytes);
         return new($"/{shown}: {cause.Message}", cause);
     }
 }

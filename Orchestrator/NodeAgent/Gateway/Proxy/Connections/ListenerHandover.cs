@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
@@ -7,7 +8,6 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 /// <remarks>Before Linux 5.14 (no tcp_migrate_req), closing a listener resets its unaccepted connections.</remarks>
 internal static class ListenerHandover
 {
-    private const int SocketLevel = 1;
     private const int AttachReusePortFilter = 51;
     private const byte ReturnConstant = 6;
 
@@ -39,7 +39,7 @@ internal static class ListenerHandover
         try
         {
             ReadOnlySpan<nint> program = [1, instruction.AddrOfPinnedObject()];
-            listener.SetRawSocketOption(SocketLevel, AttachReusePortFilter, MemoryMarshal.AsBytes(program));
+            listener.SetRawSocketOption(LibC.SOL_SOCKET, AttachReusePortFilter, MemoryMarshal.AsBytes(program));
         }
         finally
         {

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Orchestrator.Core.Primitives.Linux;
 using Orchestrator.Core.Transport;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
@@ -8,9 +9,7 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 internal static class ProxySockets
 {
     private const int IpLevel = 0;
-    private const int SocketLevel = 1;
     private const int Ipv6Level = 41;
-    private const int ReusePort = 15;
     private const int Transparent = 19;
     private const int Transparent6 = 75;
     private const int BindAddressNoPort = 24;
@@ -25,7 +24,7 @@ internal static class ProxySockets
         var isIpv6 = socket.AddressFamily == AddressFamily.InterNetworkV6;
         if (listener.Address.Address.Equals(IPAddress.IPv6Any))
             socket.DualMode = true;
-        socket.SetRawSocketOption(SocketLevel, ReusePort, Enabled);
+        socket.SetRawSocketOption(LibC.SOL_SOCKET, LibC.SO_REUSEPORT, Enabled);
         EnableKeepAlive(socket); // accepted sockets inherit it
         if (listener.Kind == ListenerKind.Mesh && Environment.IsPrivilegedProcess)
             socket.SetRawSocketOption(isIpv6 ? Ipv6Level : IpLevel, isIpv6 ? Transparent6 : Transparent, Enabled);
