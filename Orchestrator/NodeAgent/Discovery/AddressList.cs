@@ -83,7 +83,7 @@ internal static partial class AddressList
     private static IPAddress? ParseAddress(string host) =>
         IPAddress.TryParse(host, out var address)
         && (address.AddressFamily == AddressFamily.InterNetworkV6 || address.ToString() == host)
-        && !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any)
+        && !address.IsWildcard()
             ? address
             : null;
 
