@@ -110,7 +110,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext cli)
 
     private ApiAddress Connect(string name, ClusterContext? context)
     {
-        // Any context overrides the variable, even the built-in one that "--context default" selects.
+        // The --context flag overrides the variable, even if it selects the built-in context "default".
         var usesVariable = context is null && options.Context is null;
         var hosts = options.Host ?? (usesVariable ? Variable(ApiAddress.Variable) : null);
         var settings = context ?? new ClusterContext { Hosts = [ApiAddress.Default] };
