@@ -103,7 +103,7 @@ internal sealed class LogSink(
         }
     }
 
-    /// <summary>A new reader counts as finished and has no state, so the next scan starts it.</summary>
+    /// <summary>A new reader counts as finished and has no state, so a scan starts it.</summary>
     private void AddReader(SinkCursor cursor) => _runs[cursor.Id] =
         new ReaderRun(new SinkReader(cursor, runtime, checkpoints, _queue.Writer, clock), null, Task.CompletedTask);
 
@@ -142,6 +142,6 @@ internal sealed class LogSink(
         return batch;
     }
 
-    /// <param name="StateAtStart">the container's state when the reader last started; null for a new one</param>
+    /// <param name="StateAtStart">the container's state when the reader last started; null if unknown</param>
     private sealed record ReaderRun(SinkReader Reader, string? StateAtStart, Task Work);
 }

@@ -37,8 +37,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     /// <summary>Scratch volumes, like Kubernetes' emptyDir.</summary>
     public TaskScratch Scratch { get; } = new(agent);
 
-    /// <summary>Returns the container after an inspection, a preparation or a start. A port check returns it only if it
-    /// listens, and a drain only if it has connections to wait for. Other calls return null.</summary>
+    /// <summary>Returns the container after an inspection, a preparation, a start or a port scan. A port check returns
+    /// it only if it listens, and a drain only if it has connections to wait for. Other calls return null.</summary>
     /// <exception cref="RuntimeException">the runtime rejected the call or did not respond</exception>
     public async Task<ContainerObservation?> ExecuteAsync(TaskRecord task, Step.Call call, CancellationToken ct) =>
         call switch

@@ -34,7 +34,7 @@ internal static class StartupPortCheck
     private static Step.Probe? ChoosePorts(TaskRecord task, ContainerObservation running, DateTimeOffset now)
     {
         // A database dump will be loaded into the task. While a database initializes, a temporary server passes health
-        // checks but listens only locally.
+        // checks but listens only locally. This wait has no timeout.
         if (task.Assignment.MustListen && !running.Exposed.IsEmpty)
             return AnyExposedPort();
         if (!LocalPorts.HasOverlayAddress(task.Assignment))
