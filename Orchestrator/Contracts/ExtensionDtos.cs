@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Orchestrator.Contracts;
 
 /// <summary>The admission plugins have accepted the spec.</summary>
@@ -13,4 +15,12 @@ public sealed record SecretDriversDto
 {
     /// <summary>The names of the enabled secret provider plugins.</summary>
     public IReadOnlyList<string> Drivers { get; set; } = [];
+}
+
+[JsonSerializable(typeof(AdmissionReviewDto))]
+[JsonSerializable(typeof(SecretDriversDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class ExtensionJson : JsonSerializerContext
+{
+    public static ExtensionJson Wire { get; } = new(WireJson.CopyOptions());
 }

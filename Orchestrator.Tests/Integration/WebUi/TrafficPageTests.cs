@@ -32,7 +32,7 @@ internal sealed class TrafficPageTests
         await Expect(domains.GetByRole(AriaRole.Link)).ToHaveAttributeAsync("href", "https://shop.test");
         await Expect(domains).ToContainTextAsync("internal CA");
 
-        var body = JsonSerializer.Serialize(new TrafficDto { Services = [.. Enumerable.Range(1, 50).Select(Service)] }, WireJson.Default.TrafficDto);
+        var body = JsonSerializer.Serialize(new TrafficDto { Services = [.. Enumerable.Range(1, 50).Select(Service)] }, TrafficJson.Wire.TrafficDto);
         await page.RouteAsync("**/swarmnet/v1/traffic", route => route.FulfillAsync(new() { Body = body }));
         await page.GetByRole(AriaRole.Link, new() { Name = "Traffic" }).ClickAsync();
         var graph = page.GetByRole(AriaRole.Region, new() { Name = "Call graph" });

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Orchestrator.Contracts;
 
@@ -70,14 +71,23 @@ public sealed class ContractTests
     }
 
     [Test]
-    public void A_resource_that_Docker_lacks_has_the_shared_settings()
+    public void A_context_of_one_resource_has_the_shared_settings()
     {
-        var volume = JsonSerializer.Deserialize("""{"NAME":"a"}""", WireJson.Default.ClusterVolumeDto)!;
+        var volume = JsonSerializer.Deserialize("""{"NAME":"a"}""", VolumeJson.Wire.ClusterVolumeDto)!;
         Assert.That(volume.Name, Is.EqualTo("a"));
+        Assert.That(Contexts.Select(context => context.Options.Converters), Has.All.EqualTo(WireJson.Default.Options.Converters));
     }
 
+    private static JsonSerializerContext[] Contexts { get; } =
+    [
+        WireJson.Default,
+        .. typeof(WireJson).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(JsonSerializerContext)))
+            .Select(type => type.GetProperty(nameof(VolumeJson.Wire))?.GetValue(null)).OfType<JsonSerializerContext>(),
+    ];
+
     private static JsonTypeInfo TypeInfo(Type contract) =>
-        WireJson.Default.GetTypeInfo(contract) ?? throw new AssertionException($"{contract.Name} is not in WireJson");
+        Contexts.Select(context => context.GetTypeInfo(contract)).FirstOrDefault(type => type is not null)
+        ?? throw new AssertionException($"{contract.Name} is in no JSON context");
 
     private static string Json(object? value, Type contract) => JsonSerializer.Serialize(value, TypeInfo(contract));
 }

@@ -13,7 +13,7 @@ public sealed class DisruptionBudgetTests
         foreach (var name in new[] { "one", "two" })
         {
             Assert.That(result.Label(name, "swarmnet.max-unavailable"), Is.EqualTo("1"));
-            Assert.That(result.Label(name, WorkloadLabels.Budgets), Is.EqualTo(label));
+            Assert.That(result.Label(name, BudgetLabels.Budgets), Is.EqualTo(label));
         }
     }
 

@@ -13,7 +13,7 @@ public sealed class ApiClientRuleTests
     [Test]
     public void Only_typed_clients_use_the_transport_or_JSON_metadata()
     {
-        const string transport = @"\b(ApiQuery|ApiBody|WireJson|JsonTypeInfo)\b"
+        const string transport = @"\b(ApiQuery|ApiBody|WireJson|JsonTypeInfo|\w+Json\.Wire)\b"
             + @"|[Aa]pi\s*\.(Get|GetDocument|Post|Delete|Stream|Download|Upload)Async\b";
         var users = Cli.Where(file => !file.IsIn("Client/Transport", "Client/Rendering"))
             .SelectMany(file => file.Nodes.OfType<TypeDeclarationSyntax>())
@@ -29,11 +29,16 @@ public sealed class ApiClientRuleTests
         Assert.That(users.Select(file => file.Path), Is.Not.Empty.And.All.EqualTo("Orchestrator/Client/Transport/LegacyErrors.cs"));
     }
 
-    /// <summary>Another context would lack the settings of the API.</summary>
+    /// <summary>The generated <c>Default</c> instance lacks the settings of the API.</summary>
     [Test]
-    public void The_contracts_have_one_JSON_context() => Assert.That(
-        typeof(WireJson).Assembly.GetTypes().Where(type => type.BaseType == typeof(WireJson).BaseType),
-        Is.EqualTo(new[] { typeof(WireJson) }));
+    public void The_JSON_context_of_a_resource_is_used_through_Wire()
+    {
+        var defaults = typeof(WireJson).Assembly.GetTypes()
+            .Where(type => type.Namespace == typeof(WireJson).Namespace && type.BaseType == typeof(WireJson).BaseType)
+            .Where(type => type != typeof(WireJson)).Select(type => $@"\b{type.Name}\.Default\b");
+        var pattern = new Regex(string.Join('|', defaults));
+        Assert.That(SourceTree.Product.Where(file => pattern.IsMatch(file.Text)).Select(file => file.Path), Is.Empty);
+    }
 
     [Test]
     public void The_API_page_lists_exactly_the_error_codes()

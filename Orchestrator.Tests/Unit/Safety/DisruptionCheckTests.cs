@@ -112,7 +112,7 @@ public sealed class DisruptionCheckTests
         Cluster.Update(two);
         Assert.That(State.Service(one)!.UpdateStatus!.State, Is.EqualTo(UpdateState.Completed));
 
-        static ServiceSpec Shared(ServiceSpec spec) => Labelled(spec, WorkloadLabels.Budgets, "db:min=50%");
+        static ServiceSpec Shared(ServiceSpec spec) => Labelled(spec, BudgetLabels.Budgets, "db:min=50%");
     }
 
     [Test]

@@ -213,7 +213,7 @@ public sealed class ComposeSupportTests
     private static IEnumerable<string> Requests(StackPlan plan) =>
     [
         .. plan.Services.Select(service => JsonSerializer.Serialize(service.Spec, WireJson.Default.ServiceSpecDto)),
-        .. plan.Backups.Select(one => JsonSerializer.Serialize(one.Policy, WireJson.Default.BackupPolicyDto)),
+        .. plan.Backups.Select(one => JsonSerializer.Serialize(one.Policy, VolumeBackupJson.Wire.BackupPolicyDto)),
         .. plan.Networks.Select(network => network.Request is { } request
             ? JsonSerializer.Serialize(request, WireJson.Default.NetworkCreateDto) : network.Name),
         .. plan.Secrets.Concat(plan.Configs).Select(file => file.Request is { } request

@@ -17,18 +17,18 @@ internal sealed class SignInClient : IDisposable
     }
 
     public async Task<IReadOnlyList<string>> ListProvidersAsync(CancellationToken ct) =>
-        (await _api.GetAsync(Root, () => WireJson.Default.SignInProvidersDto, ct)).Providers;
+        (await _api.GetAsync(Root, () => OidcJson.Wire.SignInProvidersDto, ct)).Providers;
 
     public Task<SignInStartDto> StartAsync(string provider, string? redirectUri, CancellationToken ct) =>
         _api.PostAsync(
             ApiQuery.Path(Root[1..], provider, "/start"),
-            ApiBody.Of(new() { RedirectUri = redirectUri, Offline = true }, WireJson.Default.SignInRequestDto),
-            WireJson.Default.SignInStartDto, ct);
+            ApiBody.Of(new() { RedirectUri = redirectUri, Offline = true }, OidcJson.Wire.SignInRequestDto),
+            OidcJson.Wire.SignInStartDto, ct);
 
     public Task<SignInResultDto> RedeemAsync(string provider, SignInGrantDto grant, CancellationToken ct) =>
         _api.PostAsync(
-            ApiQuery.Path(Root[1..], provider, "/token"), ApiBody.Of(grant, WireJson.Default.SignInGrantDto),
-            WireJson.Default.SignInResultDto, ct);
+            ApiQuery.Path(Root[1..], provider, "/token"), ApiBody.Of(grant, OidcJson.Wire.SignInGrantDto),
+            OidcJson.Wire.SignInResultDto, ct);
 
     public void Dispose()
     {

@@ -12,7 +12,7 @@ internal static class FailureClient
     {
         var path = ApiQuery.With("/swarmnet/v1/failures", ("services", string.Join(',', services)));
         var failures = await OptionalCall.TryAsync(
-            () => api.GetAsync(path, () => WireJson.Default.FailuresDto, ct), e => !e.IsTransient);
+            () => api.GetAsync(path, () => FailureJson.Wire.FailuresDto, ct), e => !e.IsTransient);
         return failures?.Tasks ?? [];
     }
 
@@ -21,7 +21,7 @@ internal static class FailureClient
         try
         {
             var path = ApiQuery.Path("swarmnet/v1/tasks", task, "/last-output");
-            return await api.GetAsync(path, () => WireJson.Default.LastOutputDto, ct);
+            return await api.GetAsync(path, () => FailureJson.Wire.LastOutputDto, ct);
         }
         catch (CliException e) when (!e.IsTransient)
         {

@@ -238,3 +238,20 @@ public sealed record AuditResultDto
     /// <summary>One message for each node that could not be searched.</summary>
     public IReadOnlyList<string> Warnings { get; set; } = [];
 }
+
+[JsonSerializable(typeof(IdentityDto))]
+[JsonSerializable(typeof(IReadOnlyList<UserDto>))]
+[JsonSerializable(typeof(UserRequestDto))]
+[JsonSerializable(typeof(UserUpdateDto))]
+[JsonSerializable(typeof(IssuedCredentialDto))]
+[JsonSerializable(typeof(ContextMetaDto))]
+[JsonSerializable(typeof(IReadOnlyList<RoleDto>))]
+[JsonSerializable(typeof(RoleRequestDto))]
+[JsonSerializable(typeof(IReadOnlyList<NamespaceDto>))]
+[JsonSerializable(typeof(AccessSettingsDto))]
+[JsonSerializable(typeof(AuditResultDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class AccessJson : JsonSerializerContext
+{
+    public static AccessJson Wire { get; } = new(WireJson.CopyOptions());
+}

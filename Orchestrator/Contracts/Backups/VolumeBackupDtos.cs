@@ -210,3 +210,15 @@ public sealed record BackupResponseDto
 
     public IReadOnlyList<string> Warnings { get; set; } = [];
 }
+
+[JsonSerializable(typeof(IReadOnlyList<BackupPolicyDto>))]
+[JsonSerializable(typeof(IReadOnlyList<BackupRunDto>))]
+[JsonSerializable(typeof(IReadOnlyList<VolumeSnapshotDto>))]
+[JsonSerializable(typeof(SnapshotQueryDto))]
+[JsonSerializable(typeof(VolumeRestoreDto))]
+[JsonSerializable(typeof(BackupResponseDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class VolumeBackupJson : JsonSerializerContext
+{
+    public static VolumeBackupJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -94,3 +94,12 @@ public sealed record DnsDomainDto
     /// <summary><c>IP[:PORT]</c> of the servers with which lego finds the zone. Default: the leader's.</summary>
     public IReadOnlyList<string> Resolvers { get; set; } = [];
 }
+
+[JsonSerializable(typeof(IReadOnlyList<CertificateDto>))]
+[JsonSerializable(typeof(InternalCaDto))]
+[JsonSerializable(typeof(AcmeSettingsDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class CertificateJson : JsonSerializerContext
+{
+    public static CertificateJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
@@ -149,4 +150,14 @@ public sealed record DeploymentResultDto
 
     /// <summary>The leader removes the object when the deployment's services are ready.</summary>
     public bool Deferred { get; set; }
+}
+
+[JsonSerializable(typeof(DeploymentStatusDto))]
+[JsonSerializable(typeof(IReadOnlyList<DeployedImageDto>))]
+[JsonSerializable(typeof(DeploymentDto))]
+[JsonSerializable(typeof(DeploymentPlanDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class DeploymentJson : JsonSerializerContext
+{
+    public static DeploymentJson Wire { get; } = new(WireJson.CopyOptions());
 }

@@ -98,3 +98,12 @@ public sealed record GatewayPortsDto
     [JsonPropertyName("HTTPSPort")]
     public uint HttpsPort { get; set; } = 443;
 }
+
+[JsonSerializable(typeof(GatewayPortsDto))]
+[JsonSerializable(typeof(IReadOnlyList<RouteDto>))]
+[JsonSerializable(typeof(GatewaySettingsDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class RouteJson : JsonSerializerContext
+{
+    public static RouteJson Wire { get; } = new(WireJson.CopyOptions());
+}

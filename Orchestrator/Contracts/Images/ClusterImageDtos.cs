@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Orchestrator.Contracts;
 
 /// <summary>One version of a pushed image.</summary>
@@ -64,4 +66,14 @@ public sealed record NodeImageResultDto
     public bool NeedsAllLayers { get; set; }
 
     public IReadOnlyList<string>? Removed { get; set; }
+}
+
+[JsonSerializable(typeof(IReadOnlyList<PushedImageDto>))]
+[JsonSerializable(typeof(ImagePushRequestDto))]
+[JsonSerializable(typeof(ImagePushPlanDto))]
+[JsonSerializable(typeof(IReadOnlyList<NodeImageResultDto>))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class ClusterImageJson : JsonSerializerContext
+{
+    public static ClusterImageJson Wire { get; } = new(WireJson.CopyOptions());
 }

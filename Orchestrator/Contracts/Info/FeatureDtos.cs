@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Orchestrator.Contracts;
 
 /// <summary>Features that an older daemon would ignore in a request, instead of rejecting them.</summary>
@@ -14,4 +16,11 @@ public sealed record FeaturesDto
 
     /// <summary>The index of the manager's state; 0 on a worker, and before version 0.5.</summary>
     public ulong Index { get; set; }
+}
+
+[JsonSerializable(typeof(FeaturesDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class FeatureJson : JsonSerializerContext
+{
+    public static FeatureJson Wire { get; } = new(WireJson.CopyOptions());
 }

@@ -58,3 +58,12 @@ public sealed record NodeRemovalDto
     /// <summary>The effects on the services that keep data in folders of the host.</summary>
     public IReadOnlyList<string> PathWarnings { get; set; } = [];
 }
+
+[JsonSerializable(typeof(NodeRemovalDto))]
+[JsonSerializable(typeof(NodeReplacementDto))]
+[JsonSerializable(typeof(LostVolumeDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class NodeReplacementJson : JsonSerializerContext
+{
+    public static NodeReplacementJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -115,3 +115,15 @@ public sealed record SignInResultDto
     /// <summary>The token's remaining lifetime.</summary>
     public long Seconds { get; set; }
 }
+
+[JsonSerializable(typeof(IReadOnlyList<IdentityProviderDto>))]
+[JsonSerializable(typeof(SignInProvidersDto))]
+[JsonSerializable(typeof(SignInRequestDto))]
+[JsonSerializable(typeof(SignInStartDto))]
+[JsonSerializable(typeof(SignInGrantDto))]
+[JsonSerializable(typeof(SignInResultDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class OidcJson : JsonSerializerContext
+{
+    public static OidcJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Orchestrator.Contracts;
 
 /// <summary>A plugin that is installed on a node, configured in the cluster, or both.</summary>
@@ -95,4 +97,13 @@ public sealed record PluginUpdateDto
 public sealed record PluginUpdateResponseDto
 {
     public IReadOnlyList<string> Warnings { get; set; } = [];
+}
+
+[JsonSerializable(typeof(IReadOnlyList<ClusterPluginDto>))]
+[JsonSerializable(typeof(PluginUpdateDto))]
+[JsonSerializable(typeof(PluginUpdateResponseDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class PluginJson : JsonSerializerContext
+{
+    public static PluginJson Wire { get; } = new(WireJson.CopyOptions());
 }

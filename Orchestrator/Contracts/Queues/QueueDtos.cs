@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Orchestrator.Contracts;
 
 /// <summary>In a request, an absent field is unchanged.</summary>
@@ -63,4 +65,11 @@ public sealed record QueueResourceDto
 
     /// <summary>Allocated beyond the guarantee.</summary>
     public long Borrowed { get; set; }
+}
+
+[JsonSerializable(typeof(IReadOnlyList<QueueDto>))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class QueueJson : JsonSerializerContext
+{
+    public static QueueJson Wire { get; } = new(WireJson.CopyOptions());
 }

@@ -26,3 +26,11 @@ public sealed record ServiceAccountDto
 
     public DateTimeOffset CreatedAt { get; set; }
 }
+
+[JsonSerializable(typeof(ServiceAccountRequestDto))]
+[JsonSerializable(typeof(IReadOnlyList<ServiceAccountDto>))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class ServiceAccountJson : JsonSerializerContext
+{
+    public static ServiceAccountJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -76,3 +76,11 @@ public sealed record ServiceNameDto
     /// <summary>Listed services that get no traffic, and other likely mistakes.</summary>
     public IReadOnlyList<string> Warnings { get; set; } = [];
 }
+
+[JsonSerializable(typeof(ServiceNameSpecDto))]
+[JsonSerializable(typeof(IReadOnlyList<ServiceNameDto>))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class ServiceNameJson : JsonSerializerContext
+{
+    public static ServiceNameJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Orchestrator.Contracts;
 
 /// <summary>A deployment or rollback of a stack.</summary>
@@ -71,4 +73,13 @@ public sealed record IgnoredHostAccessDto
 {
     /// <summary>Values of the daemon setting <c>allow-host-access</c>.</summary>
     public IReadOnlyList<string> Ignored { get; set; } = [];
+}
+
+[JsonSerializable(typeof(IReadOnlyList<StackRevisionDto>))]
+[JsonSerializable(typeof(StackRollbackDto))]
+[JsonSerializable(typeof(IgnoredHostAccessDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class StackHistoryJson : JsonSerializerContext
+{
+    public static StackHistoryJson Wire { get; } = new(WireJson.CopyOptions());
 }

@@ -2,12 +2,6 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-public static class TaskAccessSocket
-{
-    /// <summary>The WebSocket subprotocol.</summary>
-    public const string Protocol = "swarmnet.task.v1";
-}
-
 /// <summary>The task that a name selects for exec, copying or port forwarding.</summary>
 public sealed record TaskTargetDto
 {
@@ -65,4 +59,18 @@ public sealed record UploadRequestDto
 public sealed record PortForwardRequestDto
 {
     public int Port { get; set; }
+}
+
+[JsonSerializable(typeof(TaskTargetDto))]
+[JsonSerializable(typeof(ExecRequestDto))]
+[JsonSerializable(typeof(DownloadRequestDto))]
+[JsonSerializable(typeof(UploadRequestDto))]
+[JsonSerializable(typeof(PortForwardRequestDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class TaskAccessJson : JsonSerializerContext
+{
+    /// <summary>The WebSocket subprotocol.</summary>
+    public const string Protocol = "swarmnet.task.v1";
+
+    public static TaskAccessJson Wire { get; } = new(WireJson.CopyOptions());
 }

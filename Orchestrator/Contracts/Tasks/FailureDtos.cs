@@ -36,3 +36,11 @@ public sealed record LastOutputDto
     /// <summary>Why lines may be missing.</summary>
     public string? Problem { get; set; }
 }
+
+[JsonSerializable(typeof(FailuresDto))]
+[JsonSerializable(typeof(LastOutputDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class FailureJson : JsonSerializerContext
+{
+    public static FailureJson Wire { get; } = new(WireJson.CopyOptions());
+}

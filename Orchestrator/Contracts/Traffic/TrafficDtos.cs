@@ -96,3 +96,11 @@ public sealed record AccessLogLineDto
 
     public string? Warning { get; set; }
 }
+
+[JsonSerializable(typeof(TrafficDto))]
+[JsonSerializable(typeof(AccessLogLineDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class TrafficJson : JsonSerializerContext
+{
+    public static TrafficJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -98,3 +98,11 @@ public sealed record TaskSizingDto
 
     public AmountsDto Limits { get; set; } = new();
 }
+
+[JsonSerializable(typeof(UsageHistoryDto))]
+[JsonSerializable(typeof(IReadOnlyList<RecommendationDto>))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class UsageHistoryJson : JsonSerializerContext
+{
+    public static UsageHistoryJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Orchestrator.Contracts;
 
 /// <summary>Asks the managers to pin a stack's services to the nodes that have their bind mount sources, like node
@@ -73,4 +75,13 @@ public sealed record PathNodesDto
 
     /// <summary>No responding node has a socket, device or shared file system there. False if none responded.</summary>
     public bool OnLocalDisk { get; set; }
+}
+
+[JsonSerializable(typeof(PathNodesDto))]
+[JsonSerializable(typeof(PathBindRequestDto))]
+[JsonSerializable(typeof(BoundPathsDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class PathJson : JsonSerializerContext
+{
+    public static PathJson Wire { get; } = new(WireJson.CopyOptions());
 }

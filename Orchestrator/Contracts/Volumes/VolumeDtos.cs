@@ -133,3 +133,12 @@ public sealed record VolumeCopyDto
     /// <summary>Set if the node is too old to keep <c>docker run -v</c> from mounting a stale copy.</summary>
     public string? OlderNodeWarning { get; set; }
 }
+
+[JsonSerializable(typeof(NodeVolumeMovesDto))]
+[JsonSerializable(typeof(VolumeMoveDto))]
+[JsonSerializable(typeof(IReadOnlyList<ClusterVolumeDto>))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class VolumeJson : JsonSerializerContext
+{
+    public static VolumeJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -43,7 +43,7 @@ public sealed class BackupCatalog(StateSnapshot state)
             .FirstOrDefault(policy => policy.Covers(volume));
 
     public static IEnumerable<Volume> CopiesMatching(StateSnapshot state, string ns, string pattern) => state.Volumes
-        .StartingWith(EngineNames.Of(ns, pattern.Split(SlotTemplates.Slot)[0])).Select(pair => pair.Value)
+        .StartingWith(EngineNames.Of(ns, pattern.Split(BackupPolicy.SlotTemplate)[0])).Select(pair => pair.Value)
         .Where(copy => copy is { IsActive: true, IsCreated: true } && copy.Namespace == ns
             && SlotTemplates.Matches(pattern, copy.DisplayName));
 

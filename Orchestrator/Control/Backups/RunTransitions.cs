@@ -23,7 +23,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     public static string MultipleCopiesError(string volume) =>
         $"volume {volume} has a separate copy on several nodes, and "
-        + $"backups need one copy for each name: name it {volume}-{SlotTemplates.Slot}";
+        + $"backups need one copy for each name: name it {volume}-{BackupPolicy.SlotTemplate}";
 
     /// <summary>Advances the run after the restic command of its current phase has ended.</summary>
     /// <param name="listings">the snapshots of each volume, from <see cref="StepPlan"/></param>

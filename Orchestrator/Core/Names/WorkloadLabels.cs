@@ -21,17 +21,4 @@ public static class WorkloadLabels
 
     /// <summary>The secrets of <c>imagePullSecrets</c>, separated by commas.</summary>
     public const string PullSecrets = "com.swarmnet.manifest.pull-secrets";
-
-    /// <summary>The PodDisruptionBudgets that select a service; see <see cref="Model.DisruptionBudget.Of"/>.</summary>
-    public const string Budgets = "com.swarmnet.manifest.budgets";
-
-    /// <summary>Present on a workload with the update strategy <c>OnDelete</c>.</summary>
-    public const string OnDelete = "com.swarmnet.manifest.on-delete";
-
-    /// <summary>On a Kubernetes Service: a comma-separated <see cref="PortEntry"/> for each published port.</summary>
-    public const string Published = "com.swarmnet.manifest.published";
-
-    /// <param name="published">0 if the managers choose the number</param>
-    /// <param name="port">the Service's own port</param>
-    public static string PortEntry(uint published, uint port, string protocol) => $"{published}:{port}/{protocol}";
 }

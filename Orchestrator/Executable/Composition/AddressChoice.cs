@@ -25,6 +25,9 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
     public static IPEndPoint ResolveListen(string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host) =>
         IsExplicit(listen) ? Resolve(listen, Defaults.ClusterPort, host, "--listen-addr") : defaultListen;
 
+    public static bool IsWildcard(IPAddress address) =>
+        address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+
     /// <summary>Resolves the data path address: the local IP to which other nodes send overlay traffic.</summary>
     /// <param name="text">an address or an interface; empty = as the managers see this host</param>
     /// <exception cref="FormatException">this host has no such address</exception>
@@ -50,7 +53,7 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
         AdvertisingListener(ResolveListen(listen, defaultListen, host), () => SourceOf(manager));
 
     private static AddressChoice AdvertisingListener(IPEndPoint listen, Func<IPAddress> insteadOfWildcard) =>
-        new(listen, listen.Address.IsWildcard() ? new IPEndPoint(insteadOfWildcard(), listen.Port) : listen);
+        new(listen, IsWildcard(listen.Address) ? new IPEndPoint(insteadOfWildcard(), listen.Port) : listen);
 
     private static IPAddress SourceOf(IPEndPoint remote)
     {

@@ -59,7 +59,7 @@ internal sealed class RunningManager : IAsyncDisposable
 
     /// <summary>The address at which this host's own agent reaches the manager.</summary>
     public string LocalAddress => new IPEndPoint(
-        EndPoint.Address.IsWildcard() ? IPAddress.Loopback : EndPoint.Address, EndPoint.Port).ToString();
+        AddressChoice.IsWildcard(EndPoint.Address) ? IPAddress.Loopback : EndPoint.Address, EndPoint.Port).ToString();
 
     /// <param name="self">returns null until the port is open</param>
     public static void MapRoutes(

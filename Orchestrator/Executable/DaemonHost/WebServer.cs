@@ -113,7 +113,8 @@ internal static class WebServer
     public static string AddressOf(WebApplication application, string hostname)
     {
         var url = new Uri(application.Urls.First());
-        return IPAddress.TryParse(url.Host.Trim('[', ']'), out var address) && address.IsWildcard()
+        return IPAddress.TryParse(url.Host.Trim('[', ']'), out var address)
+            && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
             ? new UriBuilder(url) { Host = hostname }.Uri.AbsoluteUri
             : url.AbsoluteUri;
     }

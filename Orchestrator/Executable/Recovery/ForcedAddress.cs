@@ -32,7 +32,7 @@ internal static class ForcedAddress
     {
         if (command.AdvertiseAddress.Length > 0)
             return command.AdvertiseAddress;
-        var isSpecific = IPEndPoint.TryParse(listen, out var endPoint) && !endPoint.Address.IsWildcard();
+        var isSpecific = IPEndPoint.TryParse(listen, out var endPoint) && !AddressChoice.IsWildcard(endPoint.Address);
         return isSpecific ? "" : IPEndPoint.Parse(state.AdvertiseAddress).Address.ToString();
     }
 

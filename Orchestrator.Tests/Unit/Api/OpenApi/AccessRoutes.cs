@@ -8,7 +8,7 @@ internal static class AccessRoutes
     private static readonly RouteParameter Role = new("name", "Name of the role.");
     private static readonly RouteParameter Space = new("name", "Name of the namespace.");
 
-    private static WireJson Json => WireJson.Default;
+    private static AccessJson Json => AccessJson.Wire;
 
     public static RouteRow[] Rows { get; } =
     [
@@ -77,11 +77,11 @@ internal static class AccessRoutes
         },
         new("GET /swarmnet/v1/queues", "listQueues", "List the shares and waiting tasks of the caller's namespaces")
         {
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListQueueDto),
+            Response = RouteBody.Of(QueueJson.Wire.IReadOnlyListQueueDto),
         },
         new("GET /swarmnet/v1/queues/{name}", "inspectQueue", "Inspect the queue of a namespace")
         {
-            Parameters = [Space], Response = RouteBody.Of(WireJson.Default.QueueDto), Errors = [404],
+            Parameters = [Space], Response = RouteBody.Of(QueueJson.Wire.QueueDto), Errors = [404],
         },
         new("GET /swarmnet/v1/access", "inspectAccessSettings", "Inspect the access settings") { Response = RouteBody.Of(Json.AccessSettingsDto) },
         new("POST /swarmnet/v1/access/update", "updateAccessSettings", "Set the API's addresses or the allowed registries")

@@ -10,19 +10,19 @@ internal static class BackupRoutes
     [
         new("GET /swarmnet/v1/volume-backups", "listVolumeBackupPolicies", "List the backup policies of volumes")
         {
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListBackupPolicyDto),
+            Response = RouteBody.Of(VolumeBackupJson.Wire.IReadOnlyListBackupPolicyDto),
         },
         new($"POST {Volume}/restore", "restoreVolume", "Start the restore of a snapshot")
         {
             Parameters = [new("name", "Name of the volume.")],
-            Request = RouteBody.Of(WireJson.Default.VolumeRestoreDto),
-            Response = RouteBody.Of(WireJson.Default.BackupResponseDto),
+            Request = RouteBody.Of(VolumeBackupJson.Wire.VolumeRestoreDto),
+            Response = RouteBody.Of(VolumeBackupJson.Wire.BackupResponseDto),
             Errors = [400, 404, 409],
         },
         new($"POST {Volume}/accept", "acceptVolumeData", "Start a backup that accepts the data of a replaced volume")
         {
             Parameters = [new("name", "Name of the volume. It may contain `{{.Task.Slot}}`.")],
-            Response = RouteBody.Of(WireJson.Default.BackupResponseDto),
+            Response = RouteBody.Of(VolumeBackupJson.Wire.BackupResponseDto),
             Errors = [400, 404],
         },
         .. Of(Volume, "Volume", "a volume", [new("name", "Name of the volume. Except for snapshots, it may contain `{{.Task.Slot}}`.")]),
@@ -33,12 +33,12 @@ internal static class BackupRoutes
     {
         new($"GET {path}", $"inspect{noun}BackupPolicy", $"Inspect the backup policy of {subject}")
         {
-            Response = RouteBody.Of(WireJson.Default.BackupPolicyDto), Errors = [400, 404],
+            Response = RouteBody.Of(VolumeBackupJson.Wire.BackupPolicyDto), Errors = [400, 404],
         },
         new($"POST {path}", $"set{noun}BackupPolicy", $"Create or replace the backup policy of {subject}")
         {
-            Request = RouteBody.Of(WireJson.Default.BackupPolicyDto),
-            Response = RouteBody.Of(WireJson.Default.BackupResponseDto), Errors = [400, 409],
+            Request = RouteBody.Of(VolumeBackupJson.Wire.BackupPolicyDto),
+            Response = RouteBody.Of(VolumeBackupJson.Wire.BackupResponseDto), Errors = [400, 409],
         },
         new($"DELETE {path}", $"remove{noun}BackupPolicy", $"Remove the backup policy of {subject}")
         {
@@ -46,11 +46,11 @@ internal static class BackupRoutes
         },
         new($"GET {path}/runs", $"list{noun}BackupRuns", $"List the recent backups and restores of {subject}")
         {
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListBackupRunDto), Errors = [400],
+            Response = RouteBody.Of(VolumeBackupJson.Wire.IReadOnlyListBackupRunDto), Errors = [400],
         },
         new($"POST {path}/runs", $"start{noun}Backup", $"Start a backup of {subject}")
         {
-            Response = RouteBody.Of(WireJson.Default.BackupResponseDto), Errors = [400, 404],
+            Response = RouteBody.Of(VolumeBackupJson.Wire.BackupResponseDto), Errors = [400, 404],
         },
         new($"POST {path}/cancel", $"cancel{noun}Backup", $"Cancel the unfinished backups and restores of {subject}")
         {
@@ -58,8 +58,8 @@ internal static class BackupRoutes
         },
         new($"POST {path}/snapshots", $"list{noun}Snapshots", $"List the snapshots of {subject}")
         {
-            Request = RouteBody.Of(WireJson.Default.SnapshotQueryDto),
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListVolumeSnapshotDto), Errors = [400, 404, 409],
+            Request = RouteBody.Of(VolumeBackupJson.Wire.SnapshotQueryDto),
+            Response = RouteBody.Of(VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto), Errors = [400, 404, 409],
         },
     }.Select(row => row with { Parameters = [.. parameters] });
 }

@@ -8,12 +8,12 @@ internal static class CertificateRoutes
     [
         new("GET /swarmnet/v1/certificates", "listCertificates", "List the certificates of the namespace's domains")
         {
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListCertificateDto),
+            Response = RouteBody.Of(CertificateJson.Wire.IReadOnlyListCertificateDto),
         },
         new("GET /swarmnet/v1/certificates/{host}", "inspectCertificate", "Show a host's certificate, without its key")
         {
             Parameters = [new("host", "Host of a route.")],
-            Response = RouteBody.Of(WireJson.Default.CertificateDto),
+            Response = RouteBody.Of(CertificateJson.Wire.CertificateDto),
             Errors = [404],
         },
         new("POST /swarmnet/v1/certificates/{host}/renew", "renewCertificate", "Request a new certificate now")
@@ -22,15 +22,15 @@ internal static class CertificateRoutes
         },
         new("GET /swarmnet/v1/internal-ca", "inspectInternalCa", "Show the root certificate for private domains")
         {
-            Response = RouteBody.Of(WireJson.Default.InternalCaDto), Errors = [404],
+            Response = RouteBody.Of(CertificateJson.Wire.InternalCaDto), Errors = [404],
         },
         new("GET /swarmnet/v1/acme", "inspectAcmeSettings", "Show the ACME settings")
         {
-            Response = RouteBody.Of(WireJson.Default.AcmeSettingsDto),
+            Response = RouteBody.Of(CertificateJson.Wire.AcmeSettingsDto),
         },
         new("POST /swarmnet/v1/acme", "updateAcmeSettings", "Change the ACME settings")
         {
-            Request = RouteBody.Of(WireJson.Default.AcmeSettingsDto), Successes = [204], Errors = [400],
+            Request = RouteBody.Of(CertificateJson.Wire.AcmeSettingsDto), Successes = [204], Errors = [400],
         },
     ];
 }

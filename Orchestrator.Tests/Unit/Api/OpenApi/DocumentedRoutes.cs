@@ -64,19 +64,19 @@ internal static class DocumentedRoutes
         new("GET /swarmnet/v1/services/{id}/usage", "getServiceUsage", "Get the usage history of a service")
         {
             Parameters = [ServiceId, UsagePeriod, UsageStep],
-            Response = RouteBody.Of(WireJson.Default.UsageHistoryDto),
+            Response = RouteBody.Of(UsageHistoryJson.Wire.UsageHistoryDto),
             Errors = [400, 404],
         },
         new("GET /swarmnet/v1/nodes/{id}/usage", "getNodeUsage", "Get the usage history of a node")
         {
             Parameters = [new("id", "Name, ID or ID prefix of the node."), UsagePeriod, UsageStep],
-            Response = RouteBody.Of(WireJson.Default.UsageHistoryDto),
+            Response = RouteBody.Of(UsageHistoryJson.Wire.UsageHistoryDto),
             Errors = [400, 404],
         },
         new("GET /swarmnet/v1/services/{id}/recommendation", "getRecommendation", "Propose reservations and limits for a service")
         {
             Parameters = [ServiceId, new("period", "Seconds of history to use. Default and maximum: 14 days.", "integer")],
-            Response = RouteBody.Of(WireJson.Default.RecommendationDto),
+            Response = RouteBody.Of(UsageHistoryJson.Wire.RecommendationDto),
             Errors = [400, 404],
         },
         new("POST /swarmnet/v1/services/{id}/changes", "planServiceUpdate", "Preview an update of a service")
@@ -134,12 +134,12 @@ internal static class DocumentedRoutes
         new("GET /swarmnet/v1/failures", "listFailures", "List the tasks that show why services fail")
         {
             Parameters = [new("services", "Comma-separated names or IDs. Unknown services are skipped.")],
-            Response = RouteBody.Of(WireJson.Default.FailuresDto),
+            Response = RouteBody.Of(FailureJson.Wire.FailuresDto),
         },
         new("GET /swarmnet/v1/tasks/{id}/last-output", "getLastOutput", "Get the last output of a task's failing container")
         {
             Parameters = [new("id", "ID or ID prefix of the task, or a name such as `web.1`.")],
-            Response = RouteBody.Of(WireJson.Default.LastOutputDto), Errors = [404],
+            Response = RouteBody.Of(FailureJson.Wire.LastOutputDto), Errors = [404],
         },
         new("POST /swarmnet/v1/tasks/{id}/replace", "replaceTask", "Stop a task, which its service then replaces")
         {
@@ -188,12 +188,12 @@ internal static class DocumentedRoutes
         new("GET /swarmnet/v1/volumes", "listVolumes", "List the local volumes of all nodes")
         {
             Parameters = [new("node", "Only volumes on the node with this name or ID.")],
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListClusterVolumeDto),
+            Response = RouteBody.Of(VolumeJson.Wire.IReadOnlyListClusterVolumeDto),
             Errors = [400, 404],
         },
         new("GET /swarmnet/v1/volumes/{name}", "inspectVolume", "Inspect a volume")
         {
-            Parameters = [VolumeName], Response = RouteBody.Of(WireJson.Default.ClusterVolumeDto), Errors = [404],
+            Parameters = [VolumeName], Response = RouteBody.Of(VolumeJson.Wire.ClusterVolumeDto), Errors = [404],
         },
         new("DELETE /swarmnet/v1/volumes/{name}", "removeVolume", "Remove a volume and its data")
         {
@@ -346,7 +346,7 @@ internal static class DocumentedRoutes
         },
         new("GET /swarmnet/v1/features", "getFeatures", "Get the features that an older daemon would ignore")
         {
-            Response = RouteBody.Of(WireJson.Default.FeaturesDto),
+            Response = RouteBody.Of(FeatureJson.Wire.FeaturesDto),
         },
         new("GET /swarmnet/v1/log-level", "getLogLevel", "Get this daemon's log level")
         {

@@ -13,20 +13,20 @@ internal static class DomainRoutes
                 new("service", "Only the routes of the service with this name, ID or ID prefix."),
                 new("diagnose", "With `service`: `true` also resolves the hosts, and sets `Warnings`."),
             ],
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListRouteDto),
+            Response = RouteBody.Of(RouteJson.Wire.IReadOnlyListRouteDto),
             Errors = [400, 404],
         },
         new("GET /swarmnet/v1/gateway", "inspectGateway", "Show the gateway's settings")
         {
-            Response = RouteBody.Of(WireJson.Default.GatewaySettingsDto),
+            Response = RouteBody.Of(RouteJson.Wire.GatewaySettingsDto),
         },
         new("GET /swarmnet/v1/gateway/ports", "getGatewayPorts", "Show the gateway's ports")
         {
-            Response = RouteBody.Of(WireJson.Default.GatewayPortsDto),
+            Response = RouteBody.Of(RouteJson.Wire.GatewayPortsDto),
         },
         new("POST /swarmnet/v1/gateway/update", "updateGateway", "Change the gateway's settings")
         {
-            Request = RouteBody.Of(WireJson.Default.GatewaySettingsDto), Errors = [400, 409, 500],
+            Request = RouteBody.Of(RouteJson.Wire.GatewaySettingsDto), Errors = [400, 409, 500],
         },
     ];
 }

@@ -13,27 +13,27 @@ internal static class ExtensionRoutes
             Description = "Nothing is stored. The spec's networks, secrets and configs need not exist.",
             Parameters = [new("newNamespace", "Review the spec as a new service of this namespace, which need not exist.")],
             Request = RouteBody.Of(WireJson.Default.ServiceSpecDto),
-            Response = RouteBody.Of(WireJson.Default.AdmissionReviewDto),
+            Response = RouteBody.Of(ExtensionJson.Wire.AdmissionReviewDto),
             Errors = [400],
         },
         new("POST /swarmnet/v1/deployments/plan", "planDeployment", "Validate and order the requests of a deployment")
         {
             Description = "The requests run against a copy of the state, with the caller's permissions. Nothing is stored.",
-            Request = RouteBody.Of(WireJson.Default.DeploymentDto),
-            Response = RouteBody.Of(WireJson.Default.DeploymentPlanDto),
+            Request = RouteBody.Of(DeploymentJson.Wire.DeploymentDto),
+            Response = RouteBody.Of(DeploymentJson.Wire.DeploymentPlanDto),
             Errors = [400],
         },
         new("POST /swarmnet/v1/deployments", "submitDeployment", "Store the requests of a deployment as one change")
         {
             Description = "Each request needs the permission of its own route. If `Order` is empty, `Results` has the refusals "
                 + "and nothing was stored. Otherwise follow each of `Revisions` with `getDeployment`.",
-            Request = RouteBody.Of(WireJson.Default.DeploymentDto),
-            Response = RouteBody.Of(WireJson.Default.DeploymentPlanDto),
+            Request = RouteBody.Of(DeploymentJson.Wire.DeploymentDto),
+            Response = RouteBody.Of(DeploymentJson.Wire.DeploymentPlanDto),
             Errors = [400, 409],
         },
         new("GET /swarmnet/v1/secret-drivers", "listSecretDrivers", "List the enabled secret provider plugins")
         {
-            Response = RouteBody.Of(WireJson.Default.SecretDriversDto),
+            Response = RouteBody.Of(ExtensionJson.Wire.SecretDriversDto),
         },
     ];
 }

@@ -4,13 +4,13 @@ namespace Orchestrator.Tests.Unit.Api.OpenApi;
 
 internal static class ImageRoutes
 {
-    private static readonly RouteBody Results = RouteBody.Of(WireJson.Default.IReadOnlyListNodeImageResultDto);
+    private static readonly RouteBody Results = RouteBody.Of(ClusterImageJson.Wire.IReadOnlyListNodeImageResultDto);
 
     public static RouteRow[] Rows =>
     [
         new("GET /swarmnet/v1/images", "listPushedImages", "List the images that were pushed to the nodes")
         {
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListPushedImageDto),
+            Response = RouteBody.Of(ClusterImageJson.Wire.IReadOnlyListPushedImageDto),
         },
         .. PushRows("images", "Image", "an image"),
         .. PushRows("built-images", "BuiltImage", "a namespace's private image"),
@@ -36,8 +36,8 @@ internal static class ImageRoutes
         {
             Description = "The digest of a pushed image is the SHA-256 digest of its configuration, "
                 + "with the last 16 digits replaced by `737761726d6e6574`.",
-            Request = RouteBody.Of(WireJson.Default.ImagePushRequestDto),
-            Response = RouteBody.Of(WireJson.Default.ImagePushPlanDto),
+            Request = RouteBody.Of(ClusterImageJson.Wire.ImagePushRequestDto),
+            Response = RouteBody.Of(ClusterImageJson.Wire.ImagePushPlanDto),
             Errors = [400, 404],
         },
         new($"POST /swarmnet/v1/{collection}/push", $"push{name}", $"Send {subject} to one node")
@@ -51,7 +51,7 @@ internal static class ImageRoutes
                 new("tagged-at", "`TaggedAt` of the plan.", "integer", Required: true),
             ],
             Request = new("application/octet-stream"),
-            Response = RouteBody.Of(WireJson.Default.NodeImageResultDto),
+            Response = RouteBody.Of(ClusterImageJson.Wire.NodeImageResultDto),
             Errors = [400, 404],
         },
     ];

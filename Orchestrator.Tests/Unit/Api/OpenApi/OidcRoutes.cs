@@ -8,13 +8,13 @@ internal static class OidcRoutes
     private const string SignIn = "/swarmnet/v1/sign-in";
 
     private static readonly RouteParameter Name = new("name", "Name of the identity provider.");
-    private static readonly RouteBody Provider = RouteBody.Of(WireJson.Default.IdentityProviderDto);
+    private static readonly RouteBody Provider = RouteBody.Of(OidcJson.Wire.IdentityProviderDto);
 
     public static RouteRow[] Rows =>
     [
         new($"GET {Providers}", "listIdentityProviders", "List the identity providers")
         {
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListIdentityProviderDto),
+            Response = RouteBody.Of(OidcJson.Wire.IReadOnlyListIdentityProviderDto),
         },
         new($"POST {Providers}", "createIdentityProvider", "Trust an OpenID Connect provider")
         {
@@ -37,18 +37,18 @@ internal static class OidcRoutes
         new($"GET {SignIn}", "listSignInProviders", "List the identity providers that offer a login")
         {
             Description = "Send no credential to this route and those below it.",
-            Response = RouteBody.Of(WireJson.Default.SignInProvidersDto),
+            Response = RouteBody.Of(OidcJson.Wire.SignInProvidersDto),
         },
         new($"POST {SignIn}/{{name}}/start", "startSignIn", "Start a login")
         {
             Description = "Starts the authorization code flow, or the device flow if `RedirectUri` is absent.",
-            Parameters = [Name], Request = RouteBody.Of(WireJson.Default.SignInRequestDto),
-            Response = RouteBody.Of(WireJson.Default.SignInStartDto), Errors = [400, 404, 429, 502],
+            Parameters = [Name], Request = RouteBody.Of(OidcJson.Wire.SignInRequestDto),
+            Response = RouteBody.Of(OidcJson.Wire.SignInStartDto), Errors = [400, 404, 429, 502],
         },
         new($"POST {SignIn}/{{name}}/token", "redeemSignIn", "Exchange a code or a refresh token for a bearer token")
         {
-            Parameters = [Name], Request = RouteBody.Of(WireJson.Default.SignInGrantDto),
-            Response = RouteBody.Of(WireJson.Default.SignInResultDto), Errors = [400, 404, 429, 502],
+            Parameters = [Name], Request = RouteBody.Of(OidcJson.Wire.SignInGrantDto),
+            Response = RouteBody.Of(OidcJson.Wire.SignInResultDto), Errors = [400, 404, 429, 502],
         },
     ];
 }

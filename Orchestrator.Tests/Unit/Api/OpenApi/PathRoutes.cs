@@ -4,7 +4,7 @@ namespace Orchestrator.Tests.Unit.Api.OpenApi;
 
 internal static class PathRoutes
 {
-    private static RouteBody Paths => RouteBody.Of(WireJson.Default.BoundPathsDto);
+    private static RouteBody Paths => RouteBody.Of(PathJson.Wire.BoundPathsDto);
 
     public static RouteRow[] Rows =>
     [
@@ -13,13 +13,13 @@ internal static class PathRoutes
         {
             Description = "Also needs `use host-mount`. An empty folder does not count, nor does a node that does not respond.",
             Parameters = [new("path", "An absolute path. Required; repeat it for nodes that have all of several paths.")],
-            Response = RouteBody.Of(WireJson.Default.PathNodesDto),
+            Response = RouteBody.Of(PathJson.Wire.PathNodesDto),
             Errors = [400],
         },
         new("POST /swarmnet/v1/paths/bind", "bindPaths", "Bind the project paths of a stack to nodes")
         {
             Description = "Send it before the services. A service that is bound already keeps its node.",
-            Request = RouteBody.Of(WireJson.Default.PathBindRequestDto),
+            Request = RouteBody.Of(PathJson.Wire.PathBindRequestDto),
             Response = Paths,
             Errors = [400],
         },

@@ -10,11 +10,11 @@ internal static class PluginRouteRows
     [
         new("GET /swarmnet/v1/plugins", "listPlugins", "List the plugins of all nodes")
         {
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListClusterPluginDto),
+            Response = RouteBody.Of(PluginJson.Wire.IReadOnlyListClusterPluginDto),
         },
         new("GET /swarmnet/v1/plugins/{name}", "inspectPlugin", "Inspect a plugin")
         {
-            Parameters = [Name], Response = RouteBody.Of(WireJson.Default.ClusterPluginDto), Errors = [400, 404],
+            Parameters = [Name], Response = RouteBody.Of(PluginJson.Wire.ClusterPluginDto), Errors = [400, 404],
         },
         Update("enable", "enablePlugin", "Enable or restart a plugin"),
         Update("set", "configurePlugin", "Change the settings of a plugin"),
@@ -29,8 +29,8 @@ internal static class PluginRouteRows
         {
             Description = "An absent field is unchanged. The response does not wait for the plugin to start.",
             Parameters = [Name],
-            Request = RouteBody.Of(WireJson.Default.PluginUpdateDto),
-            Response = RouteBody.Of(WireJson.Default.PluginUpdateResponseDto),
+            Request = RouteBody.Of(PluginJson.Wire.PluginUpdateDto),
+            Response = RouteBody.Of(PluginJson.Wire.PluginUpdateResponseDto),
             Errors = [400, 404, 409],
         };
 }

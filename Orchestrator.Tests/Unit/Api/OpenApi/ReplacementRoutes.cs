@@ -12,12 +12,12 @@ internal static class ReplacementRoutes
     [
         new("GET /swarmnet/v1/nodes/{id}/removal", "checkNodeRemoval", "List the data that the removal of a node leaves on its host")
         {
-            Parameters = [new("id", "Name or ID of the node.")], Response = RouteBody.Of(WireJson.Default.NodeRemovalDto),
+            Parameters = [new("id", "Name or ID of the node.")], Response = RouteBody.Of(NodeReplacementJson.Wire.NodeRemovalDto),
             Errors = [400, 404],
         },
         new($"GET {Path}", "planNodeReplacement", "List the volumes of a dead node with their backups")
         {
-            Parameters = [Node], Response = RouteBody.Of(WireJson.Default.NodeReplacementDto),
+            Parameters = [Node], Response = RouteBody.Of(NodeReplacementJson.Wire.NodeReplacementDto),
             Errors = [400, 404, 409],
         },
         new($"POST {Path}/remove", "removeDeadNode", "Remove a node unless its host responds")
@@ -26,8 +26,8 @@ internal static class ReplacementRoutes
         },
         new($"POST {Path}/restore", "restoreLostVolume", "Restore a planned volume unless it has left the node")
         {
-            Parameters = [Node], Request = RouteBody.Of(WireJson.Default.LostVolumeDto),
-            Response = RouteBody.Of(WireJson.Default.BackupResponseDto), Errors = [400, 404, 409],
+            Parameters = [Node], Request = RouteBody.Of(NodeReplacementJson.Wire.LostVolumeDto),
+            Response = RouteBody.Of(VolumeBackupJson.Wire.BackupResponseDto), Errors = [400, 404, 409],
         },
     ];
 }

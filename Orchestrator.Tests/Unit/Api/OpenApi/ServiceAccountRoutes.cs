@@ -8,13 +8,13 @@ internal static class ServiceAccountRoutes
     [
         new("GET /swarmnet/v1/service-accounts", "listServiceAccounts", "List the namespace's service accounts")
         {
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListServiceAccountDto),
+            Response = RouteBody.Of(ServiceAccountJson.Wire.IReadOnlyListServiceAccountDto),
         },
         new("POST /swarmnet/v1/service-accounts", "createServiceAccount", "Create a service account")
         {
-            Request = RouteBody.Of(WireJson.Default.ServiceAccountRequestDto),
+            Request = RouteBody.Of(ServiceAccountJson.Wire.ServiceAccountRequestDto),
             Successes = [201],
-            Response = RouteBody.Of(WireJson.Default.ServiceAccountDto),
+            Response = RouteBody.Of(ServiceAccountJson.Wire.ServiceAccountDto),
             Errors = [400, 409],
         },
         new("DELETE /swarmnet/v1/service-accounts/{name}", "removeServiceAccount", "Remove a service account")

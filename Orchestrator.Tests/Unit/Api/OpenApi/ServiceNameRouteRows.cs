@@ -11,18 +11,18 @@ internal static class ServiceNameRouteRows
         new("GET /swarmnet/v1/service-names", "listServiceNames", "List the namespace's service names")
         {
             Parameters = [new("filters", "JSON map of filters: `label`, `name` (a prefix) and `service`.")],
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListServiceNameDto),
+            Response = RouteBody.Of(ServiceNameJson.Wire.IReadOnlyListServiceNameDto),
             Errors = [400],
         },
         new("GET /swarmnet/v1/service-names/{id}", "inspectServiceName", "Inspect a service name")
         {
-            Parameters = [Id], Response = RouteBody.Of(WireJson.Default.ServiceNameDto), Errors = [404],
+            Parameters = [Id], Response = RouteBody.Of(ServiceNameJson.Wire.ServiceNameDto), Errors = [404],
         },
         new("POST /swarmnet/v1/service-names", "createServiceName", "Create a service name")
         {
-            Request = RouteBody.Of(WireJson.Default.ServiceNameSpecDto),
+            Request = RouteBody.Of(ServiceNameJson.Wire.ServiceNameSpecDto),
             Successes = [201],
-            Response = RouteBody.Of(WireJson.Default.ServiceNameDto),
+            Response = RouteBody.Of(ServiceNameJson.Wire.ServiceNameDto),
             Errors = [400, 404, 409],
         },
         new("POST /swarmnet/v1/service-names/{id}/update", "updateServiceName", "Replace the spec of a service name")
@@ -32,8 +32,8 @@ internal static class ServiceNameRouteRows
                 Id,
                 new("version", "`Version.Index` as last read. An outdated value fails with `version_conflict`.", "integer", Required: true),
             ],
-            Request = RouteBody.Of(WireJson.Default.ServiceNameSpecDto),
-            Response = RouteBody.Of(WireJson.Default.ServiceNameDto),
+            Request = RouteBody.Of(ServiceNameJson.Wire.ServiceNameSpecDto),
+            Response = RouteBody.Of(ServiceNameJson.Wire.ServiceNameDto),
             Errors = [400, 404],
         },
         new("DELETE /swarmnet/v1/service-names/{id}", "removeServiceName", "Remove a service name")

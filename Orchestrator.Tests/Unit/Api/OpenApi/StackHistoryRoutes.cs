@@ -16,7 +16,7 @@ internal static class StackHistoryRoutes
         new($"GET {Path}/revisions", "listStackRevisions", "List the stored revisions of a stack")
         {
             Parameters = [Stack],
-            Response = RouteBody.Of(WireJson.Default.IReadOnlyListStackRevisionDto),
+            Response = RouteBody.Of(StackHistoryJson.Wire.IReadOnlyListStackRevisionDto),
             Errors = [404],
         },
         new($"DELETE {Path}/revisions", "removeStackRevisions", "Delete the history of a stack without services")
@@ -26,18 +26,18 @@ internal static class StackHistoryRoutes
         new($"GET {Path}/deployment", "getDeployment", "Show the progress or outcome of a deployment")
         {
             Parameters = [Stack, new("revision", "Number of the deployment's revision.", "integer", Required: true)],
-            Response = RouteBody.Of(WireJson.Default.DeploymentStatusDto),
+            Response = RouteBody.Of(DeploymentJson.Wire.DeploymentStatusDto),
             Errors = [400, 404],
         },
         new($"GET {Path}/images", "listStackImages", "List the images that a deployment without a build keeps")
         {
-            Parameters = [Stack], Response = RouteBody.Of(WireJson.Default.IReadOnlyListDeployedImageDto),
+            Parameters = [Stack], Response = RouteBody.Of(DeploymentJson.Wire.IReadOnlyListDeployedImageDto),
         },
         new($"POST {Path}/rollback", "rollBackStack", "Store a rollback of a stack as one change")
         {
             Description = "The caller also needs the permissions of its changes. Follow `Deployment` with `getDeployment`.",
             Parameters = [Stack, new("to", "Number of the revision. Default: the previous successful one.", "integer")],
-            Response = RouteBody.Of(WireJson.Default.StackRollbackDto),
+            Response = RouteBody.Of(StackHistoryJson.Wire.StackRollbackDto),
             Errors = [400, 404, 409],
         },
         new($"POST {Path}/begin", "beginStackRevision", "Open a revision before changing a stack")
@@ -54,7 +54,7 @@ internal static class StackHistoryRoutes
         {
             Description = "Nothing is stored. Send removals to the objects' own routes, and other changes to `restore`.",
             Parameters = [Stack, new("to", "Number of the revision. Default: the previous successful one.", "integer")],
-            Response = RouteBody.Of(WireJson.Default.StackRollbackDto),
+            Response = RouteBody.Of(StackHistoryJson.Wire.StackRollbackDto),
             Errors = [400, 404, 409],
         },
         new($"POST {Path}/restore", "restoreStackObject", "Restore one object from a revision of a stack")
@@ -77,7 +77,7 @@ internal static class StackHistoryRoutes
                 new("id", "Name, ID or ID prefix of the service."),
                 new("requested", "`privileged`, `devices` or `host-pid`, separated by commas.", Required: true),
             ],
-            Response = RouteBody.Of(WireJson.Default.IgnoredHostAccessDto),
+            Response = RouteBody.Of(StackHistoryJson.Wire.IgnoredHostAccessDto),
             Errors = [400, 404],
         },
     ];

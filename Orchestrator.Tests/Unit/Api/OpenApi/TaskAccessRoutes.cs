@@ -9,7 +9,7 @@ internal static class TaskAccessRoutes
         Row("exec", "execInTask", "Run a command in a task"),
         new("GET /swarmnet/v1/tasks/{id}/exec-new", "execInNewTask", "Run a command in a temporary task")
         {
-            Description = $"Upgrades to a WebSocket with the subprotocol `{TaskAccessSocket.Protocol}`, which exec.md describes. "
+            Description = $"Upgrades to a WebSocket with the subprotocol `{TaskAccessJson.Protocol}`, which exec.md describes. "
                 + "A request without an upgrade only checks the service and the permissions.",
             Parameters = [new("id", "A service, `SERVICE.SLOT`, `SERVICE.NODE`, or the name, ID or ID prefix of a task.")],
             Successes = [204],
@@ -23,14 +23,14 @@ internal static class TaskAccessRoutes
     private static RouteRow Row(string operation, string id, string summary) =>
         new($"GET /swarmnet/v1/tasks/{{id}}/{operation}", id, summary)
         {
-            Description = $"Upgrades to a WebSocket with the subprotocol `{TaskAccessSocket.Protocol}`, which exec.md describes. "
+            Description = $"Upgrades to a WebSocket with the subprotocol `{TaskAccessJson.Protocol}`, which exec.md describes. "
                 + "A request without an upgrade only returns the task that would be used.",
             Parameters =
             [
                 new("id", "A service, `SERVICE.SLOT`, `SERVICE.NODE`, or the name, ID or ID prefix of a task."),
                 new("container", "An init container or sidecar. Default: the main container."),
             ],
-            Response = RouteBody.Of(WireJson.Default.TaskTargetDto),
+            Response = RouteBody.Of(TaskAccessJson.Wire.TaskTargetDto),
             Errors = [400, 404, 409],
         };
 }

@@ -8,7 +8,7 @@ internal static class TrafficRoutes
     [
         new("GET /swarmnet/v1/traffic", "getTraffic", "Get the request rates and latencies by service and caller")
         {
-            Response = RouteBody.Of(WireJson.Default.TrafficDto),
+            Response = RouteBody.Of(TrafficJson.Wire.TrafficDto),
         },
         new("GET /swarmnet/v1/access-log", "streamAccessLog", "Stream the access log of all nodes, one request per line")
         {
@@ -20,7 +20,7 @@ internal static class TrafficRoutes
                 new("tail", "Number of past requests, up to 10000, or `all` (default)."),
                 new("follow", "Keep streaming new requests.", "boolean"),
             ],
-            Response = new("application/x-ndjson", WireJson.Default.AccessLogLineDto),
+            Response = new("application/x-ndjson", TrafficJson.Wire.AccessLogLineDto),
             Errors = [400, 404],
         },
     ];

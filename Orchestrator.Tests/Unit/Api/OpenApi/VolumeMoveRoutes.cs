@@ -13,22 +13,22 @@ internal static class VolumeMoveRoutes
         {
             Description = "Volumes that share tasks with it move too. The move continues in the background.",
             Parameters = [Name, new("node", "Name or ID of the target node. Required."), From],
-            Response = RouteBody.Of(WireJson.Default.VolumeMoveDto),
+            Response = RouteBody.Of(VolumeJson.Wire.VolumeMoveDto),
             Errors = [400, 404, 409],
         },
         new("POST /swarmnet/v1/volumes/{name}/move/cancel", "cancelVolumeMove", "Cancel the move of a volume")
         {
-            Parameters = [Name, From], Response = RouteBody.Of(WireJson.Default.VolumeMoveDto), Errors = [400, 404, 409],
+            Parameters = [Name, From], Response = RouteBody.Of(VolumeJson.Wire.VolumeMoveDto), Errors = [400, 404, 409],
         },
         new("GET /swarmnet/v1/volume-moves/{id}", "inspectVolumeMove", "Inspect a volume move")
         {
-            Parameters = [new("id", "ID of the move.")], Response = RouteBody.Of(WireJson.Default.VolumeMoveDto), Errors = [404],
+            Parameters = [new("id", "ID of the move.")], Response = RouteBody.Of(VolumeJson.Wire.VolumeMoveDto), Errors = [404],
         },
         new("GET /swarmnet/v1/nodes/{id}/volume-moves", "listNodeVolumeMoves", "Show the volume moves of a node's drain")
         {
             Description = "A drain moves volumes while the node has the label `swarmnet.move-volumes`.",
             Parameters = [new("id", "Name or ID of the node.")],
-            Response = RouteBody.Of(WireJson.Default.NodeVolumeMovesDto),
+            Response = RouteBody.Of(VolumeJson.Wire.NodeVolumeMovesDto),
             Errors = [404],
         },
     ];

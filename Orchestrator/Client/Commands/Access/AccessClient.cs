@@ -21,71 +21,70 @@ internal static class AccessClient
     public static Task<IdentityDto> GetIdentityAsync(
         this ApiClient api, string? user, string? verb, string? kind, CancellationToken ct) => api.GetAsync(
         ApiQuery.With("/swarmnet/v1/whoami", ("user", user), ("verb", verb), ("kind", kind)),
-        () => WireJson.Default.IdentityDto, ct);
+        () => AccessJson.Wire.IdentityDto, ct);
 
     public static Task<IReadOnlyList<UserDto>> ListUsersAsync(this ApiClient api, CancellationToken ct) =>
-        api.GetAsync($"/{Users}", () => WireJson.Default.IReadOnlyListUserDto, ct);
+        api.GetAsync($"/{Users}", () => AccessJson.Wire.IReadOnlyListUserDto, ct);
 
     public static Task<ApiDocument<UserDto>> InspectUserAsync(this ApiClient api, string name, CancellationToken ct) =>
-        api.GetDocumentAsync(ApiQuery.Path(Users, name), () => WireJson.Default.UserDto, ct);
+        api.GetDocumentAsync(ApiQuery.Path(Users, name), () => AccessJson.Wire.UserDto, ct);
 
     public static Task<IssuedCredentialDto> CreateUserAsync(
         this ApiClient api, UserRequestDto user, CancellationToken ct) => api.PostAsync(
-        $"/{Users}", ApiBody.Of(user, WireJson.Default.UserRequestDto), WireJson.Default.IssuedCredentialDto, ct);
+        $"/{Users}", ApiBody.Of(user, AccessJson.Wire.UserRequestDto), AccessJson.Wire.IssuedCredentialDto, ct);
 
     public static Task<IssuedCredentialDto> IssueCredentialAsync(
         this ApiClient api, string user, CredentialRequestDto request, CancellationToken ct) => api.PostAsync(
-        ApiQuery.Path(Users, user, "/credentials"), ApiBody.Of(request, WireJson.Default.CredentialRequestDto),
-        WireJson.Default.IssuedCredentialDto, ct);
+        ApiQuery.Path(Users, user, "/credentials"), ApiBody.Of(request, AccessJson.Wire.CredentialRequestDto),
+        AccessJson.Wire.IssuedCredentialDto, ct);
 
     public static Task RevokeCredentialAsync(this ApiClient api, string user, string id, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.Path(Users, user, $"/credentials/{Uri.EscapeDataString(id)}"), ct);
 
     public static Task UpdateUserAsync(this ApiClient api, string name, UserUpdateDto update, CancellationToken ct) =>
-        api.PostAsync(ApiQuery.Path(Users, name, "/update"), ApiBody.Of(update, WireJson.Default.UserUpdateDto), ct);
+        api.PostAsync(ApiQuery.Path(Users, name, "/update"), ApiBody.Of(update, AccessJson.Wire.UserUpdateDto), ct);
 
     public static Task RemoveUserAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.Path(Users, name), ct);
 
     public static Task<IReadOnlyList<RoleDto>> ListRolesAsync(this ApiClient api, CancellationToken ct) =>
-        api.GetAsync($"/{Roles}", () => WireJson.Default.IReadOnlyListRoleDto, ct);
+        api.GetAsync($"/{Roles}", () => AccessJson.Wire.IReadOnlyListRoleDto, ct);
 
     public static Task<ApiDocument<RoleDto>> InspectRoleAsync(this ApiClient api, string name, CancellationToken ct) =>
-        api.GetDocumentAsync(ApiQuery.Path(Roles, name), () => WireJson.Default.RoleDto, ct);
+        api.GetDocumentAsync(ApiQuery.Path(Roles, name), () => AccessJson.Wire.RoleDto, ct);
 
     public static Task CreateRoleAsync(this ApiClient api, RoleRequestDto role, CancellationToken ct) =>
-        api.PostAsync($"/{Roles}", ApiBody.Of(role, WireJson.Default.RoleRequestDto), ct);
+        api.PostAsync($"/{Roles}", ApiBody.Of(role, AccessJson.Wire.RoleRequestDto), ct);
 
     public static Task UpdateRoleAsync(this ApiClient api, RoleRequestDto role, CancellationToken ct) =>
-        api.PostAsync(
-            ApiQuery.Path(Roles, role.Name, "/update"), ApiBody.Of(role, WireJson.Default.RoleRequestDto), ct);
+        api.PostAsync(ApiQuery.Path(Roles, role.Name, "/update"), ApiBody.Of(role, AccessJson.Wire.RoleRequestDto), ct);
 
     public static Task RemoveRoleAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.Path(Roles, name), ct);
 
     public static Task<IReadOnlyList<NamespaceDto>> ListNamespacesAsync(this ApiClient api, CancellationToken ct) =>
-        api.GetAsync($"/{Namespaces}", () => WireJson.Default.IReadOnlyListNamespaceDto, ct);
+        api.GetAsync($"/{Namespaces}", () => AccessJson.Wire.IReadOnlyListNamespaceDto, ct);
 
     public static Task CreateNamespaceAsync(this ApiClient api, NamespaceDto ns, CancellationToken ct) =>
-        api.PostAsync($"/{Namespaces}", ApiBody.Of(ns, WireJson.Default.NamespaceDto), ct);
+        api.PostAsync($"/{Namespaces}", ApiBody.Of(ns, AccessJson.Wire.NamespaceDto), ct);
 
     public static Task UpdateNamespaceAsync(this ApiClient api, NamespaceDto ns, CancellationToken ct) =>
         api.PostAsync(
-            ApiQuery.Path(Namespaces, ns.Name, "/update"), ApiBody.Of(ns, WireJson.Default.NamespaceDto), ct);
+            ApiQuery.Path(Namespaces, ns.Name, "/update"), ApiBody.Of(ns, AccessJson.Wire.NamespaceDto), ct);
 
     public static Task RemoveNamespaceAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.Path(Namespaces, name), ct);
 
     public static Task<ApiDocument<AccessSettingsDto>> InspectAccessAsync(this ApiClient api, CancellationToken ct) =>
-        api.GetDocumentAsync(Settings, () => WireJson.Default.AccessSettingsDto, ct);
+        api.GetDocumentAsync(Settings, () => AccessJson.Wire.AccessSettingsDto, ct);
 
     public static Task UpdateAccessAsync(this ApiClient api, AccessSettingsDto settings, CancellationToken ct) =>
-        api.PostAsync($"{Settings}/update", ApiBody.Of(settings, WireJson.Default.AccessSettingsDto), ct);
+        api.PostAsync($"{Settings}/update", ApiBody.Of(settings, AccessJson.Wire.AccessSettingsDto), ct);
 
     public static Task RotateApiCaAsync(this ApiClient api, CancellationToken ct) =>
         api.PostAsync($"{Settings}/rotate-ca", body: null, ct);
 
     public static Task<AuditResultDto> SearchAuditAsync(
         this ApiClient api, (string Name, string? Value)[] filters, CancellationToken ct) =>
-        api.GetAsync(ApiQuery.With("/swarmnet/v1/audit", filters), () => WireJson.Default.AuditResultDto, ct);
+        api.GetAsync(ApiQuery.With("/swarmnet/v1/audit", filters), () => AccessJson.Wire.AuditResultDto, ct);
 }

@@ -18,7 +18,7 @@ internal static class VolumeBackupClient
 
     public static Task<IReadOnlyList<BackupPolicyDto>> ListBackupPoliciesAsync(
         this ApiClient api, CancellationToken ct) =>
-        api.GetAsync("/swarmnet/v1/volume-backups", () => WireJson.Default.IReadOnlyListBackupPolicyDto, ct);
+        api.GetAsync("/swarmnet/v1/volume-backups", () => VolumeBackupJson.Wire.IReadOnlyListBackupPolicyDto, ct);
 
     /// <returns>null if the caller lacks the permission, or before version 0.3</returns>
     public static Task<IReadOnlyList<BackupPolicyDto>?> TryListBackupPoliciesAsync(
@@ -26,12 +26,12 @@ internal static class VolumeBackupClient
         () => api.ListBackupPoliciesAsync(ct), e => e.Status is 403 or 404 || PathClient.IsUnsupported(e));
 
     public static Task<BackupPolicyDto> GetBackupPolicyAsync(this ApiClient api, string volume, CancellationToken ct) =>
-        api.GetAsync(PathOf(volume), () => WireJson.Default.BackupPolicyDto, ct);
+        api.GetAsync(PathOf(volume), () => VolumeBackupJson.Wire.BackupPolicyDto, ct);
 
     public static Task<BackupResponseDto> SetBackupPolicyAsync(
         this ApiClient api, string volume, BackupPolicyDto policy, CancellationToken ct) => api.PostAsync(
-        PathOf(volume), ApiBody.Of(policy, WireJson.Default.BackupPolicyDto),
-        WireJson.Default.BackupResponseDto, ct);
+        PathOf(volume), ApiBody.Of(policy, VolumeBackupJson.Wire.BackupPolicyDto),
+        VolumeBackupJson.Wire.BackupResponseDto, ct);
 
     public static Task RemoveBackupPolicyAsync(this ApiClient api, string volume, CancellationToken ct) =>
         api.DeleteAsync(PathOf(volume), ct);
@@ -43,27 +43,27 @@ internal static class VolumeBackupClient
             throw CliException.Usage("--accept applies only to volumes");
         var path = PathOf(volume, acceptsData ? "/accept" : "/runs");
         return await OptionalCall.TryAsync(
-                () => api.PostAsync(path, body: null, WireJson.Default.BackupResponseDto, ct),
+                () => api.PostAsync(path, body: null, VolumeBackupJson.Wire.BackupResponseDto, ct),
                 e => acceptsData && e.Code != ErrorCodes.UpgradeRequired && PathClient.IsUnsupported(e))
             ?? throw new CliException(ExitCode.Failed, "--accept requires version 0.4", null, "Upgrade all managers.");
     }
 
     public static Task<IReadOnlyList<BackupRunDto>> ListBackupRunsAsync(
         this ApiClient api, string volume, CancellationToken ct) =>
-        api.GetAsync(PathOf(volume, "/runs"), () => WireJson.Default.IReadOnlyListBackupRunDto, ct);
+        api.GetAsync(PathOf(volume, "/runs"), () => VolumeBackupJson.Wire.IReadOnlyListBackupRunDto, ct);
 
     public static Task CancelBackupRunsAsync(this ApiClient api, string volume, CancellationToken ct) =>
         api.PostAsync(PathOf(volume, "/cancel"), body: null, ct);
 
     public static Task<IReadOnlyList<VolumeSnapshotDto>> ListSnapshotsAsync(
         this ApiClient api, string volume, SnapshotQueryDto query, CancellationToken ct) => api.PostAsync(
-        PathOf(volume, "/snapshots"), ApiBody.Of(query, WireJson.Default.SnapshotQueryDto),
-        WireJson.Default.IReadOnlyListVolumeSnapshotDto, ct);
+        PathOf(volume, "/snapshots"), ApiBody.Of(query, VolumeBackupJson.Wire.SnapshotQueryDto),
+        VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto, ct);
 
     public static Task<BackupResponseDto> RestoreVolumeAsync(
         this ApiClient api, string volume, VolumeRestoreDto request, CancellationToken ct) => api.PostAsync(
-        PathOf(volume, "/restore"), ApiBody.Of(request, WireJson.Default.VolumeRestoreDto),
-        WireJson.Default.BackupResponseDto, ct);
+        PathOf(volume, "/restore"), ApiBody.Of(request, VolumeBackupJson.Wire.VolumeRestoreDto),
+        VolumeBackupJson.Wire.BackupResponseDto, ct);
 
     private static string PathOf(string volume, string suffix = "") => volume.Length == 0
         ? $"/swarmnet/v1/cluster-backup{suffix}"

@@ -11,21 +11,21 @@ internal static class CertificateClient
         (await api.ListCertificatesAsync(ct)).Select(certificate => certificate.Host));
 
     public static Task<IReadOnlyList<CertificateDto>> ListCertificatesAsync(this ApiClient api, CancellationToken ct) =>
-        api.GetAsync($"/{Collection}", () => WireJson.Default.IReadOnlyListCertificateDto, ct);
+        api.GetAsync($"/{Collection}", () => CertificateJson.Wire.IReadOnlyListCertificateDto, ct);
 
     public static Task<ApiDocument<CertificateDto>> InspectCertificateAsync(
         this ApiClient api, string host, CancellationToken ct) =>
-        api.GetDocumentAsync(ApiQuery.Path(Collection, host), () => WireJson.Default.CertificateDto, ct);
+        api.GetDocumentAsync(ApiQuery.Path(Collection, host), () => CertificateJson.Wire.CertificateDto, ct);
 
     public static Task RenewCertificateAsync(this ApiClient api, string host, CancellationToken ct) =>
         api.PostAsync(ApiQuery.Path(Collection, host, "/renew"), null, ct);
 
     public static Task<InternalCaDto> ReadInternalCaAsync(this ApiClient api, CancellationToken ct) =>
-        api.GetAsync("/swarmnet/v1/internal-ca", () => WireJson.Default.InternalCaDto, ct);
+        api.GetAsync("/swarmnet/v1/internal-ca", () => CertificateJson.Wire.InternalCaDto, ct);
 
     public static Task<ApiDocument<AcmeSettingsDto>> InspectAcmeAsync(this ApiClient api, CancellationToken ct) =>
-        api.GetDocumentAsync(Settings, () => WireJson.Default.AcmeSettingsDto, ct);
+        api.GetDocumentAsync(Settings, () => CertificateJson.Wire.AcmeSettingsDto, ct);
 
     public static Task UpdateAcmeAsync(this ApiClient api, AcmeSettingsDto changes, CancellationToken ct) =>
-        api.PostAsync(Settings, ApiBody.Of(changes, WireJson.Default.AcmeSettingsDto), ct);
+        api.PostAsync(Settings, ApiBody.Of(changes, CertificateJson.Wire.AcmeSettingsDto), ct);
 }

@@ -10,17 +10,17 @@ internal static class RouteClient
     public static Task<IReadOnlyList<RouteDto>> ListRoutesAsync(
         this ApiClient api, string? service, bool diagnose, CancellationToken ct) => api.GetAsync(
         ApiQuery.With("/swarmnet/v1/routes", ("service", service), ("diagnose", diagnose ? "true" : null)),
-        () => WireJson.Default.IReadOnlyListRouteDto, ct);
+        () => RouteJson.Wire.IReadOnlyListRouteDto, ct);
 
     public static Task<ApiDocument<GatewaySettingsDto>> InspectGatewayAsync(this ApiClient api, CancellationToken ct) =>
-        api.GetDocumentAsync(Settings, () => WireJson.Default.GatewaySettingsDto, ct);
+        api.GetDocumentAsync(Settings, () => RouteJson.Wire.GatewaySettingsDto, ct);
 
     /// <summary>Versions before 0.4 always use the default ports.</summary>
     public static async Task<GatewayPortsDto> GatewayPortsAsync(Invocation cli, CancellationToken ct) =>
         await OptionalCall.TryAsync(
-            () => cli.Api.GetAsync($"{Settings}/ports", () => WireJson.Default.GatewayPortsDto, ct),
+            () => cli.Api.GetAsync($"{Settings}/ports", () => RouteJson.Wire.GatewayPortsDto, ct),
             e => e.Status == 403 || LegacyErrors.IsUnknownRoute(e, cli.Address)) ?? new GatewayPortsDto();
 
     public static Task UpdateGatewayAsync(this ApiClient api, GatewaySettingsDto settings, CancellationToken ct) =>
-        api.PostAsync($"{Settings}/update", ApiBody.Of(settings, WireJson.Default.GatewaySettingsDto), ct);
+        api.PostAsync($"{Settings}/update", ApiBody.Of(settings, RouteJson.Wire.GatewaySettingsDto), ct);
 }

@@ -16,12 +16,12 @@ internal static class PushedImageClient
         new(cli.Address, cli.Context.Clock) { Timeout = TimeSpan.FromHours(2) };
 
     public static Task<IReadOnlyList<PushedImageDto>> ListPushedImagesAsync(this ApiClient api, CancellationToken ct) =>
-        api.GetAsync(Root, () => WireJson.Default.IReadOnlyListPushedImageDto, ct);
+        api.GetAsync(Root, () => ClusterImageJson.Wire.IReadOnlyListPushedImageDto, ct);
 
     public static Task<ImagePushPlanDto> PlanPushAsync(
         this ApiClient api, ImagePushRequestDto request, CancellationToken ct) => api.PostAsync(
-        $"{RootOf(request.Image)}/plan", ApiBody.Of(request, WireJson.Default.ImagePushRequestDto),
-        WireJson.Default.ImagePushPlanDto, ct);
+        $"{RootOf(request.Image)}/plan", ApiBody.Of(request, ClusterImageJson.Wire.ImagePushRequestDto),
+        ClusterImageJson.Wire.ImagePushPlanDto, ct);
 
     public static async Task<NodeImageResultDto> PushImageAsync(
         this ApiClient api, string image, string node, long taggedAt, IEnumerable<ReadOnlyMemory<byte>> transfer,
@@ -30,12 +30,12 @@ internal static class PushedImageClient
         using var body = new ChunkContent(transfer);
         var path = ApiQuery.With(
             $"{RootOf(image)}/push", ("image", image), ("node", node), ("tagged-at", Numbers.Text(taggedAt)));
-        return await api.UploadAsync(path, body, WireJson.Default.NodeImageResultDto, ct);
+        return await api.UploadAsync(path, body, ClusterImageJson.Wire.NodeImageResultDto, ct);
     }
 
     public static Task<IReadOnlyList<NodeImageResultDto>> UntagImageAsync(
         this ApiClient api, string image, CancellationToken ct) => api.PostAsync(
-        ApiQuery.With($"{Root}/untag", ("image", image)), null, WireJson.Default.IReadOnlyListNodeImageResultDto,
+        ApiQuery.With($"{Root}/untag", ("image", image)), null, ClusterImageJson.Wire.IReadOnlyListNodeImageResultDto,
         ct);
 
     public static Task<IReadOnlyList<NodeImageResultDto>> PruneImagesAsync(
@@ -43,7 +43,7 @@ internal static class PushedImageClient
         ApiQuery.With(
             $"{Root}/prune",
             [("older-than", Numbers.Text(minAgeSeconds)), .. nodes.Select(node => ("node", (string?)node))]),
-        null, WireJson.Default.IReadOnlyListNodeImageResultDto, ct);
+        null, ClusterImageJson.Wire.IReadOnlyListNodeImageResultDto, ct);
 
     private static string RootOf(string image) =>
         PrivateImages.OwnerOf(image) is null ? Root : "/swarmnet/v1/built-images";

@@ -24,7 +24,7 @@ internal static class PodDeletion
     /// <summary>The outdated pods that are updated only when deleted. May include pods of other workloads.</summary>
     public static async Task<IReadOnlyList<TaskDto>> PendingAsync(
         Invocation cli, IEnumerable<KubeWorkload> workloads, CancellationToken ct) =>
-        workloads.Any(workload => workload.Service.Spec.Labels?.ContainsKey(WorkloadLabels.OnDelete) == true)
+        workloads.Any(workload => workload.Service.Spec.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
             ? await cli.Api.ListTasksAsync([new("_awaits-deletion", "true")], ct)
             : [];
 }

@@ -50,7 +50,7 @@ internal static class NodeClient
     public static Task<NodeRemovalDto?> CheckNodeRemovalAsync(
         this ApiClient api, ApiAddress address, string name, CancellationToken ct) => OptionalCall.TryAsync(
         () => api.GetAsync(
-            ApiQuery.Path("swarmnet/v1/nodes", name, "/removal"), () => WireJson.Default.NodeRemovalDto, ct),
+            ApiQuery.Path("swarmnet/v1/nodes", name, "/removal"), () => NodeReplacementJson.Wire.NodeRemovalDto, ct),
         e => LegacyErrors.IsUnknownRoute(e, address));
 
     public static Task RemoveNodeAsync(this ApiClient api, string name, bool force, CancellationToken ct) =>

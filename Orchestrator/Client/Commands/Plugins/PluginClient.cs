@@ -15,17 +15,17 @@ internal static class PluginClient
         api.RequireFormatAsync(Formats.Plugins, "plugins", ct);
 
     public static Task<IReadOnlyList<ClusterPluginDto>> ListPluginsAsync(this ApiClient api, CancellationToken ct) =>
-        api.GetAsync($"/{Collection}", () => WireJson.Default.IReadOnlyListClusterPluginDto, ct);
+        api.GetAsync($"/{Collection}", () => PluginJson.Wire.IReadOnlyListClusterPluginDto, ct);
 
     public static Task<ApiDocument<ClusterPluginDto>> InspectPluginAsync(
         this ApiClient api, string name, CancellationToken ct) =>
-        api.GetDocumentAsync(ApiQuery.Path(Collection, name), () => WireJson.Default.ClusterPluginDto, ct);
+        api.GetDocumentAsync(ApiQuery.Path(Collection, name), () => PluginJson.Wire.ClusterPluginDto, ct);
 
     public static Task<PluginUpdateResponseDto> UpdatePluginAsync(
         this ApiClient api, string name, PluginUpdateDto update, bool enables, CancellationToken ct) =>
         api.PostAsync(
             ApiQuery.Path(Collection, name, enables ? "/enable" : "/set"),
-            ApiBody.Of(update, WireJson.Default.PluginUpdateDto), WireJson.Default.PluginUpdateResponseDto, ct);
+            ApiBody.Of(update, PluginJson.Wire.PluginUpdateDto), PluginJson.Wire.PluginUpdateResponseDto, ct);
 
     public static Task DisablePluginAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.PostAsync(ApiQuery.Path(Collection, name, "/disable"), body: null, ct);

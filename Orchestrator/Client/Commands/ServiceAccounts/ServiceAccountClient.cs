@@ -11,11 +11,11 @@ internal static class ServiceAccountClient
 
     public static Task<IReadOnlyList<ServiceAccountDto>> ListServiceAccountsAsync(
         this ApiClient api, CancellationToken ct) =>
-        api.GetAsync($"/{Collection}", () => WireJson.Default.IReadOnlyListServiceAccountDto, ct);
+        api.GetAsync($"/{Collection}", () => ServiceAccountJson.Wire.IReadOnlyListServiceAccountDto, ct);
 
     public static Task CreateServiceAccountAsync(
         this ApiClient api, ServiceAccountRequestDto request, CancellationToken ct) =>
-        api.PostAsync($"/{Collection}", ApiBody.Of(request, WireJson.Default.ServiceAccountRequestDto), ct);
+        api.PostAsync($"/{Collection}", ApiBody.Of(request, ServiceAccountJson.Wire.ServiceAccountRequestDto), ct);
 
     public static Task RemoveServiceAccountAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.Path(Collection, name), ct);

@@ -15,7 +15,7 @@ internal static class ServiceNameClient
         this ApiClient api, string? filters, CancellationToken ct) =>
         api.GetAsync(
             ApiQuery.With($"/{Collection}", ("filters", filters)),
-            () => WireJson.Default.IReadOnlyListServiceNameDto, ct);
+            () => ServiceNameJson.Wire.IReadOnlyListServiceNameDto, ct);
 
     /// <summary>Lists none before version 0.3, or if the caller's role does not include service names.</summary>
     public static async Task<IReadOnlyList<ServiceNameDto>> ListVisibleServiceNamesAsync(
@@ -23,23 +23,23 @@ internal static class ServiceNameClient
         await OptionalCall.TryAsync(() => api.ListServiceNamesAsync(filters, ct), e => e.Status is 403 or 404) ?? [];
 
     public static Task<ServiceNameDto> GetServiceNameAsync(this ApiClient api, string name, CancellationToken ct) =>
-        api.GetAsync(ApiQuery.Path(Collection, name), () => WireJson.Default.ServiceNameDto, ct);
+        api.GetAsync(ApiQuery.Path(Collection, name), () => ServiceNameJson.Wire.ServiceNameDto, ct);
 
     public static Task<ApiDocument<ServiceNameDto>> InspectServiceNameAsync(
         this ApiClient api, string name, CancellationToken ct) =>
-        api.GetDocumentAsync(ApiQuery.Path(Collection, name), () => WireJson.Default.ServiceNameDto, ct);
+        api.GetDocumentAsync(ApiQuery.Path(Collection, name), () => ServiceNameJson.Wire.ServiceNameDto, ct);
 
     public static Task<ServiceNameDto> CreateServiceNameAsync(
         this ApiClient api, ServiceNameSpecDto spec, CancellationToken ct) =>
         api.PostAsync(
-            $"/{Collection}", ApiBody.Of(spec, WireJson.Default.ServiceNameSpecDto),
-            WireJson.Default.ServiceNameDto, ct);
+            $"/{Collection}", ApiBody.Of(spec, ServiceNameJson.Wire.ServiceNameSpecDto),
+            ServiceNameJson.Wire.ServiceNameDto, ct);
 
     public static Task<ServiceNameDto> UpdateServiceNameAsync(
         this ApiClient api, ServiceNameDto stored, ServiceNameSpecDto spec, CancellationToken ct) =>
         api.PostAsync(
             ApiQuery.With(ApiQuery.Path(Collection, stored.Id, "/update"), ApiQuery.Version(stored.Version.Index)),
-            ApiBody.Of(spec, WireJson.Default.ServiceNameSpecDto), WireJson.Default.ServiceNameDto, ct);
+            ApiBody.Of(spec, ServiceNameJson.Wire.ServiceNameSpecDto), ServiceNameJson.Wire.ServiceNameDto, ct);
 
     public static Task RemoveServiceNameAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.Path(Collection, name), ct);

@@ -35,7 +35,7 @@ internal static class PodClient
     /// <returns>an empty feature set for a daemon before version 0.3, which lacks the route</returns>
     public static async Task<FeaturesDto> GetFeaturesAsync(this ApiClient api, CancellationToken ct) =>
         await OptionalCall.TryAsync(
-            () => api.GetAsync("/swarmnet/v1/features", () => WireJson.Default.FeaturesDto, ct),
+            () => api.GetAsync("/swarmnet/v1/features", () => FeatureJson.Wire.FeaturesDto, ct),
             e => e.Status is 404 or 501) ?? new FeaturesDto();
 
     private static string? PodFeatureOf(TaskSpecDto? task) => task switch

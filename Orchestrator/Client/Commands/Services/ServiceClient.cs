@@ -58,7 +58,7 @@ internal static class ServiceClient
         this ApiClient api, ServiceSpecDto spec, string? newNamespace, CancellationToken ct) =>
         api.PostAsync(
             ApiQuery.With("/swarmnet/v1/admission/review", ("newNamespace", newNamespace)),
-            ApiBody.Of(spec, WireJson.Default.ServiceSpecDto), WireJson.Default.AdmissionReviewDto, ct);
+            ApiBody.Of(spec, WireJson.Default.ServiceSpecDto), ExtensionJson.Wire.AdmissionReviewDto, ct);
 
     public static Task PromoteUpdateAsync(this ApiClient api, ServiceDto service, CancellationToken ct) =>
         api.PostAsync(ActionPath(service, "/promote"), body: null, ct);

@@ -24,11 +24,11 @@ internal static class DeploymentClient
     public static async Task<DeploymentPlanDto?> PostDeploymentAsync(
         this ApiClient api, DeploymentDto deployment, bool isSubmission, CancellationToken ct)
     {
-        var body = ApiBody.Of(deployment, WireJson.Default.DeploymentDto);
+        var body = ApiBody.Of(deployment, DeploymentJson.Wire.DeploymentDto);
         var path = isSubmission ? "/swarmnet/v1/deployments" : "/swarmnet/v1/deployments/plan";
         return body.Json.Length > DeploymentDto.MaxBytes
             ? null
-            : await api.PostAsync(path, body, WireJson.Default.DeploymentPlanDto, ct);
+            : await api.PostAsync(path, body, DeploymentJson.Wire.DeploymentPlanDto, ct);
     }
 
     public static Task<ServiceUpdateResponseDto> DeployServiceAsync(
@@ -45,10 +45,10 @@ internal static class DeploymentClient
         ServiceSpecDto spec => JsonSerializer.SerializeToElement(spec, WireJson.Default.ServiceSpecDto),
         TaskFileSpecDto file => JsonSerializer.SerializeToElement(file, WireJson.Default.TaskFileSpecDto),
         NetworkCreateDto network => JsonSerializer.SerializeToElement(network, WireJson.Default.NetworkCreateDto),
-        ServiceNameSpecDto name => JsonSerializer.SerializeToElement(name, WireJson.Default.ServiceNameSpecDto),
-        NamespaceDto ns => JsonSerializer.SerializeToElement(ns, WireJson.Default.NamespaceDto),
-        PathBindRequestDto paths => JsonSerializer.SerializeToElement(paths, WireJson.Default.PathBindRequestDto),
-        BackupPolicyDto policy => JsonSerializer.SerializeToElement(policy, WireJson.Default.BackupPolicyDto),
+        ServiceNameSpecDto name => JsonSerializer.SerializeToElement(name, ServiceNameJson.Wire.ServiceNameSpecDto),
+        NamespaceDto ns => JsonSerializer.SerializeToElement(ns, AccessJson.Wire.NamespaceDto),
+        PathBindRequestDto paths => JsonSerializer.SerializeToElement(paths, PathJson.Wire.PathBindRequestDto),
+        BackupPolicyDto policy => JsonSerializer.SerializeToElement(policy, VolumeBackupJson.Wire.BackupPolicyDto),
         _ => throw new UnreachableException(),
     };
 }

@@ -15,7 +15,7 @@ internal static class LegacyDeployment
     public static Task<StackChanges> PreviewAsync(NamespaceDeploy ns, CancellationToken ct) =>
         StackPreview.MapServicesAsync(ns.Plan, ns.Changes, async change =>
         {
-            if (change.Desired.Labels?.ContainsKey(WorkloadLabels.OnDelete) == true)
+            if (change.Desired.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
                 await ns.ExistingCli.Api.RequireFormatAsync(Formats.DataSafety, "the update strategy OnDelete", ct);
             // Resuming a paused update would make these managers promote its canary.
             if (change.Desired.Labels?.ContainsKey(ServiceOptions.UpdateCanary.Label) == true)

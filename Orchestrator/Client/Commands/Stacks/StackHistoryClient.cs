@@ -8,23 +8,23 @@ internal static class StackHistoryClient
 {
     public static Task<IReadOnlyList<StackRevisionDto>> ListStackRevisionsAsync(
         this ApiClient api, string stack, CancellationToken ct) =>
-        api.GetAsync(PathOf(stack, "/revisions"), () => WireJson.Default.IReadOnlyListStackRevisionDto, ct);
+        api.GetAsync(PathOf(stack, "/revisions"), () => StackHistoryJson.Wire.IReadOnlyListStackRevisionDto, ct);
 
     public static Task<DeploymentStatusDto> GetDeploymentAsync(
         this ApiClient api, string stack, ulong revision, CancellationToken ct) =>
         api.GetAsync(
             ApiQuery.With(PathOf(stack, "/deployment"), ("revision", Text(revision))),
-            () => WireJson.Default.DeploymentStatusDto, ct);
+            () => DeploymentJson.Wire.DeploymentStatusDto, ct);
 
     public static Task<IReadOnlyList<DeployedImageDto>> ListDeployedImagesAsync(
         this ApiClient api, string stack, CancellationToken ct) =>
-        api.GetAsync(PathOf(stack, "/images"), () => WireJson.Default.IReadOnlyListDeployedImageDto, ct);
+        api.GetAsync(PathOf(stack, "/images"), () => DeploymentJson.Wire.IReadOnlyListDeployedImageDto, ct);
 
     public static Task<StackRollbackDto> RollBackStackAsync(
         this ApiClient api, string stack, ulong revision, CancellationToken ct) =>
         api.PostAsync(
             ApiQuery.With(PathOf(stack, "/rollback"), ("to", Text(revision))), body: null,
-            WireJson.Default.StackRollbackDto, ct);
+            StackHistoryJson.Wire.StackRollbackDto, ct);
 
     public static Task RemoveStackRevisionsAsync(this ApiClient api, string stack, CancellationToken ct) =>
         api.DeleteAsync(PathOf(stack, "/revisions"), ct);
@@ -47,7 +47,7 @@ internal static class StackHistoryClient
         this ApiClient api, string stack, ulong? revision, CancellationToken ct) =>
         api.PostAsync(
             ApiQuery.With(PathOf(stack, "/plan-rollback"), ("to", Text(revision))), body: null,
-            WireJson.Default.StackRollbackDto, ct);
+            StackHistoryJson.Wire.StackRollbackDto, ct);
 
     public static Task<ServiceUpdateResponseDto> RestoreStackObjectAsync(
         this ApiClient api, string stack, ulong revision, StackChangeDto change, CancellationToken ct) =>
@@ -65,10 +65,10 @@ internal static class StackHistoryClient
         api.GetAsync(
             ApiQuery.With(
                 ApiQuery.Path("swarmnet/v1/services", service, "/ignored-host-access"), ("requested", requested)),
-            () => WireJson.Default.IgnoredHostAccessDto, ct);
+            () => StackHistoryJson.Wire.IgnoredHostAccessDto, ct);
 
     public static JsonNode? ToJson(IReadOnlyList<StackRevisionDto> value) =>
-        JsonSerializer.SerializeToNode(value, WireJson.Default.IReadOnlyListStackRevisionDto);
+        JsonSerializer.SerializeToNode(value, StackHistoryJson.Wire.IReadOnlyListStackRevisionDto);
 
     private static string PathOf(string stack, string suffix) => ApiQuery.Path("swarmnet/v1/stacks", stack, suffix);
 

@@ -26,29 +26,29 @@ internal sealed class TaskAccessClient : IAsyncDisposable
 
     public static Task<TaskAccessClient> ExecAsync(
         ApiClient api, TaskAddress target, ExecRequestDto request, CancellationToken ct) =>
-        OpenAsync(api, Route(target, "exec"), request, WireJson.Default.ExecRequestDto, ct);
+        OpenAsync(api, Route(target, "exec"), request, TaskAccessJson.Wire.ExecRequestDto, ct);
 
     /// <param name="warn">called before the task starts</param>
     public static Task<TaskAccessClient> ExecInNewTaskAsync(
         ApiClient api, string target, ExecRequestDto request, Action<string> warn, CancellationToken ct) =>
-        OpenAsync(api, Route(target, "exec-new"), request, WireJson.Default.ExecRequestDto, ct, warn);
+        OpenAsync(api, Route(target, "exec-new"), request, TaskAccessJson.Wire.ExecRequestDto, ct, warn);
 
     public static Task<TaskAccessClient> DownloadAsync(
         ApiClient api, TaskAddress target, DownloadRequestDto request, CancellationToken ct) =>
-        OpenAsync(api, Route(target, "download"), request, WireJson.Default.DownloadRequestDto, ct);
+        OpenAsync(api, Route(target, "download"), request, TaskAccessJson.Wire.DownloadRequestDto, ct);
 
     public static Task<TaskAccessClient> UploadAsync(
         ApiClient api, TaskAddress target, UploadRequestDto request, CancellationToken ct) =>
-        OpenAsync(api, Route(target, "upload"), request, WireJson.Default.UploadRequestDto, ct);
+        OpenAsync(api, Route(target, "upload"), request, TaskAccessJson.Wire.UploadRequestDto, ct);
 
     public static Task<TaskAccessClient> ConnectAsync(ApiClient api, string target, int port, CancellationToken ct) =>
         OpenAsync(
             api, Route(target, "port-forward"), new PortForwardRequestDto { Port = port },
-            WireJson.Default.PortForwardRequestDto, ct);
+            TaskAccessJson.Wire.PortForwardRequestDto, ct);
 
     /// <summary>The task that a forwarded connection would reach now.</summary>
     public static Task<TaskTargetDto> FindAsync(ApiClient api, string target, CancellationToken ct) =>
-        api.GetAsync(Route(target, "port-forward"), () => WireJson.Default.TaskTargetDto, ct);
+        api.GetAsync(Route(target, "port-forward"), () => TaskAccessJson.Wire.TaskTargetDto, ct);
 
     /// <summary>Passes on the remaining frames until the exit code arrives, and returns it.</summary>
     /// <exception cref="TaskAccessException">the operation failed, or its result was lost</exception>
@@ -92,7 +92,7 @@ internal sealed class TaskAccessClient : IAsyncDisposable
     private static async Task<TaskAccessClient> OpenAsync<T>(
         ApiClient api, string path, T request, JsonTypeInfo<T> type, CancellationToken ct, Action<string>? warn = null)
     {
-        var socket = await api.OpenWebSocketAsync(path, TaskAccessSocket.Protocol, ct);
+        var socket = await api.OpenWebSocketAsync(path, TaskAccessJson.Protocol, ct);
         if (warn is not null && await ReadWarningAsync(socket, ct) is { Length: > 0 } warning)
             warn(warning);
         var client = new TaskAccessClient(socket, ct);

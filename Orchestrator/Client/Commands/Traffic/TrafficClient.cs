@@ -10,7 +10,7 @@ internal sealed record AccessLogQuery(string? Service, bool Follow, string Tail,
 internal static class TrafficClient
 {
     public static Task<TrafficDto> GetTrafficAsync(this ApiClient api, CancellationToken ct) =>
-        api.GetAsync("/swarmnet/v1/traffic", () => WireJson.Default.TrafficDto, ct);
+        api.GetAsync("/swarmnet/v1/traffic", () => TrafficJson.Wire.TrafficDto, ct);
 
     public static async IAsyncEnumerable<ApiDocument<AccessLogLineDto>> StreamAccessLogAsync(
         this ApiClient api, AccessLogQuery query, [EnumeratorCancellation] CancellationToken ct)
@@ -22,7 +22,7 @@ internal static class TrafficClient
             ct);
         using var lines = new StreamReader(stream);
         while (await ReadLineAsync(lines, ct) is { } line)
-            yield return new(JsonNode.Parse(line)!, WireJson.Default.AccessLogLineDto);
+            yield return new(JsonNode.Parse(line)!, TrafficJson.Wire.AccessLogLineDto);
     }
 
     private static async Task<string?> ReadLineAsync(StreamReader lines, CancellationToken ct)

@@ -11,23 +11,23 @@ internal static class UsageHistoryClient
     public static Task<UsageHistoryDto> GetServiceUsageAsync(
         this ApiClient api, string id, ulong? period, CancellationToken ct) =>
         GetAsync(api, ApiQuery.Path("swarmnet/v1/services", id, "/usage"), period,
-            () => WireJson.Default.UsageHistoryDto, ct);
+            () => UsageHistoryJson.Wire.UsageHistoryDto, ct);
 
     public static Task<UsageHistoryDto> GetNodeUsageAsync(
         this ApiClient api, string id, ulong? period, CancellationToken ct) =>
         GetAsync(api, ApiQuery.Path("swarmnet/v1/nodes", id, "/usage"), period,
-            () => WireJson.Default.UsageHistoryDto, ct);
+            () => UsageHistoryJson.Wire.UsageHistoryDto, ct);
 
     public static Task<RecommendationDto> GetRecommendationAsync(
         this ApiClient api, string id, ulong? period, CancellationToken ct) =>
         GetAsync(api, ApiQuery.Path("swarmnet/v1/services", id, "/recommendation"), period,
-            () => WireJson.Default.RecommendationDto, ct);
+            () => UsageHistoryJson.Wire.RecommendationDto, ct);
 
     public static JsonNode? ToJson(UsageHistoryDto value) =>
-        JsonSerializer.SerializeToNode(value, WireJson.Default.UsageHistoryDto);
+        JsonSerializer.SerializeToNode(value, UsageHistoryJson.Wire.UsageHistoryDto);
 
     public static JsonNode? ToJson(IReadOnlyList<RecommendationDto> value) =>
-        JsonSerializer.SerializeToNode(value, WireJson.Default.IReadOnlyListRecommendationDto);
+        JsonSerializer.SerializeToNode(value, UsageHistoryJson.Wire.IReadOnlyListRecommendationDto);
 
     private static async Task<T> GetAsync<T>(
         ApiClient api, string path, ulong? period, Func<JsonTypeInfo<T>> type, CancellationToken ct)

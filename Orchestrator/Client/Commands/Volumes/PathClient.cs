@@ -15,7 +15,7 @@ internal static class PathClient
     /// <returns>an empty result if the manager is older than version 0.4</returns>
     public static async Task<BoundPathsDto> ListPathsAsync(this ApiClient api, CancellationToken ct) =>
         await OptionalCall.TryAsync(
-            () => api.GetAsync(Collection, () => WireJson.Default.BoundPathsDto, ct), IsUnsupported) ?? new();
+            () => api.GetAsync(Collection, () => PathJson.Wire.BoundPathsDto, ct), IsUnsupported) ?? new();
 
     /// <returns>an empty result if the caller may not mount the paths, or the manager is older than 0.5</returns>
     public static async Task<PathNodesDto> FindPathsAsync(
@@ -23,21 +23,21 @@ internal static class PathClient
     {
         var query = ApiQuery.With($"{Collection}/nodes", [.. paths.Select(path => ("path", (string?)path))]);
         return await OptionalCall.TryAsync(
-            () => api.GetAsync(query, () => WireJson.Default.PathNodesDto, ct),
+            () => api.GetAsync(query, () => PathJson.Wire.PathNodesDto, ct),
             e => IsUnsupported(e) || e.Status == 403) ?? new();
     }
 
     public static Task<BoundPathsDto> BindPathsAsync(
         this ApiClient api, PathBindRequestDto request, CancellationToken ct) =>
         api.PostAsync(
-            $"{Collection}/bind", ApiBody.Of(request, WireJson.Default.PathBindRequestDto),
-            WireJson.Default.BoundPathsDto, ct);
+            $"{Collection}/bind", ApiBody.Of(request, PathJson.Wire.PathBindRequestDto), PathJson.Wire.BoundPathsDto,
+            ct);
 
     public static Task<BoundPathsDto> ResetPathAsync(
         this ApiClient api, string path, string? node, CancellationToken ct) =>
         api.PostAsync(
             ApiQuery.With($"{Collection}/reset", ("path", path), ("node", node)), body: null,
-            WireJson.Default.BoundPathsDto, ct);
+            PathJson.Wire.BoundPathsDto, ct);
 
     /// <summary>One warning for each service whose host paths stay on the node when it is drained or removed.</summary>
     public static async Task<string> PathWarningsAsync(this ApiClient api, string node, CancellationToken ct) =>
@@ -49,7 +49,7 @@ internal static class PathClient
         // Versions before 0.4 pin no paths, and the node command reports all other errors.
         var pinned = await OptionalCall.TryAsync(
             () => api.GetAsync(
-                ApiQuery.Path("swarmnet/v1/nodes", node, "/paths"), () => WireJson.Default.BoundPathsDto, ct),
+                ApiQuery.Path("swarmnet/v1/nodes", node, "/paths"), () => PathJson.Wire.BoundPathsDto, ct),
             _ => true);
         return pinned?.Warnings ?? [];
     }

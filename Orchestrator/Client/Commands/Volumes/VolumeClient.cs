@@ -13,14 +13,14 @@ internal static class VolumeClient
     public static Task<IReadOnlyList<ClusterVolumeDto>> ListVolumesAsync(
         this ApiClient api, string? node, CancellationToken ct) =>
         api.GetAsync(
-            ApiQuery.With($"/{Collection}", ("node", node)), () => WireJson.Default.IReadOnlyListClusterVolumeDto, ct);
+            ApiQuery.With($"/{Collection}", ("node", node)), () => VolumeJson.Wire.IReadOnlyListClusterVolumeDto, ct);
 
     public static Task<ClusterVolumeDto> GetVolumeAsync(this ApiClient api, string name, CancellationToken ct) =>
-        api.GetAsync(ApiQuery.Path(Collection, name), () => WireJson.Default.ClusterVolumeDto, ct);
+        api.GetAsync(ApiQuery.Path(Collection, name), () => VolumeJson.Wire.ClusterVolumeDto, ct);
 
     public static Task<ApiDocument<ClusterVolumeDto>> InspectVolumeAsync(
         this ApiClient api, string name, CancellationToken ct) =>
-        api.GetDocumentAsync(ApiQuery.Path(Collection, name), () => WireJson.Default.ClusterVolumeDto, ct);
+        api.GetDocumentAsync(ApiQuery.Path(Collection, name), () => VolumeJson.Wire.ClusterVolumeDto, ct);
 
     public static Task ResetVolumeAsync(
         this ApiClient api, string name, string? node, string? copy, CancellationToken ct) =>
@@ -31,21 +31,21 @@ internal static class VolumeClient
         this ApiClient api, string name, string node, string? from, CancellationToken ct) =>
         api.PostAsync(
             ApiQuery.With(ApiQuery.Path(Collection, name, "/move"), ("node", node), ("from", from)), body: null,
-            WireJson.Default.VolumeMoveDto, ct);
+            VolumeJson.Wire.VolumeMoveDto, ct);
 
     public static Task<VolumeMoveDto> CancelVolumeMoveAsync(
         this ApiClient api, string name, string? from, CancellationToken ct) =>
         api.PostAsync(
             ApiQuery.With(ApiQuery.Path(Collection, name, "/move/cancel"), ("from", from)), body: null,
-            WireJson.Default.VolumeMoveDto, ct);
+            VolumeJson.Wire.VolumeMoveDto, ct);
 
     public static Task<VolumeMoveDto> GetVolumeMoveAsync(this ApiClient api, string id, CancellationToken ct) =>
-        api.GetAsync(ApiQuery.Path("swarmnet/v1/volume-moves", id), () => WireJson.Default.VolumeMoveDto, ct);
+        api.GetAsync(ApiQuery.Path("swarmnet/v1/volume-moves", id), () => VolumeJson.Wire.VolumeMoveDto, ct);
 
     public static Task<NodeVolumeMovesDto> GetNodeVolumeMovesAsync(
         this ApiClient api, string node, CancellationToken ct) =>
         api.GetAsync(
-            ApiQuery.Path("swarmnet/v1/nodes", node, "/volume-moves"), () => WireJson.Default.NodeVolumeMovesDto, ct);
+            ApiQuery.Path("swarmnet/v1/nodes", node, "/volume-moves"), () => VolumeJson.Wire.NodeVolumeMovesDto, ct);
 
     public static Task RemoveVolumeAsync(
         this ApiClient api, string name, string? node, bool onlyStale, string? copy, bool force,

@@ -25,9 +25,8 @@ internal static class DisruptionBudgets
                 : $"min={spec["minAvailable"].Text ?? "0"}";
             foreach (var workload in members)
             {
-                var earlier =
-                    workload.Options.Labels.TryGetValue(WorkloadLabels.Budgets, out var list) ? $"{list}," : "";
-                workload.Options.Set(WorkloadLabels.Budgets, $"{earlier}{set.Prefixed(budget.Name)}:{rule}", spec);
+                var earlier = workload.Options.Labels.TryGetValue(BudgetLabels.Budgets, out var list) ? $"{list}," : "";
+                workload.Options.Set(BudgetLabels.Budgets, $"{earlier}{set.Prefixed(budget.Name)}:{rule}", spec);
                 // Version 0.3 and earlier support only this per-service limit.
                 limits[workload] = Math.Min(limits.GetValueOrDefault(workload, int.MaxValue), Math.Max(0, limit));
                 workload.Options.Set(ServiceOptions.MaxUnavailable, $"{limits[workload]}", spec);

@@ -48,7 +48,7 @@ internal sealed class NodePorts
         var translatedSpec = service.Planned.Spec;
         if (portMappings.Count > 0) // with this label, the managers move the ports if the Service switches workloads
             translatedSpec.Labels = translatedSpec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
-                .SetItem(WorkloadLabels.Published, string.Join(',', portMappings));
+                .SetItem(RolloutLabels.Published, string.Join(',', portMappings));
     }
 
     /// <summary>Publishes the nodePort and a LoadBalancer's port. The fallback is a dynamic port (0).</summary>
@@ -78,7 +78,7 @@ internal sealed class NodePorts
 
         void AddPort(uint number)
         {
-            portMappings.Add(WorkloadLabels.PortEntry(number, port.Port, port.Protocol));
+            portMappings.Add(RolloutLabels.PortEntry(number, port.Port, port.Protocol));
             var published = new PortConfigDto
             {
                 Protocol = port.Protocol, TargetPort = target, PublishedPort = number,

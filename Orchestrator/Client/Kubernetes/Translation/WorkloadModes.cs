@@ -89,7 +89,7 @@ internal static class WorkloadModes
         if (strategy["type"].Text == "OnDelete" && isDeployment)
             strategy["type"].Error("OnDelete is only for a StatefulSet or DaemonSet: use RollingUpdate or Recreate");
         else if (strategy["type"].Text == "OnDelete")
-            workload.Options.Set(WorkloadLabels.OnDelete, "true", strategy);
+            workload.Options.Set(RolloutLabels.OnDelete, "true", strategy);
         // Swarm has only an order and a parallelism: maxSurge maps to start-first, and maxUnavailable to stop-first.
         var (rolling, replicas) = (strategy["rollingUpdate"], workload.Replicas);
         var surge = Quantity.IntOrPercent(rolling["maxSurge"], replicas, roundsUp: true, isDeployment ? "25%" : "0");

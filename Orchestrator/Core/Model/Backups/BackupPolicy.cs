@@ -7,8 +7,10 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record BackupPolicy : StoreObject, INamespaced
 {
+    public const string SlotTemplate = SlotTemplates.Slot;
+
     /// <summary>The volume's name without its namespace, or empty for the cluster state. A name that contains
-    /// <see cref="SlotTemplates.Slot"/>, at most once, is a template that matches each replica's volume.</summary>
+    /// <see cref="SlotTemplate"/>, at most once, is a template that matches each replica's volume.</summary>
     [Key(0)] public string Volume { get; init; } = "";
 
     /// <summary>The namespace of the secrets, and of the volume if there is one.</summary>
@@ -48,7 +50,7 @@ public sealed record BackupPolicy : StoreObject, INamespaced
 
     public static string KeyOf(string ns, string volume) => volume.Length == 0 ? "cluster" : $"{ns}/{volume}";
 
-    public static bool IsTemplate(string volume) => volume.Contains(SlotTemplates.Slot, StringComparison.Ordinal);
+    public static bool IsTemplate(string volume) => volume.Contains(SlotTemplate, StringComparison.Ordinal);
 
     public bool Covers(string volume) => SlotTemplates.Matches(Volume, volume);
 

@@ -10,7 +10,7 @@ public sealed record DisruptionBudget(string Name, bool IsMinimum, int Amount, b
     /// <summary>Reads a list such as <c>db:min=2,all:max=25%</c>, and skips malformed entries.</summary>
     public static IEnumerable<DisruptionBudget> Of(ServiceSpec spec)
     {
-        if (!spec.Labels.TryGetValue(WorkloadLabels.Budgets, out var text))
+        if (!spec.Labels.TryGetValue(BudgetLabels.Budgets, out var text))
             yield break;
         foreach (var entry in text.Split(','))
             if (entry.Split(':', '=') is [var name, var kind and ("min" or "max"), var amount]

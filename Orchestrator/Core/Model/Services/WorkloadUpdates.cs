@@ -9,5 +9,5 @@ public static class WorkloadUpdates
         !spec.Mode.IsJob && spec.Labels.ContainsKey(WorkloadLabels.Origin);
 
     public static bool IsOnDelete(ServiceSpec spec) =>
-        AppliesTo(spec) && spec.Labels.ContainsKey(WorkloadLabels.OnDelete);
+        AppliesTo(spec) && spec.Labels.ContainsKey(RolloutLabels.OnDelete);
 }

@@ -34,13 +34,13 @@ internal sealed class AccessSettingsEndpoints(ApiContext context)
             AllowedRegistries = state.Access?.AllowedRegistries ?? [],
             Hosts = AccessSetup.HostsOf(state, context),
             CaCertificate = state.Access?.CaCertificate,
-        }, WireJson.Default.AccessSettingsDto);
+        }, AccessJson.Wire.AccessSettingsDto);
     }
 
     private async Task UpdateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.AccessSettingsDto);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.AccessSettingsDto);
         var addresses = Wire.OptionalSet("Addresses", request.Addresses, MaxEntries, Address);
         var registries =
             Wire.OptionalSet("AllowedRegistries", request.AllowedRegistries, MaxEntries, ImagePolicy.Normalize);

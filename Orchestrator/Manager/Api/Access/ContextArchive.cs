@@ -22,7 +22,7 @@ internal static class ContextArchive
         using var bytes = new MemoryStream();
         using (var tar = new TarWriter(bytes, TarEntryFormat.Ustar, leaveOpen: true))
         {
-            Add("meta.json", JsonSerializer.Serialize(meta, WireJson.Default.ContextMetaDto));
+            Add("meta.json", JsonSerializer.Serialize(meta, AccessJson.Wire.ContextMetaDto));
             Add("tls/docker/ca.pem", credential.CaCertificate);
             Add("tls/docker/cert.pem", credential.Certificate);
             Add("tls/docker/key.pem", credential.Key);

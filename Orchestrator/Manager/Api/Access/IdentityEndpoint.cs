@@ -37,6 +37,6 @@ internal sealed class IdentityEndpoint(ApiContext context)
             Permissions = [.. PermissionCatalog.All.Where(caller.Has).Select(granted => granted.ToString())],
             Allowed = verb.Length + kind.Length == 0 ? null : caller.Has(PermissionRules.Find(verb, kind)),
             ExpiresAt = expiresAt,
-        }, WireJson.Default.IdentityDto);
+        }, AccessJson.Wire.IdentityDto);
     }
 }

@@ -27,11 +27,11 @@ internal sealed class RoleEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         var roles = BuiltInRoles.Names.Concat(state.All(StoredKinds.Roles).Keys).Select(name => ToDto(state, name));
-        return Respond.JsonAsync(http, [.. roles], WireJson.Default.IReadOnlyListRoleDto);
+        return Respond.JsonAsync(http, [.. roles], AccessJson.Wire.IReadOnlyListRoleDto);
     }
 
     private Task InspectAsync(HttpContext http) => Respond.JsonAsync(
-        http, ToDto(context.RequireManager(http).State, http.RouteText("name")), WireJson.Default.RoleDto);
+        http, ToDto(context.RequireManager(http).State, http.RouteText("name")), AccessJson.Wire.RoleDto);
 
     private static RoleDto ToDto(StateSnapshot state, string name) => new()
     {
@@ -45,7 +45,7 @@ internal sealed class RoleEndpoints(ApiContext context)
     private async Task CreateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.RoleRequestDto);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.RoleRequestDto);
         if (!Namespaces.IsValid(request.Name))
             throw ApiException.Bad($"Name: a role's name has {Namespaces.Rule}");
         var role = new CustomRole { Name = request.Name, Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
@@ -62,7 +62,7 @@ internal sealed class RoleEndpoints(ApiContext context)
     private async Task UpdateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.RoleRequestDto);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.RoleRequestDto);
         if (request.Name.Length > 0 && request.Name != http.RouteText("name"))
             throw ApiException.Bad("Name: a role cannot be renamed");
         await manager.CommitAndRespondAsync(

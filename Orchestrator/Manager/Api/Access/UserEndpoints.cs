@@ -35,16 +35,16 @@ internal sealed class UserEndpoints(ApiContext context)
     {
         var users = context.RequireManager(http).State.All(StoredKinds.Users).Values;
         IReadOnlyList<UserDto> list = [.. users.OrderBy(user => user.Name, StringComparer.Ordinal).Select(ToDto)];
-        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListUserDto);
+        return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListUserDto);
     }
 
     private Task InspectAsync(HttpContext http) => Respond.JsonAsync(
-        http, ToDto(Find(context.RequireManager(http).State, http.RouteText("name"))), WireJson.Default.UserDto);
+        http, ToDto(Find(context.RequireManager(http).State, http.RouteText("name"))), AccessJson.Wire.UserDto);
 
     private async Task CreateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.UserRequestDto);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.UserRequestDto);
         RequireName(request.Name);
         var user = new User
         {
@@ -69,7 +69,7 @@ internal sealed class UserEndpoints(ApiContext context)
     private async Task IssueAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.CredentialRequestDto);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.CredentialRequestDto);
         await IssueAsync(http, manager, request, (state, _) => FindEditable(http, state));
     }
 
@@ -106,13 +106,13 @@ internal sealed class UserEndpoints(ApiContext context)
         else if (context.TlsPort is null)
             issued.Warning = "this manager does not serve the API over TLS: start the managers with "
                 + $"--host tcp://0.0.0.0:{Defaults.ApiPort}";
-        await Respond.JsonAsync(http, StatusCodes.Status201Created, issued, WireJson.Default.IssuedCredentialDto);
+        await Respond.JsonAsync(http, StatusCodes.Status201Created, issued, AccessJson.Wire.IssuedCredentialDto);
     }
 
     private async Task UpdateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.UserUpdateDto);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.UserUpdateDto);
         var added = RoleBindings.Parse(request.AddRoles, manager.Caller.Namespace);
         var removed = RoleBindings.Parse(request.RemoveRoles, manager.Caller.Namespace);
         await manager.CommitAndRespondAsync(http, state =>

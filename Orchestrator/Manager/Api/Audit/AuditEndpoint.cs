@@ -44,7 +44,7 @@ internal sealed class AuditEndpoint(ApiContext context)
         {
             Entries = [.. parts.SelectMany(part => part.Entries).OrderBy(entry => entry.Time).TakeLast(query.Limit)],
             Warnings = [.. parts.SelectMany(part => part.Warnings)],
-        }, WireJson.Default.AuditResultDto);
+        }, AccessJson.Wire.AuditResultDto);
 
         async Task<AuditResultDto> ReadLocalAsync() =>
             ToDto(context.Node.Engine.Hostname, await localLog.SearchAsync(query, http.RequestAborted));

@@ -36,7 +36,7 @@ internal static class BackupAuthorization
         foreach (var task in tasks)
             ServicePrivileges.RequireTaskAccess(manager, state, task);
         // A deployment sets the backup policy before there are tasks, so the services are checked too.
-        var volumeOfFirstReplica = pattern.Replace(SlotTemplates.Slot, "1", StringComparison.Ordinal);
+        var volumeOfFirstReplica = pattern.Replace(BackupPolicy.SlotTemplate, "1", StringComparison.Ordinal);
         var services = new VolumeSiblings(state, manager.Namespace).ServicesOf(volumeOfFirstReplica).ToArray();
         foreach (var service in services)
             ServicePrivileges.RequireControl(manager, state, service);

@@ -64,7 +64,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         Respond.JsonAsync(http, new BackupResponseDto
         {
             Runs = [.. runs.Select(run => BackupMapper.ToDto(run, state))], Warnings = [.. warnings],
-        }, WireJson.Default.BackupResponseDto);
+        }, VolumeBackupJson.Wire.BackupResponseDto);
 
     private Task ListAsync(HttpContext http)
     {
@@ -72,19 +72,19 @@ internal sealed class BackupEndpoints(ApiContext context)
         var catalog = new BackupCatalog(manager.State);
         var policies = catalog.Policies.Where(policy => !policy.IsCluster)
             .Select(policy => BackupMapper.ToDto(policy, catalog, manager.Time.GetUtcNow()));
-        return Respond.JsonAsync(http, [.. policies], WireJson.Default.IReadOnlyListBackupPolicyDto);
+        return Respond.JsonAsync(http, [.. policies], VolumeBackupJson.Wire.IReadOnlyListBackupPolicyDto);
     }
 
     private static Task InspectAsync(HttpContext http, ManagerContext manager, string name)
     {
         var subject = new BackupSubject(manager.State, manager.Namespace, name);
         var policy = BackupMapper.ToDto(subject.Policy, subject.Catalog, manager.Time.GetUtcNow());
-        return Respond.JsonAsync(http, policy, WireJson.Default.BackupPolicyDto);
+        return Respond.JsonAsync(http, policy, VolumeBackupJson.Wire.BackupPolicyDto);
     }
 
     private static async Task SetPolicyAsync(HttpContext http, ManagerContext manager, string name)
     {
-        var dto = await RequestBody.ReadAsync(http, WireJson.Default.BackupPolicyDto);
+        var dto = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.BackupPolicyDto);
         var earlier = new BackupCatalog(manager.State).PolicyOf(manager.Namespace, name)?.Settings;
         await manager.CommitAsync(
             state => new BackupWrites(manager, state, name).SetPolicy(dto), http.RequestAborted);
@@ -119,7 +119,7 @@ internal sealed class BackupEndpoints(ApiContext context)
     {
         var state = manager.State;
         var runs = new BackupSubject(state, manager.Namespace, name).Runs.Select(run => BackupMapper.ToDto(run, state));
-        return Respond.JsonAsync(http, [.. runs], WireJson.Default.IReadOnlyListBackupRunDto);
+        return Respond.JsonAsync(http, [.. runs], VolumeBackupJson.Wire.IReadOnlyListBackupRunDto);
     }
 
     private static Handler Start(bool acceptsData) => async (http, manager, name) =>
@@ -139,7 +139,7 @@ internal sealed class BackupEndpoints(ApiContext context)
 
     private static async Task RestoreAsync(HttpContext http, ManagerContext manager, string name)
     {
-        var dto = await RequestBody.ReadAsync(http, WireJson.Default.VolumeRestoreDto);
+        var dto = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.VolumeRestoreDto);
         BackupRun run = null!;
         await manager.CommitAsync(
             state => [Change.Create(run = new RestoreRequest(manager, state, name, dto).ToRun())], http.RequestAborted);
@@ -152,7 +152,7 @@ internal sealed class BackupEndpoints(ApiContext context)
     private async Task ListSnapshotsAsync(HttpContext http, ManagerContext manager, string name)
     {
         var state = manager.State;
-        var query = await RequestBody.ReadAsync(http, WireJson.Default.SnapshotQueryDto);
+        var query = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.SnapshotQueryDto);
         var (ns, repository) = AuthorizeListing(manager, state, name, query);
         var node = query.Node is { Length: > 0 } given
             ? Lookups.Node(state, given)
@@ -171,7 +171,7 @@ internal sealed class BackupEndpoints(ApiContext context)
             if (result.Error.Length > 0)
                 throw ApiException.Conflict($"node {node.Description.Hostname}: {BackupWorker.Sanitize(result.Error)}");
             var snapshots = BackupMapper.ToDto(state, ns, name, result.Snapshots);
-            await Respond.JsonAsync(http, snapshots, WireJson.Default.IReadOnlyListVolumeSnapshotDto);
+            await Respond.JsonAsync(http, snapshots, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);
         }
         finally
         {

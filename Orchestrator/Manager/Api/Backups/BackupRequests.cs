@@ -23,10 +23,10 @@ internal static partial class BackupRequests
     public static string VolumeName(string ns, string name)
     {
         name = SlotTemplates.Normalize(name);
-        var nameOfFirstReplica = string.Join('1', name.Split(SlotTemplates.Slot, 2));
+        var nameOfFirstReplica = string.Join('1', name.Split(BackupPolicy.SlotTemplate, 2));
         if (name.Length > MaxNameLength || !NamePattern().IsMatch(nameOfFirstReplica))
             throw ApiException.Bad("invalid volume name: expected letters, digits, '_', '.' and '-'"
-                + $", with {SlotTemplates.Slot} at most once");
+                + $", with {BackupPolicy.SlotTemplate} at most once");
         return EngineNames.ProblemOf(ns, name) is { } problem ? throw ApiException.Bad(problem) : name;
     }
 
@@ -143,7 +143,7 @@ internal static partial class BackupRequests
             throw ApiException.Bad("invalid members: expected all or one");
         if (dto.Members == "one" && (!hasCommand || !BackupPolicy.IsTemplate(volume)))
             throw ApiException.Bad("a backup of one member (--members one) requires a dump command (--command), and "
-                + $"a volume name with {SlotTemplates.Slot}");
+                + $"a volume name with {BackupPolicy.SlotTemplate}");
     }
 
     /// <summary>Error messages never include the location, because a URL may contain a password.</summary>

@@ -32,7 +32,7 @@ internal sealed class CertificateEndpoints(ApiContext context)
         var services = ServicesByHost(state);
         var certificates = state.All(StoredKinds.Certificates).Values
             .Where(row => CertificateStatuses.IsVisible(state, row)).Select(row => ToDto(row, services, now));
-        return Respond.JsonAsync(http, [.. certificates], WireJson.Default.IReadOnlyListCertificateDto);
+        return Respond.JsonAsync(http, [.. certificates], CertificateJson.Wire.IReadOnlyListCertificateDto);
     }
 
     private Task InspectAsync(HttpContext http)
@@ -41,7 +41,7 @@ internal sealed class CertificateEndpoints(ApiContext context)
         var row = Find(state, http);
         var certificate = ToDto(row, ServicesByHost(state), context.Time.GetUtcNow());
         return Respond.JsonAsync(
-            http, certificate with { Chain = row.Current?.Chain }, WireJson.Default.CertificateDto);
+            http, certificate with { Chain = row.Current?.Chain }, CertificateJson.Wire.CertificateDto);
     }
 
     private Task RenewAsync(HttpContext http) => context.RequireManager(http).CommitAndRespondAsync(
@@ -54,16 +54,16 @@ internal sealed class CertificateEndpoints(ApiContext context)
             ?? throw ApiException.Missing(
                 "there is no internal CA yet: it is created with the first private domain, such as --domain app.test");
         return Respond.JsonAsync(
-            http, new InternalCaDto { Certificate = ca.Certificate }, WireJson.Default.InternalCaDto);
+            http, new InternalCaDto { Certificate = ca.Certificate }, CertificateJson.Wire.InternalCaDto);
     }
 
     private Task ReadSettingsAsync(HttpContext http) => Respond.JsonAsync(
-        http, AcmeSettingsWrites.ToDto(context.RequireManager(http).State), WireJson.Default.AcmeSettingsDto);
+        http, AcmeSettingsWrites.ToDto(context.RequireManager(http).State), CertificateJson.Wire.AcmeSettingsDto);
 
     private async Task UpdateSettingsAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.AcmeSettingsDto);
+        var request = await RequestBody.ReadAsync(http, CertificateJson.Wire.AcmeSettingsDto);
         if (DnsDomainWrites.IsRequested(request))
             ClusterFormat.Require(manager, Formats.DataSafety, "DNS-01 challenges");
         await manager.CommitAndRespondAsync(

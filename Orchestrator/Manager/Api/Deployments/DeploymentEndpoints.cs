@@ -26,14 +26,14 @@ internal sealed class DeploymentEndpoints(ApiContext context)
     private async Task HandleAsync(HttpContext http, DeploymentRoutes batchRoutes, bool onlyPlans)
     {
         var manager = context.RequireManager(http);
-        var deployment = await RequestBody.ReadAsync(http, WireJson.Default.DeploymentDto, DeploymentDto.MaxBytes);
+        var deployment = await RequestBody.ReadAsync(http, DeploymentJson.Wire.DeploymentDto, DeploymentDto.MaxBytes);
         Validate(deployment.Requests ?? []);
         var batch = new DeploymentBatch(http, manager, batchRoutes, deployment);
         using var deadline = new Deadline(MaxDuration, manager.Time, http.RequestAborted);
         try
         {
             var plan = onlyPlans ? await batch.PlanAsync(deadline.Token) : await batch.SubmitAsync(deadline.Token);
-            await Respond.JsonAsync(http, plan, WireJson.Default.DeploymentPlanDto);
+            await Respond.JsonAsync(http, plan, DeploymentJson.Wire.DeploymentPlanDto);
         }
         catch (OperationCanceledException) when (deadline.HasExpired)
         {

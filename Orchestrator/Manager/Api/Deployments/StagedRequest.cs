@@ -97,7 +97,7 @@ internal sealed class StagedRequest(
         if (WritesService)
             _result.Warnings = JsonSerializer.Deserialize(body, WireJson.Default.ServiceUpdateResponseDto)!.Warnings;
         else if (request.Action == DeploymentRoutes.BindPaths) // pins services to the nodes of their bind mounts
-            _result.Paths = JsonSerializer.Deserialize(body, WireJson.Default.BoundPathsDto);
+            _result.Paths = JsonSerializer.Deserialize(body, PathJson.Wire.BoundPathsDto);
         else if (request.Action == DeploymentRoutes.CreateNetwork
             && JsonSerializer.Deserialize(body, WireJson.Default.NetworkCreateResponseDto)!.Warning is [_, ..] text)
             _result.Warnings = [text];

@@ -39,7 +39,7 @@ internal sealed class RouteEndpoints(ApiContext context)
         var gateway = new GatewayHealth(state);
         var routes = services.SelectMany(service => RouteMapper.ToDto(state, service, gateway, warnings, now))
             .OrderBy(route => route.Host, StringComparer.Ordinal).ThenBy(route => route.Path, StringComparer.Ordinal);
-        await Respond.JsonAsync(http, [.. routes], WireJson.Default.IReadOnlyListRouteDto);
+        await Respond.JsonAsync(http, [.. routes], RouteJson.Wire.IReadOnlyListRouteDto);
     }
 
     private Task InspectAsync(HttpContext http)
@@ -59,7 +59,7 @@ internal sealed class RouteEndpoints(ApiContext context)
             Constraints = placement.Constraints,
             Nodes = [.. nodes.Order(StringComparer.Ordinal)],
             Warnings = [.. problems.OfType<RouteProblem>().Select(problem => problem.Message)],
-        }, WireJson.Default.GatewaySettingsDto);
+        }, RouteJson.Wire.GatewaySettingsDto);
     }
 
     /// <summary>Deployers need the ports, but may not read the other settings.</summary>
@@ -67,13 +67,13 @@ internal sealed class RouteEndpoints(ApiContext context)
     {
         var placement = GatewayPorts.PlacementOf(context.RequireManager(http).State);
         var ports = new GatewayPortsDto { HttpPort = placement.HttpPort, HttpsPort = placement.HttpsPort };
-        return Respond.JsonAsync(http, ports, WireJson.Default.GatewayPortsDto);
+        return Respond.JsonAsync(http, ports, RouteJson.Wire.GatewayPortsDto);
     }
 
     private async Task UpdateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.GatewaySettingsDto);
+        var request = await RequestBody.ReadAsync(http, RouteJson.Wire.GatewaySettingsDto);
         var trusted = Ranges(nameof(request.TrustedProxies), request.TrustedProxies);
         var peers = Ranges(nameof(request.ProxyProtocolPeers), request.ProxyProtocolPeers);
         await manager.CommitAndRespondAsync(http, state =>

@@ -52,7 +52,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
             .Where(tag => seesAll || PrivateImages.OwnerOf(tag.Key) == manager.Caller.Namespace || tag.Any(IsNeeded));
         var images = tags.SelectMany(tag => VersionsOf(state, tag, IsNeeded))
             .OrderByDescending(image => image.TaggedAt is not null);
-        return Respond.JsonAsync(http, [.. images], WireJson.Default.IReadOnlyListPushedImageDto);
+        return Respond.JsonAsync(http, [.. images], ClusterImageJson.Wire.IReadOnlyListPushedImageDto);
 
         bool IsNeeded(ImageCopy copy) => needed.Contains(PushedReference.EngineNameOf(copy.Image.Reference));
     }
@@ -79,7 +79,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     private async Task PlanAsync(HttpContext http)
     {
         var manager = context.RequireManager(http, Formats.PushedImages, "image pushes");
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.ImagePushRequestDto);
+        var request = await RequestBody.ReadAsync(http, ClusterImageJson.Wire.ImagePushRequestDto);
         var name = ParsePushedReference(request.Image);
         if (!manager.Caller.Has(new Permission(Verb.Plan, "image")))
             BuiltImages.RequirePush(manager, name);
@@ -104,7 +104,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
                 node => ImageCatalog.PushSkipReason(node, name) ?? ImageCatalog.SkipReason(node, platform),
                 (node, ct) => NodesOf(manager).RequestAsync(node.Id, probe, ct), http.RequestAborted),
         };
-        await Respond.JsonAsync(http, plan, WireJson.Default.ImagePushPlanDto);
+        await Respond.JsonAsync(http, plan, ClusterImageJson.Wire.ImagePushPlanDto);
     }
 
     private async Task PushAsync(HttpContext http)
@@ -131,7 +131,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
             ct);
         if (reply.Error.Length > 0)
             AuditTarget.Fail(http);
-        await Respond.JsonAsync(http, ToDto(node, reply), WireJson.Default.NodeImageResultDto);
+        await Respond.JsonAsync(http, ToDto(node, reply), ClusterImageJson.Wire.NodeImageResultDto);
     }
 
     private async Task UntagAsync(HttpContext http)
@@ -191,7 +191,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     {
         if (results.Any(result => result.Error is not null))
             AuditTarget.Fail(http);
-        return Respond.JsonAsync(http, results, WireJson.Default.IReadOnlyListNodeImageResultDto);
+        return Respond.JsonAsync(http, results, ClusterImageJson.Wire.IReadOnlyListNodeImageResultDto);
     }
 
     /// <summary>Waits until the state shows a node's change, so that the client's next request sees it.</summary>

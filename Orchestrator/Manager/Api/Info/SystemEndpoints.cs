@@ -28,7 +28,7 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
     {
         Pods = true, Format = Transaction.CurrentFormat, ClusterFormat = context.Manager?.Store.Current.Format ?? 0,
         Index = context.Manager?.Store.Current.Index ?? 0,
-    }, WireJson.Default.FeaturesDto);
+    }, FeatureJson.Wire.FeaturesDto);
 
     private async Task PingAsync(HttpContext http)
     {

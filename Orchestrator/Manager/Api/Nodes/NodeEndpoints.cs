@@ -84,7 +84,7 @@ internal sealed class NodeEndpoints(ApiContext context)
     }
 
     private Task CheckRemovalAsync(HttpContext http) => Respond.JsonAsync(
-        http, CheckRemoval(context.RequireManager(http), http), WireJson.Default.NodeRemovalDto);
+        http, CheckRemoval(context.RequireManager(http), http), NodeReplacementJson.Wire.NodeRemovalDto);
 
     private static NodeRemovalDto CheckRemoval(ManagerContext manager, HttpContext http)
     {

@@ -29,7 +29,7 @@ internal sealed class ReplacementEndpoints(ApiContext context)
         var dead = DeadNode.Find(manager.Store.Current, http.RouteText("id"));
         await dead.RequireDeadAsync(manager, ct);
         var plan = await new ReplacementPlan(manager, manager.State, dead).CreateAsync(ct);
-        await Respond.JsonAsync(http, plan, WireJson.Default.NodeReplacementDto);
+        await Respond.JsonAsync(http, plan, NodeReplacementJson.Wire.NodeReplacementDto);
     }
 
     private async Task RemoveAsync(HttpContext http)
@@ -44,7 +44,7 @@ internal sealed class ReplacementEndpoints(ApiContext context)
     private async Task RestoreAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var volume = await RequestBody.ReadAsync(http, WireJson.Default.LostVolumeDto);
+        var volume = await RequestBody.ReadAsync(http, NodeReplacementJson.Wire.LostVolumeDto);
         var dead = DeadNode.Find(manager.Store.Current, http.RouteText("id"));
         var request = new VolumeRestoreDto { Snapshot = volume.Snapshot, Node = volume.TargetId };
         BackupRun? run = null;
@@ -57,6 +57,6 @@ internal sealed class ReplacementEndpoints(ApiContext context)
         }, http.RequestAborted);
         manager.Audit?.Name = volume.Name;
         var response = new BackupResponseDto { Runs = run is null ? [] : [BackupMapper.ToDto(run, manager.State)] };
-        await Respond.JsonAsync(http, response, WireJson.Default.BackupResponseDto);
+        await Respond.JsonAsync(http, response, VolumeBackupJson.Wire.BackupResponseDto);
     }
 }

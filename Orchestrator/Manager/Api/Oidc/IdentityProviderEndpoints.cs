@@ -29,17 +29,16 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
     {
         var providers = context.RequireManager(http).State.All(StoredKinds.IdentityProviders).Values
             .OrderBy(provider => provider.Name, StringComparer.Ordinal).Select(ProviderMapper.ToDto);
-        return Respond.JsonAsync(http, [.. providers], WireJson.Default.IReadOnlyListIdentityProviderDto);
+        return Respond.JsonAsync(http, [.. providers], OidcJson.Wire.IReadOnlyListIdentityProviderDto);
     }
 
     private Task InspectAsync(HttpContext http) => Respond.JsonAsync(
-        http, ProviderMapper.ToDto(Find(http, context.RequireManager(http).State)),
-        WireJson.Default.IdentityProviderDto);
+        http, ProviderMapper.ToDto(Find(http, context.RequireManager(http).State)), OidcJson.Wire.IdentityProviderDto);
 
     private async Task CreateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.IdentityProviderDto);
+        var request = await RequestBody.ReadAsync(http, OidcJson.Wire.IdentityProviderDto);
         var provider = ProviderMapper.Apply(
             ProviderMapper.Create(request, manager.Time.GetUtcNow()), request, manager.Caller.Namespace);
         Decide(manager.State); // before any request to the issuer
@@ -63,7 +62,7 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
     private async Task UpdateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.IdentityProviderDto);
+        var request = await RequestBody.ReadAsync(http, OidcJson.Wire.IdentityProviderDto);
         // Revoking access must work while the issuer is down, so only a new CA is verified.
         if (request.CaCertificate is not null)
             await VerifyAsync(Updated(manager.State), manager.Time);

@@ -36,25 +36,25 @@ internal sealed class SignInEndpoints(ApiContext context)
             .. context.RequireManager(http).State.All(StoredKinds.IdentityProviders).Values
                 .Where(provider => provider.SignIn).Select(provider => provider.Name).Order(StringComparer.Ordinal),
         ],
-    }, WireJson.Default.SignInProvidersDto);
+    }, OidcJson.Wire.SignInProvidersDto);
 
     private async Task StartAsync(HttpContext http)
     {
         var flows = await FlowsAsync(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.SignInRequestDto);
+        var request = await RequestBody.ReadAsync(http, OidcJson.Wire.SignInRequestDto);
         var ids = context.RequireManager(http).Ids;
         var start = request.RedirectUri is { } uri
             ? flows.StartWithRedirect(uri, request.Offline, ids)
             : await flows.StartWithDeviceCodeAsync(request.Offline, ids, http.RequestAborted);
-        await Respond.JsonAsync(http, start, WireJson.Default.SignInStartDto);
+        await Respond.JsonAsync(http, start, OidcJson.Wire.SignInStartDto);
     }
 
     private async Task RedeemAsync(HttpContext http)
     {
         var flows = await FlowsAsync(http);
         var result = await flows.RedeemAsync(
-            await RequestBody.ReadAsync(http, WireJson.Default.SignInGrantDto), http.RequestAborted);
-        await Respond.JsonAsync(http, result, WireJson.Default.SignInResultDto);
+            await RequestBody.ReadAsync(http, OidcJson.Wire.SignInGrantDto), http.RequestAborted);
+        await Respond.JsonAsync(http, result, OidcJson.Wire.SignInResultDto);
     }
 
     private async Task<SignInFlows> FlowsAsync(HttpContext http)

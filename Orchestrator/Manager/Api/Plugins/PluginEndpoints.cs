@@ -35,7 +35,7 @@ internal sealed class PluginEndpoints(ApiContext context)
         var plugins = statuses.SelectMany(node => node.Reports).Select(report => report.Name)
             .Union(state.All(StoredKinds.Plugins).Keys).Order(StringComparer.Ordinal)
             .Select(name => PluginMapper.ToDto(RecordOf(state, name), statuses));
-        await Respond.JsonAsync(http, [.. plugins], WireJson.Default.IReadOnlyListClusterPluginDto);
+        await Respond.JsonAsync(http, [.. plugins], PluginJson.Wire.IReadOnlyListClusterPluginDto);
     }
 
     private async Task InspectAsync(HttpContext http)
@@ -47,13 +47,13 @@ internal sealed class PluginEndpoints(ApiContext context)
         var plugin = PluginMapper.ToDto(RecordOf(state, name), statuses);
         if (plugin.Nodes.Count == 0 && !state.All(StoredKinds.Plugins).ContainsKey(name))
             throw ApiException.Missing($"plugin {name} not found");
-        await Respond.JsonAsync(http, plugin, WireJson.Default.ClusterPluginDto);
+        await Respond.JsonAsync(http, plugin, PluginJson.Wire.ClusterPluginDto);
     }
 
     private async Task UpdateAsync(HttpContext http, bool enables)
     {
         var (manager, name, ct) = (context.RequireManager(http), NameOf(http), http.RequestAborted);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.PluginUpdateDto);
+        var request = await RequestBody.ReadAsync(http, PluginJson.Wire.PluginUpdateDto);
         ClusterFormat.Require(manager, Formats.Plugins, "plugins");
         var local = RequireKnown(manager.State, name);
         var planned = PluginWrites.Apply(RecordOf(manager.State, name), local, request, enables);
@@ -68,7 +68,7 @@ internal sealed class PluginEndpoints(ApiContext context)
                 state, PluginWrites.Apply(RecordOf(state, name), local, request, enables), manager.Time.GetUtcNow()),
             ct);
         await Respond.JsonAsync(
-            http, new PluginUpdateResponseDto { Warnings = warnings }, WireJson.Default.PluginUpdateResponseDto);
+            http, new PluginUpdateResponseDto { Warnings = warnings }, PluginJson.Wire.PluginUpdateResponseDto);
     }
 
     private Task<ImmutableArray<NodePlugins>> QueryNodesAsync(

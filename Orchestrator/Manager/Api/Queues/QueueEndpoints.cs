@@ -21,14 +21,14 @@ internal sealed class QueueEndpoints(ApiContext context)
     }
 
     private Task ListAsync(HttpContext http) =>
-        Respond.JsonAsync(http, VisibleTo(http), WireJson.Default.IReadOnlyListQueueDto);
+        Respond.JsonAsync(http, VisibleTo(http), QueueJson.Wire.IReadOnlyListQueueDto);
 
     private Task InspectAsync(HttpContext http)
     {
         var name = http.RouteText("name");
         var queue = VisibleTo(http).FirstOrDefault(found => found.Name == name)
             ?? throw ApiException.Missing($"queue {name} not found");
-        return Respond.JsonAsync(http, queue, WireJson.Default.QueueDto);
+        return Respond.JsonAsync(http, queue, QueueJson.Wire.QueueDto);
     }
 
     private IReadOnlyList<QueueDto> VisibleTo(HttpContext http)

@@ -37,13 +37,13 @@ internal sealed class NamespaceEndpoints(ApiContext context)
             .Where(caller.HasRoleIn)
             .Select(name => rows.GetValueOrDefault(name) ?? new() { Name = name })
             .Select(row => ToDto(row, QuotaUsage.Of(state, row.Name))).ToList();
-        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListNamespaceDto);
+        return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListNamespaceDto);
     }
 
     private async Task CreateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.NamespaceDto);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.NamespaceDto);
         if (!Namespaces.IsValid(request.Name))
             throw ApiException.Bad($"Name: a namespace's name has {Namespaces.Rule}");
         var row = Apply(manager, New(manager, request.Name), request);
@@ -60,7 +60,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
     private async Task UpdateAsync(HttpContext http)
     {
         var (manager, name) = (context.RequireManager(http), http.RouteText("name"));
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.NamespaceDto);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.NamespaceDto);
         if (request.Name.Length > 0 && request.Name != name)
             throw ApiException.Bad("Name: a namespace cannot be renamed");
         await manager.CommitAndRespondAsync(http,

@@ -28,7 +28,7 @@ internal sealed class SecretOrConfigEndpoints(ApiContext context, FileKind kind)
         var plugins = context.RequireManager(http).State.PluginsFor(ExtensionPoints.Secrets);
         return Respond.JsonAsync(
             http, new SecretDriversDto { Drivers = [.. plugins.Select(plugin => plugin.Name)] },
-            WireJson.Default.SecretDriversDto);
+            ExtensionJson.Wire.SecretDriversDto);
     }
 
     /// <summary>Lists only the current version of each name.</summary>

@@ -31,13 +31,13 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
         var services = ServicesByAccount(state, ns);
         var accounts = state.AccountsIn(ns).OrderBy(account => account.Name, StringComparer.Ordinal)
             .Select(account => Describe(account, services[account.Name]));
-        return Respond.JsonAsync(http, [.. accounts], WireJson.Default.IReadOnlyListServiceAccountDto);
+        return Respond.JsonAsync(http, [.. accounts], ServiceAccountJson.Wire.IReadOnlyListServiceAccountDto);
     }
 
     private async Task CreateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.ServiceAccountRequestDto);
+        var request = await RequestBody.ReadAsync(http, ServiceAccountJson.Wire.ServiceAccountRequestDto);
         if (!Namespaces.IsValid(request.Name))
             throw ApiException.Bad($"Name: a service account's name has {Namespaces.Rule}");
         var account = new ServiceAccount
@@ -53,7 +53,7 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
         await AccessSetup.EnsureAsync(manager, "service accounts", http.RequestAborted);
         await manager.CommitAsync(state => Creation(manager.Caller, state, account), http.RequestAborted);
         await Respond.JsonAsync(
-            http, StatusCodes.Status201Created, Describe(account, []), WireJson.Default.ServiceAccountDto);
+            http, StatusCodes.Status201Created, Describe(account, []), ServiceAccountJson.Wire.ServiceAccountDto);
     }
 
     private async Task RemoveAsync(HttpContext http)

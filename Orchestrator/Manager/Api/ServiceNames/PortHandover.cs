@@ -72,8 +72,8 @@ internal sealed class PortHandover(StateSnapshot state, ServiceNameRecord stored
 
     /// <summary>A label lists the requested nodePorts: <c>30080:80/tcp</c> publishes port 80 as 30080.</summary>
     private static bool RequestsNodePort(ServiceNameSpec kubeService, MappedPort servicePort, uint nodePort) =>
-        kubeService.Labels.GetValueOrDefault(WorkloadLabels.Published, "").Split(',')
-            .Contains(WorkloadLabels.PortEntry(nodePort, (uint)servicePort.Port, ApiEnums.Of(servicePort.Protocol)));
+        kubeService.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
+            .Contains(RolloutLabels.PortEntry(nodePort, (uint)servicePort.Port, ApiEnums.Of(servicePort.Protocol)));
 
     /// <summary>The only backend's workload; null unless that is a Kubernetes workload on the same network.</summary>
     private Service? WorkloadOf(ServiceNameSpec kubeService)

@@ -35,7 +35,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
                     .Contains(service, StringComparer.OrdinalIgnoreCase)))
             .OrderBy(name => name.Spec.Name, StringComparer.Ordinal)
             .Select(name => ServiceNameMapper.ToDto(state, name));
-        return Respond.JsonAsync(http, [.. names], WireJson.Default.IReadOnlyListServiceNameDto);
+        return Respond.JsonAsync(http, [.. names], ServiceNameJson.Wire.IReadOnlyListServiceNameDto);
     }
 
     private Task InspectAsync(HttpContext http) =>
@@ -44,7 +44,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
     private async Task CreateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.ServiceNameSpecDto);
+        var request = await RequestBody.ReadAsync(http, ServiceNameJson.Wire.ServiceNameSpecDto);
         ClusterFormat.Require(manager, Formats.Pods, "service names");
         var (id, meta) = (manager.Ids.Next(), ObjectMeta.New(manager.Time.GetUtcNow()));
         await manager.CommitAsync(state => ServiceNameWrites.Create(state, new ServiceNameRecord
@@ -59,7 +59,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var id = Find(manager.State, http.RouteText("id")).Id;
         var version = http.ObjectVersion("service name");
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.ServiceNameSpecDto);
+        var request = await RequestBody.ReadAsync(http, ServiceNameJson.Wire.ServiceNameSpecDto);
         var warnings = await manager.CommitAsync(state =>
         {
             var stored = Find(state, id);
@@ -79,7 +79,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
     }
 
     private static Task ShowAsync(HttpContext http, int status, StateSnapshot state, string text) => Respond.JsonAsync(
-        http, status, ServiceNameMapper.ToDto(state, Find(state, text)), WireJson.Default.ServiceNameDto);
+        http, status, ServiceNameMapper.ToDto(state, Find(state, text)), ServiceNameJson.Wire.ServiceNameDto);
 
     private static ServiceNameRecord Find(StateSnapshot state, string text) =>
         Lookups.Find(state, StoredKinds.ServiceNames, text);

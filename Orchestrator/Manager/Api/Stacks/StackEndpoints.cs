@@ -41,7 +41,7 @@ internal sealed class StackEndpoints(ApiContext context)
         var state = WithSyncedHistory(manager, stack);
         return Respond.JsonAsync(
             http, StackRevisionMapper.ToDto(state, HistoryOf(state, stack)),
-            WireJson.Default.IReadOnlyListStackRevisionDto);
+            StackHistoryJson.Wire.IReadOnlyListStackRevisionDto);
     }
 
     private Task ShowDeploymentAsync(HttpContext http)
@@ -53,7 +53,7 @@ internal sealed class StackEndpoints(ApiContext context)
             .FirstOrDefault(item => item.Number == number && item.Deployment is not null)
             ?? throw ApiException.Missing($"stack {stack} has no deployment {number}");
         return Respond.JsonAsync(
-            http, DeploymentMapper.ToDto(reconcile, revision), WireJson.Default.DeploymentStatusDto);
+            http, DeploymentMapper.ToDto(reconcile, revision), DeploymentJson.Wire.DeploymentStatusDto);
     }
 
     private Task ListImagesAsync(HttpContext http)
@@ -61,7 +61,7 @@ internal sealed class StackEndpoints(ApiContext context)
         var (manager, stack) = ResolveStack(http);
         return Respond.JsonAsync(
             http, DeploymentMapper.ImagesOf(WithSyncedHistory(manager, stack), stack),
-            WireJson.Default.IReadOnlyListDeployedImageDto);
+            DeploymentJson.Wire.IReadOnlyListDeployedImageDto);
     }
 
     private async Task RollBackAsync(HttpContext http)
@@ -70,7 +70,7 @@ internal sealed class StackEndpoints(ApiContext context)
         var number = http.Number("to", "revision");
         var result = await RollbackOrder.SubmitAsync(
             manager, stack, state => RequireRevision(state, stack, number), http.RequestAborted);
-        await Respond.JsonAsync(http, result, WireJson.Default.StackRollbackDto);
+        await Respond.JsonAsync(http, result, StackHistoryJson.Wire.StackRollbackDto);
     }
 
     private async Task RemoveAsync(HttpContext http)
@@ -121,7 +121,7 @@ internal sealed class StackEndpoints(ApiContext context)
         var (manager, stack) = ResolveStack(http);
         var revision = RequireRevision(WithSyncedHistory(manager, stack), stack, http.Number("to", "revision"));
         var plan = await RollbackOrder.PlanAsync(manager, revision, http.RequestAborted);
-        await Respond.JsonAsync(http, plan, WireJson.Default.StackRollbackDto);
+        await Respond.JsonAsync(http, plan, StackHistoryJson.Wire.StackRollbackDto);
     }
 
     private async Task RestoreObjectAsync(HttpContext http)
@@ -152,7 +152,7 @@ internal sealed class StackEndpoints(ApiContext context)
         var ignored = HostAccessSetting.Format(IgnoredHostAccess.Of(state, service, requested));
         return Respond.JsonAsync(
             http, new IgnoredHostAccessDto { Ignored = ignored.Split(',', StringSplitOptions.RemoveEmptyEntries) },
-            WireJson.Default.IgnoredHostAccessDto);
+            StackHistoryJson.Wire.IgnoredHostAccessDto);
     }
 
     private (ManagerContext Manager, string Stack) ResolveStack(HttpContext http)

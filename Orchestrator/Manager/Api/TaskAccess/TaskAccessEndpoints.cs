@@ -62,7 +62,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         if (!http.WebSockets.IsWebSocketRequest)
         {
             var target = new TaskTargetDto { Id = task.Key, Name = TaskTargets.NameOf(state, task) };
-            await Respond.JsonAsync(http, target, WireJson.Default.TaskTargetDto);
+            await Respond.JsonAsync(http, target, TaskAccessJson.Wire.TaskTargetDto);
             return;
         }
         using var socket = await AcceptAsync(http, task.Key);
@@ -103,14 +103,14 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
 
     private static Task<WebSocket> AcceptAsync(HttpContext http, string task)
     {
-        if (!http.WebSockets.WebSocketRequestedProtocols.Contains(TaskAccessSocket.Protocol))
-            throw ApiException.Bad($"the WebSocket must request the subprotocol {TaskAccessSocket.Protocol}");
+        if (!http.WebSockets.WebSocketRequestedProtocols.Contains(TaskAccessJson.Protocol))
+            throw ApiException.Bad($"the WebSocket must request the subprotocol {TaskAccessJson.Protocol}");
         var logger = http.RequestServices.GetRequiredService<ILoggerFactory>().For("Api.Tasks.TaskAccessEndpoints");
         LogAccess(logger, task, Caller.Of(http).Name, http.RequiredPermission());
         StreamingBody.Allow(http);
         return http.WebSockets.AcceptWebSocketAsync(new WebSocketAcceptContext
         {
-            SubProtocol = TaskAccessSocket.Protocol,
+            SubProtocol = TaskAccessJson.Protocol,
             KeepAliveInterval = PingInterval,
             // Other clients are local: their loss is noticed anyway, and a suspended one keeps its command.
             KeepAliveTimeout = HasCredential(http) ? PingInterval * 2 : Timeout.InfiniteTimeSpan,

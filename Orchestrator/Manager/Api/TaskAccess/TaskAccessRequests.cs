@@ -9,7 +9,7 @@ internal static class TaskAccessRequests
 {
     public static ExecStreamRequest Exec(TaskId task, ReadOnlyMemory<byte> json)
     {
-        var dto = Read(json, WireJson.Default.ExecRequestDto);
+        var dto = Read(json, TaskAccessJson.Wire.ExecRequestDto);
         Require(dto.Cmd is [{ Length: > 0 }, ..], "Cmd: a program is required");
         Require(
             dto.Cmd.Concat(dto.Env).Append(dto.WorkingDir).Append(dto.User).All(IsText),
@@ -28,13 +28,13 @@ internal static class TaskAccessRequests
 
     public static CopyStreamRequest Download(TaskId task, ReadOnlyMemory<byte> json)
     {
-        var dto = Read(json, WireJson.Default.DownloadRequestDto);
+        var dto = Read(json, TaskAccessJson.Wire.DownloadRequestDto);
         return new() { TaskId = task, Path = Absolute(dto.Path), FollowsLink = dto.FollowLink };
     }
 
     public static CopyStreamRequest Upload(TaskId task, ReadOnlyMemory<byte> json)
     {
-        var dto = Read(json, WireJson.Default.UploadRequestDto);
+        var dto = Read(json, TaskAccessJson.Wire.UploadRequestDto);
         Require(
             IsText(dto.SourceName) && dto.SourceName is { Length: <= 255 } and not ".."
             && !dto.SourceName.Contains('/', StringComparison.Ordinal),
@@ -48,7 +48,7 @@ internal static class TaskAccessRequests
 
     public static PortStreamRequest Port(TaskId task, ReadOnlyMemory<byte> json)
     {
-        var port = Read(json, WireJson.Default.PortForwardRequestDto).Port;
+        var port = Read(json, TaskAccessJson.Wire.PortForwardRequestDto).Port;
         Require(IsShort(port), "Port must be between 1 and 65535");
         return new() { TaskId = task, Port = port };
     }

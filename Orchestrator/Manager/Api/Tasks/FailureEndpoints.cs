@@ -26,7 +26,7 @@ internal sealed class FailureEndpoints(ApiContext context)
         var state = context.RequireManager(http).State;
         var services = http.Argument("services").Split(',').Select(state.ResolveService).OfType<Service>();
         var tasks = FailureCauses.Of(state, services, context.Time.GetUtcNow()).Select(task => ToDto(state, task));
-        return Respond.JsonAsync(http, new FailuresDto { Tasks = [.. tasks] }, WireJson.Default.FailuresDto);
+        return Respond.JsonAsync(http, new FailuresDto { Tasks = [.. tasks] }, FailureJson.Wire.FailuresDto);
     }
 
     private async Task LastOutputAsync(HttpContext http)
@@ -34,7 +34,7 @@ internal sealed class FailureEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var task = Lookups.Task(manager.State, http.RouteText("id"));
         var output = await LastOutput.ReadAsync(manager, task, http.RequestAborted);
-        await Respond.JsonAsync(http, output, WireJson.Default.LastOutputDto);
+        await Respond.JsonAsync(http, output, FailureJson.Wire.LastOutputDto);
     }
 
     private static TaskFailureDto ToDto(StateSnapshot state, ServiceTask task) => new()

@@ -29,7 +29,7 @@ internal sealed class TrafficEndpoints(ApiContext context)
         var traffic = manager.State.Services.Values.Any(service => GatewayRules.UsesProxy(service.Spec))
             ? await context.Traffic.ReadAsync(manager, http.RequestAborted)
             : new ClusterTraffic();
-        await Respond.JsonAsync(http, traffic.ToDto(manager.State), WireJson.Default.TrafficDto);
+        await Respond.JsonAsync(http, traffic.ToDto(manager.State), TrafficJson.Wire.TrafficDto);
     }
 
     private Task StreamAsync(HttpContext http) => context.WhileManagerAsync(http, async (manager, ct) =>
@@ -40,7 +40,7 @@ internal sealed class TrafficEndpoints(ApiContext context)
         {
             using var buffer = new PooledBuffer();
             foreach (var line in lines)
-                Respond.Write(buffer, line, WireJson.Default.AccessLogLineDto);
+                Respond.Write(buffer, line, TrafficJson.Wire.AccessLogLineDto);
             await http.Response.BodyWriter.WriteAsync(buffer.Written, ct);
         }, ct);
     });

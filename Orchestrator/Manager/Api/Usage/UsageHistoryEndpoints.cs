@@ -33,7 +33,7 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
         var (usage, deploymentsAndScalings) = (read(key), read(HistoryRow.AnnotationKeyOf(key)));
         return Respond.JsonAsync(
             http, UsageHistoryMapper.ToDto(service, usage, deploymentsAndScalings),
-            WireJson.Default.UsageHistoryDto);
+            UsageHistoryJson.Wire.UsageHistoryDto);
     }
 
     private Task NodeAsync(HttpContext http)
@@ -44,7 +44,7 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
         var timeline = ReaderOf(http, manager)(HistoryRow.KeyOf(node.Id));
         return Respond.JsonAsync(
             http, UsageHistoryMapper.ToDto(node, state.AllocatedOn(node.Id), timeline),
-            WireJson.Default.UsageHistoryDto);
+            UsageHistoryJson.Wire.UsageHistoryDto);
     }
 
     private Task RecommendAsync(HttpContext http)
@@ -60,7 +60,7 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
         var recommendation = Recommender.For(service.Spec, used, fit.MaxCpuLimit);
         var dto = UsageHistoryMapper.ToDto(service, used, recommendation);
         dto.Obstacle = recommendation.Proposed is { } proposed ? fit.BlockerFor(proposed) : "there is too little data";
-        return Respond.JsonAsync(http, dto, WireJson.Default.RecommendationDto);
+        return Respond.JsonAsync(http, dto, UsageHistoryJson.Wire.RecommendationDto);
     }
 
     /// <returns>a function that reads a time series by key, with the request's period and step in seconds</returns>

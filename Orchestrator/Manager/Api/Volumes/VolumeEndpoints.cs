@@ -60,7 +60,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
         await manager.CommitAsync(state => changes = decide(state), http.RequestAborted);
         var dto = VolumeMoveMapper.ToDto(MoveIn(changes));
         dto.Warning = Wire.OrNull(string.Join("; ", warnings));
-        await Respond.JsonAsync(http, dto, WireJson.Default.VolumeMoveDto);
+        await Respond.JsonAsync(http, dto, VolumeJson.Wire.VolumeMoveDto);
     }
 
     private static VolumeMove MoveIn(ImmutableArray<Change> changes) => (VolumeMove)changes[0].Value!;
@@ -69,7 +69,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
     {
         var move = RequireMoveSupport(http).State.All(StoredKinds.VolumeMoves).GetValueOrDefault(http.RouteText("id"))
             ?? throw ApiException.Missing($"volume move {http.RouteText("id")} not found");
-        return Respond.JsonAsync(http, VolumeMoveMapper.ToDto(move), WireJson.Default.VolumeMoveDto);
+        return Respond.JsonAsync(http, VolumeMoveMapper.ToDto(move), VolumeJson.Wire.VolumeMoveDto);
     }
 
     /// <summary>Lists a drain's moves in all namespaces, so the route requires permission to update nodes.</summary>
@@ -78,7 +78,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
         var state = RequireMoveSupport(http).State.AllNamespaces;
         return Respond.JsonAsync(
             http, VolumeMoveMapper.DrainOf(state, Lookups.Node(state, http.RouteText("id"))),
-            WireJson.Default.NodeVolumeMovesDto);
+            VolumeJson.Wire.NodeVolumeMovesDto);
     }
 
     private ManagerContext RequireMoveSupport(HttpContext http) =>
@@ -105,7 +105,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
         var state = RequireManager(http).State;
         var volumes = NodeOf(http, state) is { } node ? state.VolumesOn(node.Id) : state.Volumes.Values;
         IReadOnlyList<ClusterVolumeDto> list = [.. WithBackupStatus(state, new VolumeView(state).Describe(volumes))];
-        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListClusterVolumeDto);
+        return Respond.JsonAsync(http, list, VolumeJson.Wire.IReadOnlyListClusterVolumeDto);
     }
 
     private Task InspectAsync(HttpContext http)
@@ -116,7 +116,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
             ?? throw VolumeErrors.NotFound(name);
         if (new PendingReports(state, manager.Time.GetUtcNow()).UnreportedNodes is { Length: > 0 } nodes)
             volume.UnreportedNodes = [.. nodes.Select(node => node.Description.Hostname)];
-        return Respond.JsonAsync(http, WithBackupStatus(state, [volume]).Single(), WireJson.Default.ClusterVolumeDto);
+        return Respond.JsonAsync(http, WithBackupStatus(state, [volume]).Single(), VolumeJson.Wire.ClusterVolumeDto);
     }
 
     private IEnumerable<ClusterVolumeDto> WithBackupStatus(StateSnapshot state, IEnumerable<ClusterVolumeDto> volumes)

@@ -40,7 +40,7 @@ internal static class AdmissionEndpoint
             await admission.RunAsync([review], http.RequestAborted);
         await Respond.JsonAsync(
             http, new AdmissionReviewDto { Enabled = isEnabled, Warnings = admission.Warnings },
-            WireJson.Default.AdmissionReviewDto);
+            ExtensionJson.Wire.AdmissionReviewDto);
     }
 
     /// <summary>Builds the admission request, with the spec completed as a real create or update would do.</summary>

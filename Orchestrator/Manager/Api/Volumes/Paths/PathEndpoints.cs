@@ -48,7 +48,7 @@ internal sealed class PathEndpoints(ApiContext context)
                    select record.DisplayName,
             ],
         };
-        return Respond.JsonAsync(http, list, WireJson.Default.BoundPathsDto);
+        return Respond.JsonAsync(http, list, PathJson.Wire.BoundPathsDto);
     }
 
     /// <summary>Lists the paths for a drain. That needs a cluster-wide role, so all namespaces are visible.</summary>
@@ -69,13 +69,13 @@ internal sealed class PathEndpoints(ApiContext context)
         if (paths.IsEmpty || !paths.All(path => path.StartsWith('/')))
             throw ApiException.Bad("path: expected one or more absolute paths");
         var found = await PathSearch.RunAsync(manager, paths, http.RequestAborted);
-        await Respond.JsonAsync(http, found, WireJson.Default.PathNodesDto);
+        await Respond.JsonAsync(http, found, PathJson.Wire.PathNodesDto);
     }
 
     private async Task PinAsync(HttpContext http)
     {
         var manager = RequireManager(http);
-        var request = await RequestBody.ReadAsync(http, WireJson.Default.PathBindRequestDto);
+        var request = await RequestBody.ReadAsync(http, PathJson.Wire.PathBindRequestDto);
         var services = ServicesOf(request, manager.State, manager.Namespace);
         HostPathPinner pinner = null!;
         await manager.CommitAsync(state =>
@@ -144,7 +144,7 @@ internal sealed class PathEndpoints(ApiContext context)
 
     private Task RespondAsync(HttpContext http, IEnumerable<PlacementRecord> records, IReadOnlyList<string> warnings) =>
         Respond.JsonAsync(
-            http, new BoundPathsDto { Paths = PathsOf(records), Warnings = warnings }, WireJson.Default.BoundPathsDto);
+            http, new BoundPathsDto { Paths = PathsOf(records), Warnings = warnings }, PathJson.Wire.BoundPathsDto);
 
     private List<BoundPathDto> PathsOf(IEnumerable<PlacementRecord> records) =>
     [
