@@ -40,5 +40,6 @@ internal sealed class NameBackends(NetworkView view)
             .Where(service => service.Endpoints.Any(endpoint => endpoint.Network == dnsName.Spec.Network));
 }
 
-/// <param name="IsReady">the task may get new connections: it is ready, or the name publishes unready tasks</param>
+/// <param name="IsReady">the task may get new connections: it is ready, or it is not terminating and the name
+/// publishes unready tasks</param>
 internal sealed record NameBackend(RoutedService Service, RoutedTask Task, NetworkAddress Address, bool IsReady);

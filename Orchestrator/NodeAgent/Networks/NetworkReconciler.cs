@@ -11,7 +11,8 @@ namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>Applies the desired state to the kernel, by calling each part of the configuration in a safe order. The
 /// router is the network namespace for overlay traffic. Drift is a change that another program has made.</summary>
-/// <remarks>Calls must be serialized. Only <see cref="Maintenance"/> may run concurrently.</remarks>
+/// <remarks>Calls must be serialized, except those to <see cref="Maintenance"/>, <see cref="Proxy"/> and
+/// <see cref="Connector"/>, and those that only read a property or check a bandwidth limit.</remarks>
 internal sealed class NetworkReconciler : IDisposable
 {
     private readonly NodeNetworkSettings _settings;

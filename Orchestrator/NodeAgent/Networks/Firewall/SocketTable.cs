@@ -40,7 +40,7 @@ internal static class SocketTable
         return address.IsWildcard() ? null : address;
     }
 
-    /// <summary>Reads files such as <c>/proc/net/tcp</c>, which start with a header line. SCTP has none.</summary>
+    /// <summary>Reads files such as <c>/proc/net/tcp</c>, after their header line. SCTP has no such file.</summary>
     private static IEnumerable<SocketEntry> Read(PortProtocol protocol)
     {
         var ipv4 = $"/proc/thread-self/net/{ProtocolName.Of(protocol)}";
