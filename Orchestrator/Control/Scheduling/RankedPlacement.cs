@@ -15,8 +15,8 @@ internal sealed class RankedPlacement
     private readonly NodeRanking _ranking;
     private readonly CandidateTable _table;
 
-    /// <summary>At most this many nodes can still be taken from the cached heaps. It only saves time: if the service
-    /// runs on every node, it is 0, and those heaps are skipped instead of parking all their nodes.</summary>
+    /// <summary>At most this many nodes can still be taken from the cached heaps. This count only saves time. If the
+    /// service runs on every node, the count is 0, and no node needs to be parked.</summary>
     private int _cachedNodesLeft = int.MaxValue;
 
     public RankedPlacement(TaskGroupContext group, NodeRanking ranking, CandidateTable table)
@@ -38,7 +38,7 @@ internal sealed class RankedPlacement
         while (leaf.BestChild is { } below && !leaf.IsLeaf)
             leaf = below;
         var best = PopBest(leaf);
-        var reranked = _group.Place(best);
+        var reranked = _group.Place(best); // an affinity that matches the new task may rerank other nodes
         PushToGroupHeap(best);
         for (var at = 0; at < reranked.Count; at++)
             PushToGroupHeap(reranked[at]);
@@ -47,8 +47,8 @@ internal sealed class RankedPlacement
         return best;
     }
 
-    /// <summary>Sets the <c>BestChild</c> links that lead to the domain's best node.</summary>
-    /// <returns>that node's rank, where lower is better; null if no node is left</returns>
+    /// <summary>Searches the domain recursively, and links each parent to its <c>BestChild</c>.</summary>
+    /// <returns>the rank of the domain's best node, where lower is better; null if no node is left</returns>
     private GroupRank? LinkToBest(TopologyDomain domain)
     {
         domain.ResetIfNewGroup(_group.Id);

@@ -40,7 +40,7 @@ internal sealed class TaskGroupContext
         }
         (Affinities, Dependencies) = (colocation.AffinitiesOf(request), colocation.DependenciesOf(request));
         if (Affinities != GroupAffinities.None)
-            foreach (var node in Affinities.NodesWithOwnRank())
+            foreach (var node in Affinities.NodesWithOwnRank()) // usually the nodes that an affinity matches
                 MarkGroupRanked(table[node]);
         foreach (var node in Dependencies.PossibleNodes())
             MarkGroupRanked(table[node]);
@@ -121,8 +121,8 @@ internal sealed class TaskGroupContext
         return changed.Count == 0 ? [] : changed.Select(node => _table[node]).ToArray();
     }
 
-    /// <summary>Like <see cref="Place"/>, but for a task that stays pending until others have stopped.</summary>
-    /// <param name="allocatedAfterStops">the resources that will remain allocated on the node then</param>
+    /// <summary>Allocates resources for a task that stays pending until the tasks that it preempts stop.</summary>
+    /// <param name="allocatedAfterStops">the resources that remain allocated on the node after those stops</param>
     public void Reserve(Candidate candidate, NodeAllocation allocatedAfterStops)
     {
         Allocate(candidate, allocatedAfterStops, skippedPorts: 0);
@@ -150,13 +150,14 @@ internal sealed class TaskGroupContext
             CachedRank: rank with { SoftViolations = 0, LoadScore = rank.LoadScore + ReplicasPenalty(candidate) });
     }
 
-    /// <summary>The result of <see cref="RankOf"/> for a node that is not group-ranked, from its cached rank.</summary>
+    /// <summary>The result of <see cref="RankOf"/> for a node that is not group-ranked. Such a node has no task or
+    /// failure of the service. No affinity matches it, so it violates each soft affinity that needs a match.</summary>
     public GroupRank ToGroupRank(NodeRank cached) => new(
         Failures: 0, SoftViolations: cached.SoftViolations + Affinities.ViolationsWithoutMatch, TasksOfService: 0,
         CachedRank: cached with { SoftViolations = 0 });
 
-    /// <summary>The spread strategy spreads by task count. So does the usage strategy if there are dependencies;
-    /// otherwise it uses <see cref="ReplicasPenalty"/>.</summary>
+    /// <summary>The task count by which nodes are compared. With dependencies, it is divided by the number of their
+    /// tasks on the node. Without dependencies, the usage strategy uses <see cref="ReplicasPenalty"/>.</summary>
     private int TasksToSpread(Candidate candidate)
     {
         var spreadsByCount =

@@ -26,11 +26,11 @@ internal static class ExcludedTasks
         var isUnfinished = update.IsInProgress || update.IsPaused;
         if (!isUnfinished || state.Revision(service.Id, update.From!.Value)?.Spec is not { } oldSpec)
             return null;
-        var formerNode = state.Nodes.Values.FirstOrDefault(
+        var oldNode = state.Nodes.Values.FirstOrDefault( // a node that only the old spec allows
             node => !NodeEligibility.Allows(node, service.Spec) && GlobalTasks.IsEligible(node, oldSpec));
-        if (formerNode is null || GlobalTasks.HasEligibleNode(state, service.Id, service.Spec))
+        if (oldNode is null || GlobalTasks.HasEligibleNode(state, service.Id, service.Spec))
             return null;
-        return $"no available node meets the new constraints: {NodeEligibility.RejectionOf(formerNode, service.Spec)}";
+        return $"no available node meets the new constraints: {NodeEligibility.RejectionOf(oldNode, service.Spec)}";
     }
 
     /// <summary>Call this after the rolling update step, so that the updated tasks receive traffic first.</summary>
@@ -47,7 +47,7 @@ internal static class ExcludedTasks
         var usesDisruptionBudget = DisruptionCheck.HasBudget(state, excluded[0]); // the same for all of these tasks
         if (usesDisruptionBudget && HasUnstoredTask(plan, progress))
             return;
-        // After a change of the nodes, a disruption budget keeps the tasks if the service can run nowhere else.
+        // If a node has changed and the service can run nowhere else, only a disruption budget keeps its tasks.
         var mayStopForNodeChange = hasEligibleNode || !usesDisruptionBudget;
 
         foreach (var task in excluded.OrderBy(task => task.Status.IsServing).ThenBy(task => task.Status.IsPrimary))
@@ -81,11 +81,12 @@ internal static class ExcludedTasks
     private static bool HasUnstoredTask(TaskPlan plan, UpdateProgress progress) =>
         plan.Active.Any(task => plan.State.Task(task.Id) is null && MayBeAwaited(task, progress));
 
-    /// <summary>Whether an excluded task may wait for this new task without a deadlock. Nodes may share storage, so the
-    /// first task on a new node, if it has writable mounts, itself waits until the excluded task has stopped.</summary>
+    /// <summary>Whether an excluded task may wait for this new task. That would be a deadlock in one case: the new task
+    /// is the first on its node, is a single writer, and may not start yet. Nodes may share storage, so such a task
+    /// itself waits until the excluded task has stopped.</summary>
     private static bool MayBeAwaited(ServiceTask newTask, UpdateProgress progress)
     {
-        var isFirstOnNode = newTask.Restart is null;
+        var isFirstOnNode = newTask.Restart is null; // only a task that replaces another has a restart record
         return newTask.MayStart || !isFirstOnNode || !progress.Update.IsSingleWriter(newTask);
     }
 

@@ -13,7 +13,7 @@ internal sealed class SlotFailures(TaskPlan plan, Service service, UpdateContext
         .Where(task => RollingUpdate.IsStopping(plan.State, task))
         .DistinctBy(task => task.SlotKey).ToDictionary(task => task.SlotKey);
 
-    /// <summary>When the update failed in this task's slot; null if it has not, or if this is no new task.</summary>
+    /// <summary>When the update failed in this task's slot; null if it has not, or if the task is old.</summary>
     public DateTimeOffset? FailureAt(ServiceTask task)
     {
         if (update.StartedAt is null || !update.HasNewRevision(task))
@@ -29,8 +29,9 @@ internal sealed class SlotFailures(TaskPlan plan, Service service, UpdateContext
         return task.Restart?.UpdateFailedAt is { } inherited && inherited >= update.StartedAt ? inherited : null;
     }
 
-    /// <summary>The failure time that the task's replacement inherits. Unlike <see cref="FailureAt"/>, it is also set
-    /// while retries are left, because their deadline is measured from the first failure.</summary>
+    /// <summary>The failure time that the task's replacement inherits. Suppose that a task crashes at 10:00 and is
+    /// retried. This returns 10:00, from which the deadline of the retries is measured. <see cref="FailureAt"/> returns
+    /// null until the retries are used up, and 10:00 after that.</summary>
     public DateTimeOffset? FailureToRecord(ServiceTask task) => update.Retries?.FirstFailure(task) ?? FailureAt(task);
 
     public ServiceTask[] OneTaskPerFailedSlot() =>
@@ -59,7 +60,7 @@ internal sealed class SlotFailures(TaskPlan plan, Service service, UpdateContext
     private bool EndedEarlyOrTimedOut(ServiceTask task)
     {
         if (task.Status.IsServing || task.Status.State == TaskState.Orphaned)
-            return false;
+            return false; // a task is orphaned by a fault of its node, not of the new version
         // A pod that restarts in place never reaches a terminal state, so its restart counts as the failure.
         if (task is { Status.Restarts: > 0, Suspension: null } && !HasOutlastedMonitor(task))
             return true;
@@ -69,7 +70,7 @@ internal sealed class SlotFailures(TaskPlan plan, Service service, UpdateContext
         return TaskExits.CountsAsFailure(task) && !HasOutlastedMonitor(task) && !hasCompletedForGood;
     }
 
-    /// <summary>By its last state change, the task had run for both minReadySeconds and the monitor period.</summary>
+    /// <summary>By its last state change, the task had run for the min-ready and the monitor period.</summary>
     private bool HasOutlastedMonitor(ServiceTask task) => !task.Status.AwaitsMinReady
         && task.RunningSince is { } start && task.Meta.UpdatedAt - start >= update.MonitorPeriod;
 
@@ -86,8 +87,8 @@ internal sealed class SlotFailures(TaskPlan plan, Service service, UpdateContext
     /// <summary>Since when the task has been expected to serve. A restart delay does not count.</summary>
     private DateTimeOffset WaitStartOf(ServiceTask task)
     {
-        // A running task may have served until its last change. A slot's first task in an ordered service may have
-        // waited for the lower slots until then.
+        // In two cases, the wait may have begun as late as the task's last state change. A running task may have been
+        // serving before that change. In an ordered service, a slot's first task waits for the lower slots.
         if (task.Status.State == TaskState.Running || (plan.IsOrdered && OrderedStart.IsFirst(task)))
             return task.Meta.UpdatedAt;
         return Restarts.EarliestStartOf(task);

@@ -40,6 +40,8 @@ public static class StartGate
     private static string? ReasonToWaitFor(
         StateSnapshot state, Service service, Service other, StartCondition condition)
     {
+        // A Helm post-install or post-upgrade hook has the hook label and the condition Started. It waits only until
+        // the dependency's rollout has begun, because the dependency may need the hook to become ready.
         var isPostHook = condition == StartCondition.Started && service.Spec.Labels.ContainsKey(WorkloadLabels.Hook);
         var isMet = isPostHook
             ? StartConditions.HasRolloutBegun(state, other)
@@ -68,13 +70,14 @@ public static class StartGate
         static bool AllowsRestarts(ServiceSpec spec) => spec.Template.Restart?.Condition != RestartCondition.None;
     }
 
-    /// <summary>After a failed migration, a scheduled job keeps running its last successfully deployed version. True if
-    /// all of its active runs have such an older version.</summary>
+    /// <summary>After a failed migration, <c>JobRuns</c> starts a scheduled job with its last successfully deployed
+    /// version (<c>FallbackOfJob</c>). True if the job has such a version, and no active run has the new one.</summary>
     private static bool RunsVersionBeforeFailedMigration(StateSnapshot state, Service service) =>
         service.Job is { } job && job.Runs.All(run => !run.IsActive || run.Revision < service.TemplateRevision)
         && DeployedVersions.FallbackOfJob(state, service) is not null;
 
-    /// <summary>False for an update paused after its canaries: it replaces no tasks, and may wait for days.</summary>
+    /// <summary>The update is in progress or has failed, or its rollback is paused. An update that is paused after its
+    /// canaries does not count: it replaces no tasks, and may wait for days.</summary>
     private static bool HasUnfinishedUpdate(Service service) =>
         service.UpdateStatus is { IsInProgress: true } or { HasFailed: true } or { State: UpdateState.RollbackPaused };
 }

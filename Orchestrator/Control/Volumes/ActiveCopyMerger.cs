@@ -23,11 +23,11 @@ internal sealed class ActiveCopyMerger(
         if (IsSuperseded(copy, conflicting))
             return;
         foreach (var stored in conflicting)
-            if (HasFailedOverFrom(stored, copy))
+            if (IsFailoverSourceOf(stored, copy))
                 TakeOverReplicas(stored, copy);
             else
                 Replace(stored, copy);
-        var inheritedSlots = conflicting.Where(old => !HasFailedOverFrom(old, copy)).SelectMany(old => old.Slots);
+        var inheritedSlots = conflicting.Where(old => !IsFailoverSourceOf(old, copy)).SelectMany(old => old.Slots);
         var existing = Array.Find(conflicting, stored => SameLocation(stored, copy));
         changeSet.PutKeepingGeneration(copy with
         {
@@ -46,7 +46,7 @@ internal sealed class ActiveCopyMerger(
     {
         if (conflicting.Any(stored => stored.Generation >= copy.Generation || IsRemovalOf(stored, copy)))
             return true;
-        // A reset leaves no active copy, so that tasks start with an empty volume. Recovery must not undo it.
+        // "volume reset" leaves no active copy, so that tasks start with an empty volume. Recovery must not undo that.
         return copy.IsBound && !conflicting.Any(stored => stored.IsActive)
             && changeSet.CopiesOf(copy.Name).Any(stored => WasReset(stored) && stored.Generation > copy.Generation);
     }
@@ -56,8 +56,8 @@ internal sealed class ActiveCopyMerger(
     private bool IsRemovalOf(Volume stored, Volume copy) =>
         stored.RemovalId.Length > 0 && (stored.Id == copy.Id || state.Format < Formats.Version05);
 
-    /// <summary><c>volume reset</c> marks the bound copy's existing record as stale. If the copy was stale before its
-    /// record existed, the record is from a node's report, and a failover may have been the cause instead.</summary>
+    /// <summary>A reset marks an existing record as stale, so the generation is not older than the record. An older
+    /// generation comes from a node's report, and a failover may have made that copy stale.</summary>
     private static bool WasReset(Volume stored)
     {
         var wasStaleBeforeRecord = stored.Generation < stored.Meta.CreatedAt.ToUnixTimeMilliseconds();
@@ -65,7 +65,7 @@ internal sealed class ActiveCopyMerger(
     }
 
     /// <summary>Some replicas have left the stored copy, and have started without its data on another node.</summary>
-    private static bool HasFailedOverFrom(Volume stored, Volume copy) =>
+    private static bool IsFailoverSourceOf(Volume stored, Volume copy) =>
         stored.IsPerNode && copy.IsPerNode && stored.NodeId != copy.NodeId && stored.LineageId != copy.LineageId;
 
     /// <summary>The stored copy stays active for its other replicas.</summary>
@@ -101,6 +101,7 @@ internal sealed class ActiveCopyMerger(
     private static bool CannotBothBeActive(Volume stored, Volume copy) =>
         stored.IsActive && (stored.NodeId == copy.NodeId || ServeSameTask(stored, copy));
 
+    /// <summary>A reported bound copy serves all tasks. A reported per-node copy serves only its slots.</summary>
     private static bool ServeSameTask(Volume stored, Volume copy) =>
         copy.IsBound ? stored.IsBound || !stored.Slots.IsEmpty : stored.Slots.Intersect(copy.Slots).Any();
 }

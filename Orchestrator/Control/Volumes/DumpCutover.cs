@@ -5,10 +5,10 @@ namespace Orchestrator.Control.Volumes;
 /// <summary>Switches a volume to the new copy (a Docker volume on one node) into which a restore loads a database dump.
 /// Only a running database can load a dump, so the switch comes first, and is undone if the load fails. Pure.</summary>
 /// <remarks>Tasks mount the active copy. A stale copy is kept, but not mounted. An isolated task gets no traffic.
-///   After      New copy         Earlier copy    Tasks on the new copy
-///   Begin      active, locked   stale, locked   isolated
-///   Complete   active           stale           serving
-///   Undo       deleted          active          evicted
+///   After      New copy         Earlier copy    Tasks on the new copy   Generations raised
+///   Begin      active, locked   stale, locked   isolated                the new copy's
+///   Complete   active           stale           serving                 both
+///   Undo       being deleted    active          evicted                 not the earlier copy's
 /// Each copy has a generation, which normally rises when the copy becomes active or stale. Nodes store it beside the
 /// data, so that managers restored from a backup can find the newest active copy. During a load, nodes keep the old
 /// generations, because the load may still be undone.</remarks>
@@ -17,8 +17,8 @@ internal static class DumpCutover
     /// <summary>Any generation that a node reports wins against this one.</summary>
     private const long LowestGeneration = 1;
 
-    /// <summary>A cutover like that of a move, except that both copies stay locked, and the earlier one keeps its
-    /// generation. Otherwise it would look newer after an undo.</summary>
+    /// <summary>Does the cutover of a move, then locks both copies again and restores the earlier copy's generation.
+    /// With a raised generation, that copy would look newer than its data after an undo.</summary>
     /// <param name="target">the new copy, from <see cref="VolumeCutover.Begin"/></param>
     /// <param name="earlier">the copy to replace; null if the volume has no copy yet</param>
     /// <param name="isCreated">false if the Docker volume does not exist yet, so that the first task creates it</param>
@@ -48,7 +48,7 @@ internal static class DumpCutover
     public static IEnumerable<Change> Undo(
         StateSnapshot state, VolumeChangeSet changeSet, Volume loading, DateTimeOffset now)
     {
-        VolumeLocks.Release(changeSet, AsIncomplete(loading)); // releasing an incomplete copy deletes it
+        VolumeLocks.Release(changeSet, AsIncomplete(loading)); // also requests an incomplete copy's removal
         if (EarlierCopyOf(changeSet, loading) is { } earlier)
             changeSet.PutKeepingGeneration(Reactivated(earlier, loading));
         return DumpLoads.EvictIsolated(state, [loading], now);

@@ -54,6 +54,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         return PlacementRecords.Changes(state, _newRecords.Values, now);
     }
 
+    /// <summary>The service has a stored pin, and the spec mounts at least one of the pin's paths.</summary>
     private static bool IsPinned(StateSnapshot state, ServiceSpec spec) => HostPathPins.Of(state, spec) is not null;
 
     private void PinGroup(List<ServicePaths> group)
@@ -81,8 +82,9 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         var serviceExists = state.ServiceNamed(service.Spec.Name) is not null;
         if (!pin.IsConfirmed) // the node is only a guess so far
             return serviceExists && PinChooser.MayRunOn(state, pin, service);
-        // A removed service that is deployed again gets its pin back if it mounts one of the same paths. A path's Name
-        // is relative to the project folder, so it also matches in another checkout.
+        // A confirmed pin stays even if the spec no longer allows its node, because the files are there. A removed
+        // service that is deployed again gets its pin back if it mounts one of the same paths. A path's Source is
+        // absolute. Its Name is relative to the project folder, so it also matches in another checkout.
         return serviceExists
             || pin.Paths.Any(old => service.Overlaps(old) || service.Paths.Any(path => path.Name == old.Name));
     }
@@ -105,7 +107,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         return deployed is null && HostPathPins.StoredFor(state, service.Spec) is not { IsConfirmed: true };
     }
 
-    /// <summary>Such a service gets no pin, because its data may be on any node.</summary>
+    /// <summary>A service that already runs unpinned with these mounts gets no pin: its data may be anywhere.</summary>
     private bool RunsUnpinnedWithSameMounts(ServiceSpec deployed, ServicePaths service)
     {
         if (ServiceOptions.VolumeFailover.Of(deployed) || IsPinned(state, deployed))

@@ -7,14 +7,14 @@ namespace Orchestrator.Control.Volumes;
 /// <remarks>Tasks mount only active copies. A move, restore or failover activates a successor and marks the old copy as
 /// stale. The node keeps this state in an identity file beside the data, with the time of the last change: the
 /// generation. The highest generation wins, so nodes may reconnect in any order. A record's <c>Key</c> is
-/// the copy's location: its node ID and Docker volume name.</remarks>
+/// the copy's location: its node ID and Docker volume name. <c>StoredGeneration</c> backs <c>Generation</c>.</remarks>
 internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
 {
     private readonly VolumeChangeSet _changeSet = new(state, now);
     private readonly SortedDictionary<string, Change> _evictions = new(StringComparer.Ordinal); // by task ID
 
     /// <summary>The node is up, and has identity files to merge. Managers keep an identity in the node's inventory only
-    /// if it is newer than their record, so its presence is enough.</summary>
+    /// if it is newer than their record, so every identity there needs merging.</summary>
     public static bool AppliesTo(Node? node) => node is { IsDown: false, Description.Volumes: { } inventory }
         && inventory.Volumes.Any(volume => volume.Identity is not null);
 
@@ -84,7 +84,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         else if (copy.IsStale)
             MergeStale(copy);
         else
-            new ActiveCopyMerger(state, _changeSet, _evictions, now).Merge(copy);
+            new ActiveCopyMerger(state, _changeSet, _evictions, now).Merge(copy); // may add to _evictions
     }
 
     /// <summary>A user removed the volume while this copy was unknown. Requests the copy's removal too.</summary>
@@ -97,6 +97,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         var isRemovalRequested = existing is { RemovalId.Length: > 0 } && existing.Generation >= copy.Generation;
         if (wasNameReused || isRemovalRequested)
             return;
+        // As in "volume rm", a removal's ID combines the IDs of the user's request and of the copy.
         _changeSet.PutKeepingGeneration(
             copy.AsStale() with { Meta = existing?.Meta ?? copy.Meta, RemovalId = $"{tombstone.RemovalId}/{copy.Id}" });
     }
@@ -110,8 +111,8 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         _changeSet.PutKeepingGeneration(isOnlyCompleteCopy ? AsPlaceholder(copy) : copy);
     }
 
-    /// <summary>The copy that replaced this stale one may not be reported yet. Without an active copy, tasks would
-    /// start with an empty one. So this one is stored as active: its node refuses to mount it, and the tasks wait. It
-    /// gets the lowest generation, so the real active copy replaces it once that is reported.</summary>
+    /// <summary>Stores a stale copy as active, because its successor may not be reported yet. Without an active copy,
+    /// tasks would start with an empty volume. The node refuses to mount the placeholder, so the tasks wait. The
+    /// placeholder has the lowest generation, so the successor replaces it once that is reported.</summary>
     private static Volume AsPlaceholder(Volume staleCopy) => staleCopy.WithGeneration(1) with { IsStale = false };
 }

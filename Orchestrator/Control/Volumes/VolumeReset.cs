@@ -23,7 +23,7 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
         if (!state.CopiesOf(name).Any())
             RecordHandMadeCopiesAsStale();
         var replaced = CopiesToGiveUp();
-        MarkStale(replaced);
+        MarkStaleOrThrowIfInUse(replaced);
         return [.. _changeSet.Changes, .. Evictions(replaced)];
     }
 
@@ -35,11 +35,11 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
         var target = new ResetTarget(state, node, _changeSet.New(name, node, requestId)).Require(chosen);
         var hasCopyPerReplica = !_active.Any(copy => copy.IsBound) && _active.Any(copy => !copy.Slots.IsEmpty);
         var replaced = CopiesReplacedBy(target, becomesBound: !hasCopyPerReplica);
-        MarkStale(replaced);
+        MarkStaleOrThrowIfInUse(replaced);
         var activated = target with
         {
             IsStale = false, IsIncomplete = false, IsPerNode = hasCopyPerReplica, IsCreated = true, Warning = "",
-            IsLabelled = false, // a Docker volume that was created by hand lacks the label with the record's ID
+            IsLabelled = false, // may be hand-made; VolumeController sets this again if it finds the ID label
             Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))], // takes over their replicas
         };
         // A cluster that is restored from a backup uses the copy with the highest generation (a timestamp). The user's
@@ -67,14 +67,14 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
         IEnumerable<Volume> replaced = [];
         if (becomesBound) // the target takes over the tasks of all copies
             replaced = _active.Where(PinsTasks);
-        else if (!target.IsActive) // the target takes over the replicas that a reset without --node would start empty
+        else if (!target.IsActive) // the target is per-node, and replaces the same copies as ToEmptyCopy
             replaced = CopiesToGiveUp();
         var onSameNode = _active.Where(copy => copy.NodeId == target.NodeId); // a node has only one active copy
         return [.. replaced.Union(onSameNode).Where(copy => copy.Key != target.Key)];
     }
 
-    /// <summary>Normally all active copies. If some are missing or on a lost node, only those and the unused ones are
-    /// replaced, so that healthy replicas keep their data.</summary>
+    /// <summary>Normally all active copies. If a copy is unavailable (missing from its node, or on a lost node),
+    /// returns only the unavailable and the unused copies, so that healthy replicas keep their data.</summary>
     private Volume[] CopiesToGiveUp()
     {
         var unavailable = Array.FindAll(_active, copy => _users.IsMissing(copy)
@@ -83,7 +83,7 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
         return unavailable.Length == 0 ? _active : [.. unavailable.Union(unused)];
     }
 
-    private void MarkStale(Volume[] copies)
+    private void MarkStaleOrThrowIfInUse(Volume[] copies)
     {
         var running = copies.SelectMany(_users.UsersOf)
             .Where(task => task.Status.State is TaskState.Starting or TaskState.Running

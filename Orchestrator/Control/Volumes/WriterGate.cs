@@ -14,7 +14,7 @@ namespace Orchestrator.Control.Volumes;
 public sealed class WriterGate
 {
     private readonly StateSnapshot _state;
-    private readonly ILookup<TaskSlot, ServiceTask> _liveBySlot; // the service's tasks that run or may start
+    private readonly ILookup<TaskSlot, ServiceTask> _mayRunBySlot; // may include the task that is being checked
     private readonly ILookup<string, ServiceTask> _otherWriters; // by source
     private readonly HashSet<string> _sourcesInUse; // by the service's running tasks; only needed with other writers
 
@@ -22,7 +22,7 @@ public sealed class WriterGate
     public WriterGate(StateSnapshot state, ImmutableArray<ServiceTask> tasks)
     {
         _state = state;
-        _liveBySlot = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
+        _mayRunBySlot = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
         var active = tasks.Where(task => task.IsDesiredToRun()).ToArray();
         _otherWriters = OtherWriters(state, tasks, active)
             .SelectMany(task => SourcesOf(state, task), (task, source) => (task, source))
@@ -31,16 +31,17 @@ public sealed class WriterGate
         _sourcesInUse = _otherWriters.Count == 0 ? [] : [.. running.SelectMany(task => SourcesOf(state, task))];
     }
 
-    /// <param name="awaited">a predecessor to ignore, because the task's node itself waits for it to stop</param>
-    public bool Blocks(ServiceTask task, ServiceTask? awaited = null)
+    /// <param name="ignored">a predecessor that does not count, because the task's node waits for it to stop</param>
+    public bool Blocks(ServiceTask task, ServiceTask? ignored = null)
     {
-        var mayHavePredecessor = _liveBySlot.Contains(task.SlotKey) || _otherWriters.Count > 0;
+        var mayHavePredecessor = _mayRunBySlot.Contains(task.SlotKey) || _otherWriters.Count > 0;
         if (!mayHavePredecessor)
             return false;
-        // A task that is allowed to start is not checked again. So it is blocked until it is Ready (prepared, but not
-        // started) on a live node. Before that, its node and sources may change, and a lost predecessor may return.
+        // The permission to start cannot be revoked, so the check must be final. It is final only once the task is
+        // Ready (prepared, but not started) on a live node. Before that, the task's node and sources may change, and a
+        // lost predecessor may return.
         var isUnprepared = task.Status.State < TaskState.Ready || NodeEviction.IsNodeLost(_state, task);
-        return isUnprepared || PredecessorOf(task, awaited) is not null;
+        return isUnprepared || PredecessorOf(task, ignored) is not null;
     }
 
     /// <summary>The tasks that may write to the mount's source, which must not contain a template.</summary>
@@ -54,8 +55,8 @@ public sealed class WriterGate
     /// <returns>a predecessor that may still write; null if there is none</returns>
     /// <remarks>A task on a down or removed node is assumed to have ended. The exceptions are the tasks of exclusive
     /// services and of StatefulSets, which must never run twice.</remarks>
-    public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _liveBySlot[task.SlotKey]
-        .Where(old => old.Id != task.Id && old.Id != awaited?.Id).Concat(ConflictingWriters(task))
+    public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? ignored = null) => _mayRunBySlot[task.SlotKey]
+        .Where(old => old.Id != task.Id && old.Id != ignored?.Id).Concat(ConflictingWriters(task))
         .FirstOrDefault(old => !NodeEviction.IsNodeLost(_state, old) || NodeEviction.MayStillRun(_state, old));
 
     private IEnumerable<ServiceTask> ConflictingWriters(ServiceTask task)
@@ -74,9 +75,11 @@ public sealed class WriterGate
     {
         var isOtherService = old.ServiceId != task.ServiceId;
         if (isOtherService && (old.NodeId ?? old.PinnedNode) == task.NodeId)
-            return true; // another service's writer on the same node is always awaited
+            return true; // another service's writer on the same node always blocks the task
+        // The service already shares the source with the old writer. If the old writer's Docker engine hangs, it never
+        // reports a stop, so waiting for it would block the service's new tasks on all nodes.
         if (serviceAlreadyWrites)
-            return false; // otherwise one hung Docker engine would block the service on all nodes
+            return false;
         // Only the tasks of global services have a PinnedNode. Such a service has a separate writer on each node.
         var areSeparateWriters = isOtherService && old.PinnedNode is not null && task.PinnedNode is not null;
         return !areSeparateWriters;

@@ -3,17 +3,19 @@ using MessagePack;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>Keeps one long request from stalling a service. A draining task is out of load balancing, and proxies may
-/// queue all other requests until the drain ends. A long drain therefore has three phases. Pure.
+/// queue all other requests until the drain ends. The task therefore keeps serving during a long wait. Pure. Phases:
 /// 1. The task drains for <see cref="Threshold"/>.
 /// 2. It rejoins load balancing (<see cref="TaskStatus.AwaitsLongRequest"/>) until the long requests end, or
 ///    its stop grace period expires.
 /// 3. It leaves load balancing again, and drains the newer requests with a new grace period. If one of those is long
 ///    too, phase 2 repeats, but only within a grace period from the start of phase 1.</summary>
-/// <remarks>The task stores this record from phase 2 on. Its <c>DrainingSince</c> restarts in phase 3.</remarks>
+/// <remarks>The phase is not stored. In phase 1, the task lacks this record. In phase 2, <c>AwaitsLongRequest</c> is
+/// true. <c>DrainingSince</c> is when the task last left load balancing, so it restarts in phase 3.</remarks>
 [MessagePackObject]
 public sealed record LongRequests
 {
-    /// <summary>In a planned outage, proxies close streams after 5 s, so only requests remain by this time.</summary>
+    /// <summary>Longer than the 5 s within which proxies close streams, such as gRPC calls, when a service's last task
+    /// stops. Those streams therefore do not count as long requests.</summary>
     private static readonly TimeSpan Threshold = TimeSpan.FromSeconds(6);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
@@ -53,7 +55,7 @@ public sealed record LongRequests
             return Report(task, isAwaiting: false, now) with { DrainingSince = now }; // enters phase 3
         if (inspected.CheckedAt + PollInterval is { } nextPoll && nextPoll > now)
             return new Step.Wait(nextPoll) { IsWatching = true }; // a container event also ends the wait
-        // This step closes nothing. It checks once whether the long requests' connections are still open.
+        // A Drain step is a single poll. These filters make it count only the long requests' connections.
         return new Step.Drain(inspected.Container, now, OnlyUnread: true)
         {
             OnlyProxied = true, WaitsForProxies = true, OnlyPeers = task.LongRequests?.Peers ?? [],

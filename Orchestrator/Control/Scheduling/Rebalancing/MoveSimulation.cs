@@ -15,7 +15,9 @@ internal sealed record TrialMove(
 /// <remarks>A <see cref="Candidate"/> is a node. Its reservations and its predicted load each have two values:
 /// - Planned: <see cref="State"/> and <c>Load.Baseline</c>. <see cref="TryApply"/> adds a move to these.
 /// - Trial: <c>Allocated</c> and <c>Load.Used</c>. The scheduler's code reads these, and changes them when it places a
-///   task. <see cref="Reset"/> undoes a trial by setting them to the planned values.</remarks>
+///   task. <see cref="Reset"/> undoes a trial by setting them to the planned values.
+/// Call <see cref="PredictLoads"/> once. Then, for each task, call <see cref="BeginTrial"/>, compare the two nodes, and
+/// reset the source. To keep the move, call <see cref="TryApply"/>. No other method leaves a trial to undo.</remarks>
 internal sealed class MoveSimulation(StateSnapshot initial, DateTimeOffset now, UsageSnapshot? usage)
 {
     private readonly RankingCache _rankings = new(new CandidateTable(initial, usage));
@@ -30,7 +32,7 @@ internal sealed class MoveSimulation(StateSnapshot initial, DateTimeOffset now, 
 
     private CycleNetworks Networks => _networks ??= new(State, new TaskAddresses(State));
 
-    /// <summary>Adjusts the nodes' loads as if stopping and moving tasks had already left. Call it first.</summary>
+    /// <summary>Adjusts the nodes' loads as if stopping and moving tasks had already left.</summary>
     public void PredictLoads()
     {
         Nodes.Loads.Activate(Colocation.Placed); // loads are computed only on demand
@@ -109,7 +111,7 @@ internal sealed class MoveSimulation(StateSnapshot initial, DateTimeOffset now, 
     /// <returns>null if the task is not moving, or if its replacement has a node already or fits nowhere</returns>
     private Candidate? LikelyTargetOf(ServiceTask task, Candidate source)
     {
-        var isMoving = task is { Desired: <= TaskState.Complete, Eviction.IsGraceful: true };
+        var isMoving = task is { Desired: <= TaskState.Complete, Eviction.IsGraceful: true }; // not told to stop yet
         if (!isMoving || State.Service(task.ServiceId) is not { } service)
             return null;
         var isReplaced = State.TasksOf(service.Id).Values.Any(other =>
@@ -117,7 +119,8 @@ internal sealed class MoveSimulation(StateSnapshot initial, DateTimeOffset now, 
         return isReplaced ? null : BestNode(ContextFor(SchedulingRequest.Of(service, State), source), source);
     }
 
-    /// <summary>The node on which the scheduler would place the task's replacement. The placement is undone.</summary>
+    /// <summary>The node on which the scheduler would place the task's replacement. Resets that node, which undoes the
+    /// placement. <c>context.LastAllocation</c> keeps the devices and host ports that were chosen.</summary>
     private Candidate? BestNode(TaskGroupContext context, Candidate source)
     {
         // The replacement starts while the old task runs, so it needs its own address, for example. Such filters give

@@ -10,7 +10,9 @@ namespace Orchestrator.Manager.Api.ServiceNames;
 /// <remarks>For example, the Kubernetes Service <c>web</c> has nodePort 30080, and its selector changes from the
 /// workload <c>blue</c> to <c>green</c>. Port 30080 then leaves the ingress ports of blue and joins those of green.
 /// A Kubernetes Service is a <see cref="ServiceNameSpec"/>, and has service ports. A workload is a
-/// <see cref="Service"/>, and has ingress ports, which implement the nodePorts.</remarks>
+/// <see cref="Service"/>, and has ingress ports, which implement the nodePorts. <c>Services</c> lists the backends.
+/// An ingress port's <c>Name</c> records its owner. It names a pod, or the Kubernetes Service that an earlier switch
+/// moved the port for. It is empty if the Kubernetes Services of a whole workload share the port.</remarks>
 /// <param name="state">the view of the Kubernetes Service's namespace</param>
 /// <param name="stored">the Kubernetes Service before the switch</param>
 /// <param name="next">the Kubernetes Service after the switch</param>
@@ -25,7 +27,7 @@ internal sealed class PortHandover(StateSnapshot state, ServiceNameRecord stored
             || BackendOf(stored.Spec) == BackendOf(next))
             return [];
         var (kept, moved) = (oldWorkload.IngressPorts, ImmutableArray<PortConfig>.Empty);
-        var owner = PodPortNameOf(next) ?? next.Name; // an ingress port's name records its pod or Kubernetes Service
+        var owner = PodPortNameOf(next) ?? next.Name;
         foreach (var servicePort in next.Ports)
         {
             var toMove = kept.Where(ingress => ingress.Protocol == servicePort.Protocol
@@ -58,7 +60,7 @@ internal sealed class PortHandover(StateSnapshot state, ServiceNameRecord stored
         if (byOwner[stored.Spec.Name].FirstOrDefault() is { } ownPort)
             return ownPort; // an earlier switch has moved it, so it serves only this Kubernetes Service
 
-        // Kubernetes Services without a port of their own share their backend's. It stays while another one needs it.
+        // The backend's shared port must stay while another Kubernetes Service without its own port needs it.
         var othersWithoutOwnPort = state.All(StoredKinds.ServiceNames).Values.Where(other => other.Id != stored.Id
             && other.Spec.Services.SequenceEqual(stored.Spec.Services) && !byOwner.Contains(other.Spec.Name));
         if (othersWithoutOwnPort.Any(other => NeedsAutomaticPortForSameTarget(other.Spec, oldServicePort)))

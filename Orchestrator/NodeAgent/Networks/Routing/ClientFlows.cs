@@ -6,7 +6,8 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <summary>Ends the connections to draining or removed tasks. Otherwise a conntrack entry (flow) would keep routing
 /// its client to the same task (the flow's server), and a waiting client would never notice a host failure.</summary>
 /// <remarks>A connection to a removed task may still work. Suppose that this node sends a client to task A just as A
-/// stops. A's node then redirects the connection to its task B, but the flow here keeps A's address.
+/// stops. A's node then redirects the connection to its task B, but the flow here keeps A's address. A's address
+/// is then called redirected. A flow to any other removed task, or to a database's former primary, is dead.
 /// The methods throw <see cref="NetworkException"/> if the flows cannot be listed or changed.</remarks>
 /// <param name="netns">the path of the router's network namespace</param>
 internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan resetDelay, TimeProvider time)
@@ -53,7 +54,8 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
 
     /// <summary>Advances the schedule, and returns the flows to challenge now and the dead flows to delete.</summary>
     /// <remarks>A reset needs the client's sequence number. A challenge is an unexpected SYN-ACK, which makes an idle
-    /// client send that number in an ACK (RFC 5961). The router answers with a reset if the flow is dead.</remarks>
+    /// client send that number in an ACK (RFC 5961). <see cref="RouterRules"/> answer the ACK with a reset if the
+    /// flow's server has no route, or if the flow has the reset mark.</remarks>
     private (List<Flow> ToChallenge, Flow[] ToDelete) PlanResets(
         ResetSchedule schedule, Flow[] flows, Func<Flow, bool> isToRemovedTask, HashSet<IPAddress> redirectedInUse)
     {
@@ -62,7 +64,8 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
         // A redirected flow is challenged too. If it still works, nothing happens. If the other host has rebooted and
         // lost the connection, that host answers the ACK with a reset.
         var suspects = flows.Where(flow => dead.Contains(flow) || IsRedirected(flow) || schedule.Contains(flow));
-        var awaitingServer = _conntrack.AwaitingServer([.. suspects]); // no other client needs a reset
+        // Only a client that still waits for data needs a reset: the connection is open, or only the client closed it.
+        var awaitingServer = _conntrack.AwaitingServer([.. suspects]);
         var toChallenge = schedule.Advance(awaitingServer, willReset: dead.Contains, time.GetElapsedTime(_createdAt));
         // A dead flow that is not in the schedule now needs no reset, or has no attempt left.
         return (toChallenge, [.. dead.Where(flow => !schedule.Contains(flow))]);

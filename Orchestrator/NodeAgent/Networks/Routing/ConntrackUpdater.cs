@@ -17,8 +17,8 @@ internal sealed partial class ConntrackUpdater(
     internal bool HasPendingResets => _flows.HasPendingResets;
 
     /// <summary>Only logs a failure. If connections to tasks could not be ended, the next call retries that.</summary>
-    /// <param name="stillRouted">addresses of removed tasks whose routes were kept. If a client reaches task A just as
-    /// A stops, A's node redirects it to task B, but that connection keeps using A's address.</param>
+    /// <param name="stillRouted">addresses of removed tasks whose routes were kept. A removed task's node may have
+    /// redirected a late connection to another task, and that connection still uses the removed task's address.</param>
     /// <param name="fullCheck">this is the periodic check, which also finds out whether those routes are in use</param>
     /// <returns>the addresses whose routes can now be removed</returns>
     internal async Task<HashSet<IPAddress>> UpdateAsync(
@@ -48,7 +48,7 @@ internal sealed partial class ConntrackUpdater(
     }
 
     /// <summary>Resets the connections to removed tasks and former primaries. Moves the clients of draining tasks to
-    /// other tasks, where that is safe.</summary>
+    /// other tasks, where that is safe. A redirected connection that still works stays open.</summary>
     /// <returns>the addresses in <paramref name="stillRouted"/> that no connection uses</returns>
     private async Task<HashSet<IPAddress>> EndFlowsAsync(
         TaskChanges changes, Dictionary<IPAddress, IPAddress> newPrimaryByVip, HashSet<IPAddress> stillRouted,
@@ -66,7 +66,7 @@ internal sealed partial class ConntrackUpdater(
             await _flows.MarkFormerPrimaryFlowsAsync(family, newPrimaryByVip, ct);
             var stillConnected = await _flows.EndAsync(family, draining, IsToRemovedTask, redirected, ct);
             unusedAddresses.ExceptWith(stillConnected);
-            if (removedUdpServers.Count > 0) // their own flows to peers would capture packets meant for a successor
+            if (removedUdpServers.Count > 0) // their outbound flows would keep peers from reaching the new tasks
                 await _flows.EndOutboundUdpAsync(family, removedUdpServers, ct);
         }
         return unusedAddresses;
@@ -74,10 +74,10 @@ internal sealed partial class ConntrackUpdater(
         bool IsToRemovedTask(Flow flow) => !assigned.Contains(flow.Server) && isToPastOrPresentTask(flow);
     }
 
-    /// <summary>Deletes the UDP flows to removed published ports and to changed Kubernetes Services (Names).</summary>
+    /// <summary>Deletes the UDP flows to removed published ports and to changed Kubernetes Services.</summary>
     private async Task ResetStaleUdpFlowsAsync(NetworkView view, CancellationToken ct)
     {
-        var kubeServices = view.Names;
+        var kubeServices = view.Names; // a RoutedName is a Kubernetes Service
         if (ReferenceEquals(_lastView?.Names, kubeServices) && ReferenceEquals(_lastView.Services, view.Services))
             return;
         var changedKubeServices = _lastView is null

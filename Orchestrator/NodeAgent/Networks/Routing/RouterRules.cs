@@ -17,13 +17,13 @@ internal static class RouterRules
     // sends a reply back to that node. ExternalRequest and TaskRequest make the source MAC show the kind of client.
 
     /// <summary>An external client, with this node as the ingress node.</summary>
-    internal const uint ExternalMark = 0x10000;
+    internal const uint ViaThisNodeMark = 0x10000;
 
     /// <summary>A local task, to an address outside its networks.</summary>
     internal const uint OutboundMark = 0x40000;
 
     /// <summary>A task on another node, to a published port. That node's number is added to the mark.</summary>
-    internal const int CallerMark = 0x80000;
+    internal const int RemoteTaskMark = 0x80000;
 
     /// <summary>Any client of a database's former primary. The connection is reset.</summary>
     internal const uint ResetMark = 0x100000;
@@ -31,8 +31,8 @@ internal static class RouterRules
     /// <summary>An external client, through another ingress node. The mark is that node's number.</summary>
     private const string ViaOtherNode = "0x1-0xffff";
 
-    private static readonly string ViaThisNode = $"0x{ExternalMark:x}";
-    private static readonly string FromRemoteTask = $"0x{CallerMark + 1:x}-0x{CallerMark + 0xffff:x}";
+    private static readonly string ViaThisNode = $"0x{ViaThisNodeMark:x}";
+    private static readonly string RemoteTaskMarks = $"0x{RemoteTaskMark + 1:x}-0x{RemoteTaskMark + 0xffff:x}";
 
     // Names in nftables. Those of sets and maps get the IP version as a suffix.
     private const string ForwardChain = "gone";
@@ -81,10 +81,11 @@ internal static class RouterRules
             MarkOwnReplies(chain: "answer"), Dnat(chain: "balance"), MarkTasksToPublishedPorts(chain: "home"),
             RejectUnroutable(outputChain: "stray"), FilterInput, Masquerade(chain: "leave"), "}\n");
 
-    /// <summary>Clients keep their addresses, and may use one source port for several ingress nodes. Each ingress node
-    /// therefore gets a conntrack zone. It forwards external clients from the MAC 02:73:6e:80:NN:NN, where NN:NN
-    /// (<c>@ll,80,16</c>) is its number. A connection that would collide at the task gets another source port. A TTL
-    /// of 1 is raised, because the router adds a hop, and cloud metadata services send tokens with TTL 2.</summary>
+    /// <summary>Gives each ingress node a conntrack zone, because a client may use one source address and port for
+    /// several ingress nodes. If two such connections reach one task, the kernel's NAT changes a source port.</summary>
+    /// <remarks>An ingress node forwards external clients from the MAC 02:73:6e:80:NN:NN. NN:NN (<c>@ll,80,16</c>) is
+    /// the node's number, and becomes the zone. The last two rules have another purpose: they raise a TTL of 1, because
+    /// the router adds a hop, and cloud metadata services send tokens with TTL 2.</remarks>
     private static string ConntrackZones(string chain) => $$"""
           chain {{chain}} { type filter hook prerouting priority raw;
             iifname "vx0" ether saddr & ff:ff:ff:ff:00:00 == 02:73:6e:80:00:00 ct original zone set @ll,80,16
@@ -106,7 +107,7 @@ internal static class RouterRules
             ct mark {{ViaThisNode}} ct direction reply meta mark set {{ToHost}}
             ct mark 0x{{OutboundMark:x}} ct direction original meta mark set {{ToHost}}
             ct mark {{ViaOtherNode}} ct direction reply meta mark set ct mark
-            ct mark {{FromRemoteTask}} ct direction reply meta mark set ct mark & 0xffff
+            ct mark {{RemoteTaskMarks}} ct direction reply meta mark set ct mark & 0xffff
             ct state established,related accept
             iifname "t*" jump task
           }
@@ -132,7 +133,7 @@ internal static class RouterRules
           chain {{chain}} { type route hook output priority mangle;
             ct mark {{ViaThisNode}} ct direction reply meta mark set {{ToHost}}
             ct mark {{ViaOtherNode}} ct direction reply meta mark set ct mark
-            ct mark {{FromRemoteTask}} ct direction reply meta mark set ct mark & 0xffff
+            ct mark {{RemoteTaskMarks}} ct direction reply meta mark set ct mark & 0xffff
           }
         """;
 

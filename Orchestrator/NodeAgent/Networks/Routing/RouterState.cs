@@ -90,7 +90,7 @@ internal sealed record RouterState(
     private void AddReplyPath(int node)
     {
         Elements.Add(new("inet sn node_of", OverlayAddresses.ClientMac(node), $"{node}"));
-        Elements.Add(new("inet sn node_of", OverlayAddresses.CallerMac(node), $"{RouterRules.CallerMark + node}"));
+        Elements.Add(new("inet sn node_of", OverlayAddresses.CallerMac(node), $"{RouterRules.RemoteTaskMark + node}"));
         Elements.Add(new($"{MacRewriter.Table} mac_of", $"{node}", OverlayAddresses.Mac(node)));
     }
 

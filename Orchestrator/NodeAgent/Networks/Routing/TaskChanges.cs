@@ -51,7 +51,7 @@ internal sealed class TaskChanges(NetworkView before, DesiredNetworkState desire
 
     /// <summary>A published port may lead to a task on a network that this node is not on.</summary>
     private static bool IsViaPublishedPort(Flow flow) =>
-        flow.Mark == RouterRules.ExternalMark && !OverlayAddresses.IsDnatTarget(flow.Server);
+        flow.Mark == RouterRules.ViaThisNodeMark && !OverlayAddresses.IsDnatTarget(flow.Server);
 
     private static IEnumerable<IPAddress> IpsOf(IEnumerable<RoutedTask> tasks) =>
         tasks.SelectMany(task => task.Addresses).Ips();
