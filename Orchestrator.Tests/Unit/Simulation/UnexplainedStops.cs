@@ -18,7 +18,7 @@ internal static class UnexplainedStops
     public static bool Is(StateSnapshot before, ServiceTask old, StateSnapshot now, ServiceTask task) =>
         task is { Desired: > TaskState.Complete, Eviction: null, Status.State: TaskState.Running or TaskState.Shutdown }
         && old is { Desired: <= TaskState.Complete, Status.State: TaskState.Running }
-        && !NodeEviction.IsDrained(now, task) && !NodeEviction.IsNodeLost(now, task)
+        && !NodeEviction.IsBeingDrained(now, task) && !NodeEviction.IsNodeLost(now, task)
         && now.Service(task.ServiceId) is { } service && new UpToDate(now, service).Includes(task)
         && !IsOneTooMany(before, service)
         && !now.TasksOf(service.Id).Values.Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey

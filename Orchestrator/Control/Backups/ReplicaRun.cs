@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Chooses the database replica that runs a backup's dump or restore command. No volume is locked, because
 /// another replica can take over. Messages call a replica a member. Pure; create one instance per decision.</summary>
 /// <remarks>Each replica has its own volume (a copy). A lineage ID identifies data, and changes when the data is wiped.
-/// A dump is tagged with that of the whole database (<see cref="DatabaseLineage"/>).</remarks>
+/// Each copy has a lineage ID. The database has a separate lineage ID, which tags the dumps of all replicas.</remarks>
 public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 {
     private const int MaxTriedReplicas = 3;
@@ -57,6 +57,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     public BackupRun Assign()
     {
         var chosen = run.IsRestore ? RestoreTarget() : EligibleReplicas.FirstOrDefault() ?? throw NotReady(run.Volume);
+        // DatabaseLineage reads these IDs in the next backup, to detect whether all copies have been replaced.
         var volumeLineageIds = Copies.Take(MaxRecordedCopies).Select(copy => copy.LineageId);
         var selection = _selection with { Volume = chosen.Copy.DisplayName, VolumeLineageIds = [.. volumeLineageIds] };
         return run with { NodeId = run.NodeId ?? ResticNodeFor(chosen.Copy), Replica = selection };
@@ -72,8 +73,9 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         return Copy!;
     }
 
-    /// <summary>Retries a failed dump on another replica. If none should be tried and the database looks wiped,
-    /// retries on the same replica, with the run's ID as a new lineage ID.</summary>
+    /// <summary>Retries a failed dump, on another replica if one should be tried. Otherwise, if the database looks
+    /// wiped, retries on the same replica with the run's ID as the database's new lineage ID. The new ID keeps the
+    /// small dump from superseding the snapshots of the earlier data.</summary>
     /// <returns>the backup in the phase from which it is retried; null if the result is final</returns>
     public BackupRun? Retry(ResticResult result)
     {
@@ -114,7 +116,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         return !isPrimaryWiped && hasAttemptsLeft && EligibleReplicas.Any(replica => !IsChosen(replica));
     }
 
-    /// <summary>The primary, if there is a role probe. Otherwise the user's choice, or any ready replica.</summary>
+    /// <summary>The primary, if the service has a role probe. Else the user's choice, or a ready replica.</summary>
     private RunningReplica RestoreTarget()
     {
         var serviceWithProbe = RunningReplicas.Select(replica => state.Service(replica.Task.ServiceId))

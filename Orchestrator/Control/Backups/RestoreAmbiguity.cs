@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Backups;
 /// returns an error message that offers both choices, or null. Pure.</summary>
 /// <remarks>Several clusters may write to one restic repository. If cluster B was restored from a backup of cluster A,
 /// then A is B's ancestor. The default is this cluster's newest valid snapshot, or else an ancestor's, or else an
-/// unrelated cluster's. A rehearsal is a restore of a cluster that only tests the recovery.</remarks>
+/// unrelated cluster's. <c>run.Source</c> is the backed-up volume, and <c>run.Volume</c> gets the data.</remarks>
 internal sealed class RestoreAmbiguity(
     StateSnapshot state, BackupRun run, SnapshotHistory history, ResticSnapshot chosen)
 {
@@ -38,8 +38,8 @@ internal sealed class RestoreAmbiguity(
             + $"or {ChosenOption}";
     }
 
-    /// <summary>The chosen snapshot has this cluster's ID, but none of its backups took it. Either the hosts were
-    /// reverted to an older disk image, or a clone of them writes to the repository.</summary>
+    /// <summary>The chosen snapshot has this cluster's ID, but no recorded backup took it. Either the hosts were
+    /// reverted to an older disk image, or a clone of the hosts writes to the repository.</summary>
     private string? UnrecordedSnapshotError()
     {
         if (history.UnrecordedSnapshotOf(run.Source)?.Id != chosen.Id
@@ -62,8 +62,9 @@ internal sealed class RestoreAmbiguity(
             : null;
     }
 
-    /// <summary>This cluster has no valid snapshot. Cluster A was restored elsewhere as B, and B took the newer one.
-    /// After a real recovery, B has the right data. After a rehearsal, A has.</summary>
+    /// <summary>This cluster has no valid snapshot. Cluster A was restored as B, which is neither this cluster nor its
+    /// ancestor (an unrelated restore), and B took a newer snapshot than A. If that restore was a real recovery, B has
+    /// the right data. If it was a rehearsal, which only tests the recovery, A has the right data.</summary>
     private string? RehearsalError()
     {
         if (Owners.IsOwn(chosen))
@@ -93,7 +94,7 @@ internal sealed class RestoreAmbiguity(
         var newer = state.CopiesOf(active.Name)
             .Where(copy => copy is { IsStale: true, IsIncomplete: false, IsCreated: true, RemovalId.Length: 0 })
             .Where(copy => copy.LineageId == lineageId && state.Node(copy.NodeId) is { IsDown: false })
-            .Where(copy => copy.Generation > chosen.Time.ToUnixTimeMilliseconds()) // the time when it became stale
+            .Where(copy => copy.Generation > chosen.Time.ToUnixTimeMilliseconds()) // Generation: when it became stale
             .MaxBy(copy => copy.Generation);
         return newer is null ? null : $"node {newer.Hostname} has a copy of the volume that is newer than its "
             + $"backup. To use it, scale the service to 0, and run swarmnet volume reset --node {newer.NodeId} "

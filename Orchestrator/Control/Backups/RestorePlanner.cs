@@ -17,7 +17,8 @@ public sealed record RestoreOptions(
 /// <summary>Decides how and on which node a volume is restored, and records that in a BackupRun. Pure.</summary>
 /// <remarks>The source is the volume whose backup is read, and the target is the volume that gets the data. A copy
 /// (<see cref="Volume"/>) is the Docker volume that holds that data on one node. A restore either writes files, or runs
-/// a command that loads a database dump. The API calls the steps below in order, and authorizes between them.</remarks>
+/// a command that loads a database dump. The API's <c>RestoreRequest.ToRun</c> calls the numbered steps below in order,
+/// and authorizes the caller between them. It skips steps 4 and 5 if the request has a command.</remarks>
 /// <param name="target">a volume name, or a template such as <c>db-{{.Task.Slot}}</c>. A template names all replicas of
 /// a database. They are backed up as one dump, so restoring them always needs a command.</param>
 public sealed class RestorePlanner(StateSnapshot state, string ns, string target, RestoreOptions options)
@@ -69,8 +70,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         return isMounted ? null : TemporaryServices.SourceTaskOf(state, ns, source);
     }
 
-    /// <summary>Step 4, for a request without a command: the restore may extend to siblings, the other volumes that the
-    /// same tasks write to, unless the request names a source. Records those that the caller may not restore.</summary>
+    /// <summary>Step 4: the restore may extend to siblings, the other volumes that the same tasks write to, unless the
+    /// request names a source. Records the siblings that the caller may not restore.</summary>
     public BackupRun WithForbiddenVolumes(BackupRun run, Func<string, bool> isForbidden)
     {
         if (state.Format < Formats.DataSafety)
@@ -82,7 +83,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         };
     }
 
-    /// <summary>Step 5, for a request without a command: uses the policy's, with its author's permissions.</summary>
+    /// <summary>Step 5: uses the backup policy's restore command, with the permissions of the policy's author. The run
+    /// executes <c>Command</c>. Its <c>RestoreCommand</c> records that the command came from a policy.</summary>
     public BackupRun WithPolicyCommand(BackupRun run, ServiceTask? taskToClone)
     {
         if (PolicyForCommand(run.Source, taskToClone)?.Settings is not { RestoreCommand.IsEmpty: false } stored)
@@ -95,14 +97,14 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         return run with { Settings = settings };
     }
 
-    /// <returns>null if files are restored</returns>
+    /// <returns>the policy whose restore command applies; null if files are restored</returns>
     private BackupPolicy? PolicyForCommand(string source, ServiceTask? taskToClone)
     {
-        var isUsualBackup = !options.HasSource && !options.HasRepository;
-        if (isUsualBackup || BackupPolicy.IsTemplate(target))
+        var restoresTargetsOwnBackup = !options.HasSource && !options.HasRepository;
+        if (restoresTargetsOwnBackup || BackupPolicy.IsTemplate(target))
             return _catalog.PolicyOf(ns, target) ?? _catalog.PolicyOf(ns, source);
-        // The request names another backup, whose format the target's command may not read. The source's command reads
-        // it, but can run only in a clone of the source's task.
+        // The request names another backup, whose format the target's command may not read. The source's command can
+        // read that format, but can run only in a clone of the source's task.
         return taskToClone is null ? null : _catalog.PolicyOf(ns, source);
     }
 
@@ -115,7 +117,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         return run with { NodeId = node.Id, LoadsIntoNewVolume = true, UsesTemporaryService = true };
     }
 
-    /// <summary>Step 6 in all other cases: chooses the node, and how a dump is loaded there.</summary>
+    /// <summary>Step 6, if no clone loads a dump: chooses the node, and for a dump also how it is loaded.</summary>
     public BackupRun Place(BackupRun run)
     {
         var backupName = _catalog.BackupNameOf(ns, target); // a template if the target belongs to a replicated database

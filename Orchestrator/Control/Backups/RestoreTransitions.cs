@@ -14,12 +14,13 @@ namespace Orchestrator.Control.Backups;
 /// Dump into an empty copy  Stopping, cutover, Starting (a task on the new copy), Importing
 /// Dump into a clone        Stopping, Restoring (clones the old copy), cutover, Starting, Importing
 /// </code>
-/// Volumes that the same tasks use form a consistency group. Its runs (members) cut over together.</remarks>
+/// The last two set <c>LoadsIntoNewVolume</c>. Volumes that the same tasks use form a consistency group. The group has
+/// one run (a member) per volume, and all members cut over together.</remarks>
 internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, RunChangeSet changes, DateTimeOffset now)
 {
     private const string ReplacedError = "the volume was replaced during the restore";
 
-    /// <summary>The new copy starts with the files of the old one, to keep data that the dump lacks.</summary>
+    /// <summary>The dump is loaded into a clone of the old copy, to keep data that the dump lacks.</summary>
     private bool IsDumpIntoClone => run.CopiesFiles;
 
     /// <param name="updated">the run, with the warnings of the restic command that has ended</param>
@@ -56,13 +57,15 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         return changes.Enter(isDump ? BackupPhase.Stopping : BackupPhase.Restoring, members);
     }
 
-    /// <summary>Ends the phase Stopping. Evicts the suspended tasks, so that they restart on the new copy.</summary>
+    /// <summary>Ends the phase Stopping. First waits until the tasks are suspended or have ended. Then evicts them, so
+    /// that they restart on the new copy, and waits until the evicted tasks have ended.</summary>
     public ImmutableArray<Change> CutOverWhenStopped(Volume[] active)
     {
         // Tasks on a down node are not awaited: they can only write to the copy that is being replaced.
+        // Nor is a suspension awaited if the lock is broken, which means that the node has resumed a task by itself.
         var reachable = Array.FindAll(active, changes.IsReachable);
         if (reachable.Any(copy => !copy.Lock!.IsBroken && !VolumeLocks.AreUsersStopped(state, copy)))
-            return []; // still stopping; a broken lock means that the node has resumed the tasks, so waiting is futile
+            return []; // some tasks are not suspended yet
         var evictions = Suspensions.EvictMountingTasks(state, active, now);
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeLocks.UsersOf(state, copy).Any()))
             return evictions; // waits until the evicted tasks have ended
@@ -107,7 +110,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
     {
         foreach (var member in members.Where(member => member.LineageId.Length > 0))
             if (changes.ActiveCopies(member) is [var copy] && copy.NodeId == member.NodeId)
-                changes.Volumes.Put(copy.WithLineageId(member.LineageId)); // identifies its data as the snapshot's
+                changes.Volumes.Put(copy.WithLineageId(member.LineageId)); // the restored data's lineage ID
         var note = RollbackNote(members);
         // If the restore first dumped the data that it overwrote, the run's note already names that snapshot. That note
         // is kept, because the old copy may hold only a part of the overwritten data.
@@ -125,8 +128,8 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         return $"to return to the earlier data, scale the service to 0, and run {string.Join(" && ", commands)}";
     }
 
-    /// <returns>the copy that the restore has replaced, if its node is up; otherwise null. The restore has locked that
-    /// copy in the stored state, and it is stale once the pending changes are applied.</returns>
+    /// <returns>the replaced copy, which this restore has locked and which the pending changes leave stale; null if
+    /// there is none, or if its node is down</returns>
     private Volume? OldCopyOf(BackupRun member) => state.CopiesOf(EngineNames.Of(member.Namespace, member.Volume))
         .Where(stored => RunChangeSet.IsLockedBy(stored, member) && changes.IsReachable(stored))
         .FirstOrDefault(stored => changes.CopiesOf(member).Any(after => after.Key == stored.Key && after.IsStale));

@@ -4,13 +4,14 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Starts a queued backup or restore (a run): locks its volume, and sets the node that runs restic.</summary>
-/// <remarks>Pure. The runs for all volumes of the same tasks are the members of a consistency group, and start
-/// together. A copy is the Docker volume on one node; tasks mount the active copy.</remarks>
+/// <remarks>Pure. Volumes that the same tasks use form a consistency group. The group has one run (a member) per
+/// volume, and all members start together. A copy is the Docker volume on one node; tasks mount the active copy. A
+/// group's restore is admitted twice: first to choose its snapshots, and then to lock all its volumes.</remarks>
 internal sealed class RunAdmission(StateSnapshot state, BackupRun run, RunChangeSet changes, DateTimeOffset now)
 {
     public ImmutableArray<Change> TryAdmit(RunQueue queue)
     {
-        // Forming a group is expensive, so it is skipped for a run that must stay queued anyway.
+        // Forming a group is expensive, so a run that must stay queued anyway uses its stored members (changes.Runs).
         var members = queue.ReasonToStayQueued(run) is null ? RunGroups.Create(state, run, now) : changes.Runs;
         var reason = BackupOrder.ReasonToWait(state, members)
             ?? members.Select(queue.ReasonToStayQueued).FirstOrDefault(text => text is not null);
@@ -18,7 +19,7 @@ internal sealed class RunAdmission(StateSnapshot state, BackupRun run, RunChange
             return changes.Wait(reason);
         if (run.Replica is null)
             return AdmitGroup(members);
-        // One replica of a database runs the command. Nothing is locked, because another replica can take over.
+        // One database replica runs the dump or restore command. Nothing is locked, because another can take over.
         var replicas = new ReplicaRun(state, run);
         return changes.FailOnException(() => changes.Enter(BackupPhase.Preparing, [replicas.Assign()]));
     }
@@ -31,7 +32,8 @@ internal sealed class RunAdmission(StateSnapshot state, BackupRun run, RunChange
             return changes.Wait(reason);
         if (Array.Find(members, member => changes.ActiveCopies(member).Length > 1) is { } withSeveralCopies)
             return changes.Fail(RunTransitions.MultipleCopiesError(withSeveralCopies.Volume));
-        // The cluster state has no volume, and a restore that writes a new copy has chosen its node already.
+        // A backup of the cluster state involves no volume. A restore into a new copy has chosen its node already.
+        // Every other run needs an existing copy, and uses that copy's node.
         var restoresFiles = run.IsRestore && !run.IsDump();
         if (run.IsCluster || restoresFiles || run.LoadsIntoNewVolume)
             return LockAndStart(members, run.NodeId);
@@ -46,7 +48,7 @@ internal sealed class RunAdmission(StateSnapshot state, BackupRun run, RunChange
     {
         foreach (var member in members)
             VolumeLocks.Lock(changes.Volumes, changes.ActiveCopies(member), RunChangeSet.LockOf(member));
-        // A restore learns its group in the phase Preparing, and is then queued again to take all locks at once.
+        // A restore gets its group in the phase Preparing. So if it has a group, this is its second admission.
         var isPrepared = run is { IsRestore: true, Group.Length: > 0 };
         return isPrepared
             ? new RestoreTransitions(state, run, changes, now).CreateNewCopies(members)

@@ -8,8 +8,8 @@ namespace Orchestrator.Control.Backups;
 /// 1. Backups of the original data are tagged <c>lineage=A</c>. They are good.
 /// 2. An empty volume replaces it. Its backups are tagged <c>lineage=B replaces=A</c>. They are suspect.
 /// 3. A user accepts B with <c>--accept</c>, or restores a snapshot of A. Later backups are good again.
-/// A legacy snapshot, from before 0.4, has neither tag. Its snapshot ID serves as its lineage ID. This cluster's
-/// ancestry is the cluster itself and those from whose backups it was restored.</remarks>
+/// A legacy snapshot, from before 0.4, has neither tag. Its snapshot ID serves as its lineage ID. A snapshot is in the
+/// ancestry if this cluster took it, or a cluster from whose backup this cluster was restored.</remarks>
 public sealed class SnapshotAcceptance
 {
     private readonly BackupOwners _owners;
@@ -59,14 +59,14 @@ public sealed class SnapshotAcceptance
     public string AcceptedLineageId(Volume copy, BackupRepository repository)
     {
         if (LastGood is not { } lastGood)
-            return LineageIdOfMissingSnapshots(repository) ?? copy.LineageId; // or this is the first backup
+            return LineageIdOfMissingSnapshots(repository) ?? copy.LineageId; // the copy's ID for a first backup
         // A legacy snapshot did not record the copy's lineage ID, so the IDs can differ for the same data.
         var isSameLegacyData = !SnapshotNames.HasLineageId(lastGood) && StillContainsDataOf(copy, lastGood);
         return isSameLegacyData ? copy.LineageId : SnapshotNames.LineageIdOf(lastGood);
     }
 
-    /// <summary>After a failover, a repository in a local folder lacks the good snapshots, which are on the old node. A
-    /// <c>replaces=</c> tag or an earlier run may still have their lineage ID.</summary>
+    /// <summary>After a failover, a repository in a local folder lacks the good snapshots, which are on the old node.
+    /// The last <c>replaces=</c> tag, or else the last successful run, then gives their lineage ID.</summary>
     private string? LineageIdOfMissingSnapshots(BackupRepository repository) =>
         _snapshots.Select(SnapshotNames.ReplacedLineageIdOf).LastOrDefault(lineageId => lineageId is not null)
         ?? _succeededRuns.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.LineageId;
@@ -74,11 +74,12 @@ public sealed class SnapshotAcceptance
     /// <summary>Marks each empty snapshot that follows one with files, until a user accepts the empty volume.</summary>
     private void MarkEmptied()
     {
-        var (hadFiles, hasOwnSnapshots) = (false, _snapshots.Any(_owners.IsInAncestry));
+        var (hadFiles, hasAncestrySnapshots) = (false, _snapshots.Any(_owners.IsInAncestry));
         foreach (var snapshot in GoodSnapshots)
         {
-            // A cluster outside the ancestry, such as one that tests disaster recovery, cannot accept this one's data.
-            var mayAccept = _owners.IsInAncestry(snapshot) || !hasOwnSnapshots;
+            // Ignore --accept from a cluster outside the ancestry, such as one that tests disaster recovery. The
+            // exception is a volume whose snapshots are all from such clusters.
+            var mayAccept = _owners.IsInAncestry(snapshot) || !hasAncestrySnapshots;
             if (!SnapshotNames.IsEmpty(snapshot))
                 hadFiles = true;
             else if (SnapshotNames.IsAccepted(snapshot) && mayAccept)
@@ -88,8 +89,8 @@ public sealed class SnapshotAcceptance
         }
     }
 
-    /// <summary>Whether the copy still contains the data of a legacy snapshot. The last successful run's lineage ID
-    /// decides. Without such a run, the copy must not be newer than the snapshot.</summary>
+    /// <summary>Whether the copy still contains the data of a legacy snapshot. The copy must have the lineage ID of the
+    /// last successful run. Without such a run, the copy must not be newer than the snapshot.</summary>
     private bool StillContainsDataOf(Volume copy, ResticSnapshot legacy)
     {
         var suspectLineageIds = _snapshots.Where(IsSuspect).Select(SnapshotNames.LineageIdOf);

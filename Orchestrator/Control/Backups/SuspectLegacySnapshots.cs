@@ -1,7 +1,8 @@
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Finds the suspect snapshots among the legacy ones, which are from before version 0.4. A snapshot is suspect
-/// if it was taken after the volume had lost its data, as when a failover replaced it with an empty one.</summary>
+/// if it was taken after the volume had lost its data, as when a failover replaced the volume with an empty one. A
+/// suspect snapshot is never restored by default.</summary>
 /// <remarks>A lineage ID identifies a volume's data. Newer snapshots have it as a tag, and a suspect one also names the
 /// good data in a <c>replaces=</c> tag. A legacy snapshot has neither tag, and its own ID serves as its lineage ID, so
 /// four kinds of indirect evidence are used. In the examples, S1 and S2 are consecutive legacy snapshots.</remarks>
@@ -29,7 +30,8 @@ internal sealed class SuspectLegacySnapshots(
     {
         if (activeCopy is null)
             return [];
-        var wasMovedOrRestored = activeCopy.StoredDataId.Length > 0; // the lineage ID that it got from earlier data
+        // A copy that a move or a restore has created did not start empty. Such a copy stores an inherited lineage ID.
+        var wasMovedOrRestored = activeCopy.StoredDataId.Length > 0;
         var hasGoodData = activeCopy.LineageId == succeededRuns[^1].LineageId;
         if (wasMovedOrRestored || hasGoodData)
             return [];
@@ -37,16 +39,16 @@ internal sealed class SuspectLegacySnapshots(
         return Legacy.Where(s => owners.IsInAncestry(s) && s.Time > activeCopy.Meta.CreatedAt);
     }
 
-    /// <summary>3. A snapshot after S2 has the tag <c>replaces=S1</c>. So S1 is the last good one, not S2.</summary>
+    /// <summary>3. A snapshot after S2 has the tag <c>replaces=S1</c>, which names S1 as good. S2 is suspect.</summary>
     private IEnumerable<ResticSnapshot> AfterSnapshotNamedAsGood() => oldestFirst
         .Where(s => SnapshotNames.ReplacedLineageIdOf(s) is not null).DistinctBy(SnapshotNames.ReplacedLineageIdOf)
         .SelectMany(tagged => Between(SnapshotNames.ReplacedLineageIdOf(tagged)!, tagged.Time));
 
-    /// <summary>4. A restore after S2 gave the active copy the lineage ID S1. So S1 is the last good one.</summary>
+    /// <summary>4. After S2, a user restored S1, so the active copy's lineage ID is S1's ID. S2 is suspect.</summary>
     private IEnumerable<ResticSnapshot> AfterRestoredSnapshot() =>
         activeCopy is null ? [] : Between(activeCopy.LineageId, activeCopy.Meta.CreatedAt);
 
-    /// <returns>the legacy snapshots after the given one and before the time; none if it is no legacy one</returns>
+    /// <returns>the later legacy snapshots before the end time; empty if no legacy snapshot has this ID</returns>
     private IEnumerable<ResticSnapshot> Between(string lastGoodId, DateTimeOffset end) =>
         Legacy.SkipWhile(s => SnapshotNames.LineageIdOf(s) != lastGoodId).Skip(1).Where(s => s.Time < end);
 }

@@ -23,7 +23,8 @@ public static class AccessRules
         return ValueOf(rule, spec, earlier, prefersEarlier: hasLostOverride);
     });
 
-    /// <summary>Returns to the earlier auth servers and sign-in URLs. A removed rule is added back too.</summary>
+    /// <summary>For a deployment whose new auth server does not listen yet: keeps the earlier auth servers and sign-in
+    /// URLs. A removed rule is added back too.</summary>
     public static ServiceSpec KeepAuthServers(ServiceSpec spec, ServiceSpec earlier) => Merge(spec, earlier, rule =>
     {
         var namesAuthServer = rule.Option == RouteOptions.ForwardAuth || rule.Option == RouteOptions.SignIn;
@@ -34,7 +35,8 @@ public static class AccessRules
     /// <param name="history">the specs from <paramref name="earlier"/> on, oldest first</param>
     public static ServiceSpec Restore(ServiceSpec spec, ServiceSpec earlier, IReadOnlyList<ServiceSpec> history)
     {
-        // An update that replaced no tasks is separate from the one that is rolled back.
+        // Suppose that one update changes the image, and a second one changes only a password. The second update
+        // replaces no tasks, so it counts as separate: rolling back the image keeps the new password.
         var separateUpdates = history.Zip(history.Skip(1))
             .Where(step => TemplateIdentity.AreSameVersion(step.First, step.Second)).ToList();
         return Merge(spec, earlier, rule => ValueAfterRollback(rule, spec, earlier,

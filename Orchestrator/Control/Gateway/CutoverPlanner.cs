@@ -14,8 +14,8 @@ public sealed class CutoverPlanner
     private readonly StateSnapshot _before, _after;
     private readonly List<Service> _services; // the stack's services after the deployment
 
-    /// <summary>Those services before the deployment, with the routes that they really serve. These can differ from the
-    /// stored ones, because an earlier cutover may be unfinished.</summary>
+    /// <summary>The stack's services before the deployment, with the routes that the gateway sends to them. These
+    /// routes can differ from the stored ones, because an earlier cutover may be unfinished.</summary>
     private readonly Dictionary<ServiceId, Service> _oldServices;
 
     private readonly ILookup<string, ServiceId> _oldServicesByRoute;
@@ -67,13 +67,13 @@ public sealed class CutoverPlanner
         return RouteNames.OwnerOf(_after, currentRoute) is not null;
     }
 
-    /// <summary>A service outside the stack counts only if it is in no cutover of its own. Otherwise this route could
-    /// be one of its pending routes, which it does not serve yet.</summary>
+    /// <summary>Whether any service serves the route before the deployment. A service outside the stack counts only if
+    /// it has no pending routes. Otherwise this route could be pending, and so not be served yet.</summary>
     private bool IsServedAnywhere(string routeName) => _oldServicesByRoute.Contains(routeName)
         || RouteNames.OwnerOf(_before, routeName) is { PendingRoutes.IsEmpty: true };
 
-    /// <summary>By service: the names of the pending routes whose requests it gets through a broader route. Only the
-    /// stack's own services are considered, because the deployment marks no others.</summary>
+    /// <summary>Maps each old service to the names of the pending routes that it covers: a service with example.com
+    /// covers a pending example.com/api. Services outside the stack are omitted, because they get no marks.</summary>
     private ILookup<ServiceId, string> CoveredRoutes(IEnumerable<HttpRoute> pending) => (
         from route in pending
         let name = GatewayOptions.NameOf(route)
@@ -95,8 +95,8 @@ public sealed class CutoverPlanner
         var former = removed.Where(route => isPruned || stackRoutes.Contains(GatewayOptions.NameOf(route))).ToList();
         if (former.Count == 0 && covered.IsEmpty)
             return null;
-        // Port 0 means that the port is inferred from the tasks. That inference ends when the last route with port 0
-        // leaves the spec, so the former routes must then store the port that was inferred so far.
+        // A route with port 0 uses a port that is inferred from the tasks, but only while the spec has such a route. If
+        // the new spec has none, the former routes store the port that was inferred before the deployment.
         var port = TargetPorts.HasRouteWithoutPort(service.Spec) ? 0 : InferredPortOf(old);
         return new FormerRoutes
         {

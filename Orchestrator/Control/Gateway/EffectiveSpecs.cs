@@ -19,9 +19,9 @@ public static class EffectiveSpecs
         if (GatewayOptions.Domains.IsSet(spec) && service.Revision > 1)
             foreach (var revision in ReachableOldRevisions(state, service))
                 spec = KeepRoutingOf(revision, state, service, spec);
-        // If a deployment replaces an auth server, the old one stays in use until the new one listens.
-        if (GatewayOptions.Domains.IsSet(spec) && AuthCutovers.SpecToKeep(state, service) is { } deployed)
-            spec = AccessRules.KeepAuthServers(spec, deployed);
+        // If a deployment replaces an auth server, the old server stays in use until the new server listens.
+        if (GatewayOptions.Domains.IsSet(spec) && AuthCutovers.SpecToKeep(state, service) is { } lastDeployedSpec)
+            spec = AccessRules.KeepAuthServers(spec, lastDeployedSpec);
         return ReferenceEquals(spec, service.Spec) ? service : service with { Spec = spec };
     }
 
@@ -37,7 +37,7 @@ public static class EffectiveSpecs
         return AccessRules.KeepRemoved(spec, specOfOldTasks);
     }
 
-    /// <summary>While only old tasks serve, they keep more than their paths and access rules.</summary>
+    /// <summary>While only old tasks serve, their hosts, headers, redirects and strip-prefix stay as well.</summary>
     private static ServiceSpec KeepAllRouting(
         StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec specOfOldTasks)
     {
@@ -68,7 +68,7 @@ public static class EffectiveSpecs
     private static bool HasServingNewTask(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values
         .Any(task => task.Revision == service.TemplateRevision && task.Status.IsServing);
 
-    /// <summary>The revisions whose tasks requests may still reach, newest first.</summary>
+    /// <summary>The revisions with tasks that may still receive requests, newest first.</summary>
     private static IEnumerable<ulong> ReachableOldRevisions(StateSnapshot state, Service service)
     {
         var tasks = state.TasksOf(service.Id).Values;
@@ -78,7 +78,8 @@ public static class EffectiveSpecs
         if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } from }
             && state.Revision(service.Id, from) is not null && !HasServingNewTask(state, service))
             revisions.Add(from);
-        // New tasks need only the stored spec, unless they serve former routes until another service takes those over.
+        // New tasks need only the stored spec, unless the service has former routes. A former route is moving to
+        // another service, and this service serves it until the new owner is ready.
         if (service.FormerRoutes is null)
             revisions.Remove(service.TemplateRevision);
         return revisions.OrderDescending();

@@ -70,7 +70,7 @@ public sealed class NodeController : IController
             return [];
         var tasks = context.State.TasksOn(node.Id).Values.Where(task => task.IsDesiredToRun());
         var cancelledMoves = tasks
-            .Where(task => task.Eviction is { IsDrain: true } && !NodeEviction.IsDrained(context.State, task))
+            .Where(task => task.Eviction is { IsDrain: true } && !NodeEviction.IsBeingDrained(context.State, task))
             .Select(task => Change.Update(StopPermit.CancelMove(task) with { Meta = task.Meta.Touched(context.Now) }));
         if (node.Spec.Availability != Availability.Drain)
             return cancelledMoves;
@@ -84,5 +84,5 @@ public sealed class NodeController : IController
 
     private static bool LacksDrainMark(StateSnapshot state, ServiceTask task) =>
         task.Status.State == TaskState.Running && NodeEviction.DrainEvictionOf(task) is null
-        && NodeEviction.IsDrained(state, task); // its node is drained, and the task does not wait for a volume move
+        && NodeEviction.IsBeingDrained(state, task); // false while the task waits for a volume move
 }

@@ -11,11 +11,12 @@ namespace Orchestrator.Control.Nodes;
 
 /// <summary>Decides whether a task must leave a node that is down or drained.</summary>
 /// <remarks>The tasks of global services and global jobs have a <c>PinnedNode</c>, like DaemonSet pods. A sidecar
-/// shares the network or volumes of another task, its owner, and stops with it. A client only calls another service,
-/// which it names in <c>depends_on</c> or as its forward auth server. Four rules delay a drain:
+/// shares the network or volumes of another task, its owner, and stops with it. <c>WithDependents</c> adds a task's
+/// sidecars, and <c>WithDependencies</c> adds its owners. A client only calls another service, which it names in
+/// <c>depends_on</c> or as its forward auth server. Four rules delay a drain:
 /// 1. A global service's task leaves last.
 /// 2. A task that can move keeps running while its replacement starts.
-/// 3. A task that cannot move, but must stay available, waits for its disruption budget. So do its sidecars.
+/// 3. A protected task, which cannot move but must stay available, waits for its disruption budget. So do its sidecars.
 /// 4. A task that cannot move waits until its clients on the node have stopped.</remarks>
 public static class NodeEviction
 {
@@ -25,10 +26,10 @@ public static class NodeEviction
             return false;
         if (task.PinnedNode is null && IsNodeLost(plan.State, task) && IsDueForRescheduling(plan, task))
             return true;
-        if (!IsDrained(plan.State, task))
+        if (!IsBeingDrained(plan.State, task))
             return false;
         var isDelayed = LeavesLast(plan.State, task) || IsInGracePeriod(plan, task) || WaitsForBudget(plan, task)
-            || AwaitsDependents(plan, task);
+            || AwaitsClients(plan, task);
         return !isDelayed;
     }
 
@@ -56,14 +57,14 @@ public static class NodeEviction
     }
 
     /// <summary>The task's node is being drained. False while the task waits for its volumes to be moved.</summary>
-    public static bool IsDrained(StateSnapshot state, ServiceTask task) =>
+    public static bool IsBeingDrained(StateSnapshot state, ServiceTask task) =>
         state.Node(task.NodeId) is { Spec.Availability: Availability.Drain } node
         && !VolumeDrains.KeepsTask(state, node, task);
 
     /// <summary>Rule 1: a global service's task stays until the other tasks, which may need it, have ended.</summary>
     public static bool LeavesLast(StateSnapshot state, ServiceTask task) =>
         IsOfGlobalService(task) && task.Status.State == TaskState.Running
-        && IsDrained(state, task) && !IsNodeLost(state, task)
+        && IsBeingDrained(state, task) && !IsNodeLost(state, task)
         && state.TasksOn(task.NodeId!.Value).Values
             .Any(other => !IsOfGlobalService(other) && other.Status.State.HoldsResources());
 
@@ -81,11 +82,12 @@ public static class NodeEviction
     }
 
     /// <summary>Rule 3: a protected task would be down for the whole drain. So it stays until its disruption budget
-    /// allows the stop, or a user-set deadline passes. An allowed stop counts in the plan's later checks.</summary>
+    /// allows the stop, or a user-set deadline passes. If the budget allows the stop, this method also records the task
+    /// as down for the plan's later checks.</summary>
     internal static bool WaitsForBudget(TaskPlan plan, ServiceTask task)
     {
         var state = plan.State;
-        if (task.IsOfJob() || task.Status.State != TaskState.Running || !IsDrained(state, task))
+        if (task.IsOfJob() || task.Status.State != TaskState.Running || !IsBeingDrained(state, task))
             return false;
         var deadline = DrainEvictionOf(task)?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!);
         if (deadline is not null && plan.IsDue(deadline.Value))
@@ -115,13 +117,13 @@ public static class NodeEviction
     /// <summary>Whether the task is a sidecar of a protected task that has not been told to stop yet.</summary>
     private static bool HasProtectedOwner(StateSnapshot state, ServiceTask task) =>
         DisruptionCheck.WithDependencies(state, task).Skip(1) // the first is the task itself
-            // By rule 1, a global task waits for the non-global tasks. So those must not wait for it in turn.
+            // By rule 1, a global task waits for the non-global tasks. So a non-global sidecar must not wait for it.
             .Where(owner => IsOfGlobalService(task) || !IsOfGlobalService(owner))
             .Any(owner => !ReservationTable.IsStopping(owner) && IsProtectedFromDrain(state, owner));
 
     /// <summary>Rule 4: a task that cannot move, such as a database, stays while the drain stops its clients, because
     /// they may still have to save their work. The drain deadline limits this wait.</summary>
-    internal static bool AwaitsDependents(TaskPlan plan, ServiceTask task)
+    internal static bool AwaitsClients(TaskPlan plan, ServiceTask task)
     {
         var state = plan.State;
         if (task.IsOfJob() || task.Status.State != TaskState.Running || DrainEvictionOf(task) is not { } eviction)
@@ -136,12 +138,12 @@ public static class NodeEviction
 
     /// <summary>Whether a task of a replicated client still runs on the task's node, and is being drained.</summary>
     private static bool HasDrainedClient(StateSnapshot state, ServiceTask task) =>
-        state.Service(task.ServiceId) is { } service && Dependents.Of(state, service)
+        state.Service(task.ServiceId) is { } service && Dependents.Of(state, service) // clients and sidecars
             .Where(other => other.Spec.Mode is { IsGlobal: false, IsJob: false })
-            .Where(other => Dependencies.Of(other.Spec).IsEmpty) // no sidecar, which stops only after its owner
+            .Where(other => Dependencies.Of(other.Spec).IsEmpty) // skips sidecars, which stop after their owner
             .SelectMany(client => state.TasksOf(client.Id).Values)
             .Any(other => other.NodeId == task.NodeId && other.Status.State == TaskState.Running
-                && IsDrained(state, other));
+                && IsBeingDrained(state, other));
 
     /// <summary>The eviction that starts the drain timer. Rebalancing evictions may be old, and are ignored.</summary>
     public static Eviction? DrainEvictionOf(ServiceTask task) =>

@@ -3,13 +3,14 @@ using Orchestrator.Control.Scheduling;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>Gives the queues (namespaces) turns by weighted dominant resource fairness: the queue with the lowest
-/// <see cref="QueueRank"/> schedules a batch of identical tasks, until no task is left. A queue above its guaranteed
-/// resources is borrowing.</summary>
-/// <remarks>So that small tasks cannot starve a large one, each queue may reserve a node for one large pending task
-/// (<see cref="NodeHolds"/>). The reservation applies only from when that task is scheduled in this cycle. A large task
+/// <see cref="QueueRank"/> schedules a batch, until no task is left. A batch is a slice of a group of identical tasks.
+/// To schedule a task is to try to place it. A queue above its guaranteed resources is borrowing. A queue's fair share
+/// is a separate amount: its part of the cluster by weight.</summary>
+/// <remarks>So that small tasks cannot starve a large one, each queue may hold a node for one large pending task
+/// (<see cref="NodeHolds"/>). In each cycle, the hold takes effect only when the large task is scheduled. A large task
 /// is therefore scheduled just before the tasks that must not take its node.</remarks>
-/// <param name="largeTasks">the tasks with such a reservation, as batches of one task each</param>
-/// <param name="schedule">places a batch, and returns whether it reserved capacity for the last task instead</param>
+/// <param name="largeTasks">the tasks that hold a node, as batches of one task each</param>
+/// <param name="schedule">schedules a batch; true if the last task must wait, but has reserved capacity</param>
 internal sealed class FairShareTurns(
     SchedulingCycle cycle, QueueShares shares, List<TaskGroup> largeTasks, Func<TaskGroup, bool> schedule)
 {
@@ -88,8 +89,8 @@ internal sealed class FairShareTurns(
         if (cycle.IsPlaced(last) || isReserved)
             return batch.Count;
 
-        // Without a reason, the whole group was postponed. It mounts a new volume, whose node must also suit the
-        // services that a running stack deployment has yet to create.
+        // A null rejection reason means that the whole group was postponed. The group mounts a new volume, whose node
+        // must also suit the services that a running stack deployment has yet to create.
         if (cycle.ReasonOf(last) is not { } reason)
             return group.Count;
 

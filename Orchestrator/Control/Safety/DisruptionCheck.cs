@@ -32,7 +32,7 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
     private StopPreconditions Assumptions => field ??= new(State, _availability, Limits);
 
     private PrimaryLast DrainOrder =>
-        field ??= new(State, standby => _availability.IsReady(standby) && NodeEviction.IsDrained(State, standby));
+        field ??= new(State, standby => _availability.IsReady(standby) && NodeEviction.IsBeingDrained(State, standby));
 
     public static bool HasBudget(StateSnapshot state, ServiceTask task) =>
         state.Service(task.ServiceId) is { Spec: { Mode.IsJob: false } spec }
@@ -53,7 +53,7 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
         var counted = CountedTasksOf(tasks, rule);
         if ((Limits.FirstViolation(counted, rule) ?? PeerWaitReason(counted, rule)) is { } reason)
             return reason;
-        var drainsPrimary = counted.Any(task => task.Status.IsPrimary && NodeEviction.IsDrained(State, task));
+        var drainsPrimary = counted.Any(task => task.Status.IsPrimary && NodeEviction.IsBeingDrained(State, task));
         return rule.PrimaryLast && drainsPrimary ? DrainOrder.ReasonToWait(counted) : null;
     }
 

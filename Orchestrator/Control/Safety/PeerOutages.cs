@@ -28,7 +28,7 @@ internal static class PeerOutages
             return IsUpdating(state, peer) && ready.Revision == peer.TemplateRevision;
         if (!health.CanRecover() || MayWaitForDependency(state, peer))
             return false;
-        var isDrain = NodeEviction.IsDrained(state, toStop);
+        var isDrain = NodeEviction.IsBeingDrained(state, toStop);
         if (isDrain && health.LastHealthyNode == toStop.NodeId)
             return false; // the peer is on the same drained node, so it returns only after the drain
         var isSuspended = health.CurrentTasks.Any(task => task.Suspension is not null);

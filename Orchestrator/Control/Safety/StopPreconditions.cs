@@ -4,9 +4,9 @@ namespace Orchestrator.Control.Safety;
 
 /// <summary>Collects optimistic concurrency checks on the ready tasks that a decision's stops rely on. If two decisions
 /// race, each stops a task that the other one requires unchanged, so the store accepts only the first.</summary>
-/// <remarks>A stop relies on all ready tasks that share an availability limit with it, and on those of the other
-/// services of its database (peers). Otherwise it relies only on its service's tasks on locked volumes, which a
-/// concurrent backup or move could stop.</remarks>
+/// <remarks>A stop relies on all ready tasks that share an availability limit with the stopped task, and on the ready
+/// tasks of the other services of its database (peers). If no limit applies, the stop relies only on its service's
+/// ready tasks on locked volumes, which a concurrent backup or move could stop.</remarks>
 internal sealed class StopPreconditions(StateSnapshot state, TaskAvailability availability, StopLimits limits)
 {
     /// <summary>Keeps the update steps of a large service from writing all of its task IDs to the Raft log.</summary>
@@ -20,8 +20,9 @@ internal sealed class StopPreconditions(StateSnapshot state, TaskAvailability av
     {
         foreach (var task in stopped)
             _scopes.TryAdd(task.ServiceId, Scope.TasksOnLockedVolumes);
-        // The updates and drains of one service are decided sequentially by its reconciler and cannot race each other,
-        // so a large service does not need a precondition on every task.
+        // Updates and drains have the concurrency Parallelism. A service's reconciler decides them in sequence, so they
+        // race only if their checks involve several services. Stops that cannot race omit the preconditions on all
+        // ready tasks, but only in a large service, where those preconditions would be costly.
         var mayRace = rule.StopConcurrency != StopConcurrency.Parallelism || availability.HasCountedSeveralServices;
         foreach (var service in limits.ServicesLimitedWith(stopped, rule))
             if (mayRace || availability.ReplicasOf(service).Expected <= MaxPreconditions)
@@ -38,7 +39,7 @@ internal sealed class StopPreconditions(StateSnapshot state, TaskAvailability av
     private IEnumerable<ServiceTask> TasksIn(ServiceId service, Scope scope)
     {
         if (scope == Scope.AllReadyTasks)
-            return availability.ReplicasOf(service).Tasks;
+            return availability.ReplicasOf(service).Tasks; // only the ready tasks
         return state.Volumes.IsEmpty ? [] : availability.ReplicasOf(service).Tasks.Where(MayUseLockedVolume);
     }
 

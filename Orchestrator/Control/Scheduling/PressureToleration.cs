@@ -5,10 +5,11 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Keeps new tasks off a node that is under memory or disk pressure. Without exceptions, a single node or a
-/// database's node could not restart or update its tasks. <see cref="ToleranceOf"/> lists the exceptions.</summary>
+/// <summary>Keeps new tasks off a node that is under memory or disk pressure. <see cref="ToleranceOf"/> lists the
+/// exceptions, which let a single node or a database's node still restart and update its tasks.</summary>
 /// <remarks>A filter tests a group of identical tasks, not one task. The exceptions are therefore summed up as a limit
-/// on the service's tasks per node. Each group has its own instance of this class, as <c>group.Pressure</c>.</remarks>
+/// on the service's tasks per node: if a node has 2 of them, and 1 pending task tolerates the node, its limit is 3.
+/// Each group has its own instance of this class, as <c>group.Pressure</c>.</remarks>
 internal sealed class PressureToleration(StateSnapshot state, CandidateTable table)
 {
     /// <summary>Limits the search for a predecessor: a pending replacement may itself have been replaced.</summary>
@@ -67,14 +68,16 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
         if (previousNode is not null && IsTiedTo(previousNode.Node.Id, task))
             return new(previousNode, AnyFullDisk: false);
 
-        // 2. As a last resort, a replacement may use any node with a full disk, or its previous node under memory
-        // pressure. Jobs and services that scale to zero count too, because their tasks replace no running task.
+        // 2. As a last resort, a replacement may use any node with only a full disk. It may also use its previous node
+        // under memory pressure. Jobs and services that scale to zero start without a predecessor, but may use a full
+        // disk too. Otherwise a cleanup job could not run, and an idle service could not start again.
         var spec = group.Request.Spec;
-        var hasLastResort = predecessor is not null || spec.Mode.IsJob || ActivationOptions.ScalesToZero(spec);
-        if (hasLastResort && !HasHealthyAlternative(group))
+        var mayUseLastResort = predecessor is not null || spec.Mode.IsJob || ActivationOptions.ScalesToZero(spec);
+        if (mayUseLastResort && !HasHealthyAlternative(group))
             return new(previousNode is { IsUnderMemoryPressure: true } ? previousNode : null, AnyFullDisk: true);
 
-        // 3. A task that only one node can run, such as a database that was scaled to 0, tolerates a full disk there.
+        // 3. A task that only one node can run tolerates a full disk there, but not memory pressure. An example is a
+        // database that was scaled to 0: its volume is bound, which means that all its tasks run on one node.
         var requiredNode = table.Find(task.PinnedNode ?? NodeOfBoundVolume(task));
         return new(requiredNode is { IsUnderMemoryPressure: false } ? requiredNode : null, AnyFullDisk: false);
     }

@@ -30,7 +30,7 @@ public sealed class BlockedStops(StateSnapshot state)
         // Finding the task's actual cause is costly, so a drain, which has the strictest rules, is tried first.
         if (budgets.ReasonToWait([task], StopCause.Drain) is not { } reason)
             return null;
-        if (NodeEviction.IsDrained(state, task) && NodeEviction.IsProtectedFromDrain(state, task))
+        if (NodeEviction.IsBeingDrained(state, task) && NodeEviction.IsProtectedFromDrain(state, task))
             return reason; // for example, a database member that has its data on the drained node
         return CauseToStopNow(task, service) is { } cause ? budgets.ReasonToWait([task], cause) : null;
     }

@@ -50,7 +50,7 @@ internal static class Failover
         var isNodeInCluster = plan.State.Node(task.NodeId!.Value) is { Status.HasLeft: false };
         if (!hasStarted || !isNodeInCluster || task.Eviction is { IsGraceful: false })
             return false;
-        if (NodeEviction.IsDrained(plan.State, task) && !NodeEviction.WaitsForBudget(plan, task))
+        if (NodeEviction.IsBeingDrained(plan.State, task) && !NodeEviction.WaitsForBudget(plan, task))
             return false;
         return !ServiceOptions.Exclusive.Of(plan.State.SpecOf(task)); // at most one such task may run
     }

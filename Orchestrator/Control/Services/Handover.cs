@@ -27,7 +27,7 @@ internal sealed class Handover(TaskPlan plan, UpdateProgress progress, TaskRepla
         var isMove = replica.Cause is StopCause.Rebalancing or StopCause.Drain;
         if (hasTakenOver || MayStopFirst(replacement))
             StopNow();
-        else if (isMove && !NodeEviction.IsDrained(plan.State, Old)) // a task must leave a drained node
+        else if (isMove && !NodeEviction.IsBeingDrained(plan.State, Old)) // a task must leave a drained node
             CancelMoveIfStuck(replacement);
     }
 

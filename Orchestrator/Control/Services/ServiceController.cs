@@ -76,7 +76,7 @@ public sealed class ServiceController : IController
     {
         if (_index.Global.Count == 0 || now.Tasks.GetValueOrDefault(key)?.Status.State.IsTerminal() == false)
             return [];
-        // This tests the node, not NodeEviction.IsDrained, which is false for a task that stayed for its volume.
+        // This tests the node, not NodeEviction.IsBeingDrained, which is false for a task that stayed for its volume.
         var ended = now.Tasks.GetValueOrDefault(key) ?? before.Tasks[key];
         return now.Node(ended.NodeId)?.Spec.Availability == Availability.Drain ? _index.Global : [];
     }

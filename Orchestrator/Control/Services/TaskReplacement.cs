@@ -96,7 +96,7 @@ internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause 
 
     /// <summary>Whether the task's node is being drained, but its local volumes keep it from moving.</summary>
     public bool IsDrainedWithData(TaskPlan plan) => Old.Eviction is { IsDrain: true }
-        && NodeEviction.IsDrained(plan.State, Old) && VolumeFailover.IsPinnedByData(plan.State, Old);
+        && NodeEviction.IsBeingDrained(plan.State, Old) && VolumeFailover.IsPinnedByData(plan.State, Old);
 
     /// <summary>Makes the primary wait until the standbys are replaced. In an update, it also waits until the new
     /// standbys are ready, so that one of them can take over.</summary>

@@ -56,7 +56,7 @@ internal static class UpdateDeadlocks
     private static bool MayStopEarly(TaskPlan plan, UpdateProgress progress, TaskReplacement replica) =>
         replica.Old.Status.State.HoldsResources()
         && (replica.Cause is StopCause.Update or StopCause.Constraints
-            || progress.Order.StopsFirst(replica.Old) || NodeEviction.IsDrained(plan.State, replica.Old));
+            || progress.Order.StopsFirst(replica.Old) || NodeEviction.IsBeingDrained(plan.State, replica.Old));
 
     /// <summary>A task is stopping, or a replacement has a node or already fits one.</summary>
     private static bool MayResolveByItself(TaskPlan plan, TaskReplacement[] replicas, List<TaskReplacement> blocked) =>

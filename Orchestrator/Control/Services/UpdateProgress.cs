@@ -59,7 +59,7 @@ internal sealed class UpdateProgress
     private StopCause? MoveCauseOf(ServiceTask task)
     {
         if (task is { Run: 0, Eviction.IsDrain: true })
-            return NodeEviction.AwaitsDependents(_plan, task) ? null : StopCause.Drain;
+            return NodeEviction.AwaitsClients(_plan, task) ? null : StopCause.Drain;
         if (ViolatesConstraints(task))
             return StopCause.Constraints;
         return task is { Run: 0, Eviction.IsGraceful: true } ? StopCause.Rebalancing : null;

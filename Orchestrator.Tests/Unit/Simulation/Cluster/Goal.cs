@@ -41,7 +41,7 @@ internal static class Goal
         if (places != count || wanted.DistinctBy(task => task.SlotKey).Count() != wanted.Length)
             return $"{service.Id} has {wanted.Length} tasks in {places} slots and is to have {count}";
         var upToDate = new UpToDate(state, service);
-        return wanted.Where(task => waiting.All(other => other.SlotKey != task.SlotKey)).Where(task => task.Status.State != TaskState.Running || !upToDate.Includes(task) || NodeEviction.IsDrained(state, task))
+        return wanted.Where(task => waiting.All(other => other.SlotKey != task.SlotKey)).Where(task => task.Status.State != TaskState.Running || !upToDate.Includes(task) || NodeEviction.IsBeingDrained(state, task))
             .Select(task => $"{state.NameOf(task)}, {task.Id}, is {task.Status.State} on {task.NodeId} {task.Status.Error}")
             .FirstOrDefault();
     }

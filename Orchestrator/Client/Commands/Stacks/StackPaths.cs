@@ -8,33 +8,33 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Handles a Compose file's project paths, which are relative mount sources such as <c>./data</c>. Before a
 /// deployment, it decides how each one is mounted. Afterwards, it verifies that the tasks got the uploads.</summary>
-/// <remarks>A path's source is its absolute form, which depends on the checkout: <c>/srv/shop/data</c>. Paths that stay
-/// bind mounts are left to <see cref="PathPinning"/>.</remarks>
+/// <remarks>A path's source is its absolute form, such as <c>/srv/shop/data</c>. A path is mounted as a bind mount, a
+/// volume or an upload (a secret that holds the local files). A pin ties a bind mount's service to one node.</remarks>
 internal static class StackPaths
 {
-    /// <summary>Rewrites the plan so that deployed project paths keep their source. On a remote client, new paths
-    /// become volumes or uploads (secrets that hold the local files). The cluster is not changed.</summary>
-    public static async Task<StackPlan> KeepSourcesAsync(Invocation cli, StackPlan plan, CancellationToken ct)
+    /// <summary>Rewrites the plan's mounts, without changing the cluster. <see cref="PathSelection"/> decides which
+    /// paths become volumes or uploads. A deployed bind mount keeps its source, even from another checkout.</summary>
+    public static async Task<StackPlan> ResolveMountsAsync(Invocation cli, StackPlan plan, CancellationToken ct)
     {
         if (plan.ProjectPaths.IsEmpty)
             return plan;
         var deployed = await DeployedPaths.ReadAsync(cli, plan.Name, ct);
         var serviceNames = plan.Services.Select(service => service.Spec.Name).ToHashSet();
         // A pin is confirmed once a task has run on its node, or a user has chosen the node.
-        var oldPaths = deployed.Pins.Paths.Where(path => path.Confirmed && serviceNames.Contains(path.Service))
+        var deployedBinds = deployed.Pins.Paths.Where(path => path.Confirmed && serviceNames.Contains(path.Service))
             .Concat(deployed.BindMounts(plan)).ToList();
-        if (deployed.Pins.AcceptsUploads)
-            plan = await ConvertToUploadsAsync(cli, plan, deployed, oldPaths, ct);
-        return CheckoutSources.KeepOldSources(cli, plan, oldPaths);
+        if (deployed.Pins.AcceptsUploads) // all managers run version 0.4 or later
+            plan = await ConvertToUploadsAsync(cli, plan, deployed, deployedBinds, ct);
+        return CheckoutSources.KeepOldSources(cli, plan, deployedBinds);
     }
 
     private static async Task<StackPlan> ConvertToUploadsAsync(
-        Invocation cli, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> oldPaths, CancellationToken ct)
+        Invocation cli, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> deployedBinds, CancellationToken ct)
     {
-        // If the Compose file has moved, its paths keep the volumes that are named after their old form.
+        // If moving the Compose file has turned ./data into ../data, the mount keeps the volume named after ./data.
         plan = MovedPaths.KeepOldPaths(cli, plan, deployed);
         var mayBind = (await cli.Api.GetIdentityAsync(null, null, null, ct)).Permissions.Contains("use host-mount");
-        var mounts = new PathSelection(cli, plan, deployed, mayBind).MountsToConvert(oldPaths); // the others stay binds
+        var mounts = new PathSelection(cli, plan, deployed, mayBind).MountsToConvert(deployedBinds);
         var uploads = new PathUploads(cli, plan, deployed, mounts).Prepare(); // only reads; Apply changes the plan
         // A path that is too large or unreadable for an upload stays a bind mount if a node has a copy.
         var onNodes = await SyncedPaths.FindAsync(cli, deployed, mounts, [.. uploads.Rejected], ct);

@@ -14,7 +14,7 @@ internal static class StackPreview
         Invocation cli, StackPlan plan, bool prunes, CancellationToken ct)
     {
         plan = await LegacyHostAccess.OmitAsync(cli, plan, ct); // drops host access keys that older versions ignored
-        plan = await StackPaths.KeepSourcesAsync(cli, plan, ct); // mounts of project paths keep their deployed source
+        plan = await StackPaths.ResolveMountsAsync(cli, plan, ct); // decides how each project path is mounted
         var state = await StackState.ReadAsync(cli, plan, prunes, ct);
         plan = await LegacyAliases.OmitAsync(cli, plan, state, ct); // with older managers, new aliases restart tasks
         var changes = StackChanges.Diff(plan, state, prunes);

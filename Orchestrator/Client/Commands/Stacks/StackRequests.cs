@@ -11,9 +11,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Turns the changes of one namespace into API requests. A request can be executed in two ways: normally its
-/// <c>Body</c> goes to a manager in one batch with the others, and otherwise its <c>SendAsync</c> is called.</summary>
-/// <remarks>The API calls Kubernetes Services "service names", and the changes list them under <c>Names</c>.</remarks>
+/// <summary>Turns the changes of one namespace into API requests. Normally, each request's <c>Body</c> goes to a
+/// manager in one batch. If the managers cannot take a batch, each request's <c>SendAsync</c> is called.</summary>
+/// <remarks>The API calls Kubernetes Services "service names", and the changes list them under <c>Names</c>. The pin
+/// request ties each service with bind mounts to the node that has its data.</remarks>
 internal sealed class StackRequests
 {
     private readonly NamespaceDeploy _ns;
@@ -25,7 +26,7 @@ internal sealed class StackRequests
     private readonly List<StackRequest> _services = []; // in the same order as Plan.Services and Changes.Services
     private readonly Dictionary<string, StackRequest> _byActionAndName = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>The order matters: a request finds its prerequisites among those that were added before it.</summary>
+    /// <summary>The order matters: a request looks up its prerequisites, by action and name, in earlier ones.</summary>
     public StackRequests(NamespaceDeploy ns)
     {
         _ns = ns;
@@ -76,15 +77,15 @@ internal sealed class StackRequests
         _ns.Changes = Changes with { Services = [.. services] };
     }
 
-    /// <summary>Prepares the bind mounts for a batch whose dry run has succeeded.</summary>
-    /// <returns>the requests to submit; they pin nothing unless a service changes</returns>
+    /// <summary>Before a batch: reports the dry run's pins, and creates missing bind mount folders.</summary>
+    /// <returns>the requests to submit; the pin request is omitted if no service changes</returns>
     public async Task<IEnumerable<StackRequest>> PrepareSubmissionAsync(CancellationToken ct)
     {
         await _pinning.PrepareFromDryRunAsync(_pinRequest, ct);
         return Changes.Services.Any(change => change.IsChange) ? _all : _all.Where(x => x != _pinRequest);
     }
 
-    /// <summary>The requests will be sent one by one instead, so the bind mounts must be prepared again.</summary>
+    /// <summary>The batch was not submitted, so the pin request must still be sent on its own.</summary>
     public void AbandonSubmission() => _pinning.Reset();
 
     private void Add(IEnumerable<StackRequest> requests)

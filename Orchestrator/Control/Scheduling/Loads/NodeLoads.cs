@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Scheduling.Loads;
 /// the sample does not include yet. This is computed only in a scheduling cycle that ranks nodes by usage.</summary>
 /// <remarks>A node's <c>Baseline</c> is the prediction at the start of the cycle, and <c>Used</c> adds the cycle's
 /// placements. Baselines depend only on the cluster state and the usage snapshot, so a task that has ended or was never
-/// committed stops counting.</remarks>
+/// committed stops counting. <c>Guessed</c> is the part of the baseline for services that were never sampled.</remarks>
 internal sealed class NodeLoads(CandidateTable table)
 {
     private StateSnapshot _state = StateSnapshot.Empty;
@@ -67,8 +67,8 @@ internal sealed class NodeLoads(CandidateTable table)
     public void Add(Candidate node, SchedulingRequest request) => node.Load!.Used += request.Estimate?.Expected
         ?? _estimator.Measured(request.Service) ?? _estimator.Assumed(request.Spec.Template);
 
-    /// <summary>Predicting is costly, so each step checks one input of the baselines, and marks the nodes that a change
-    /// affects. Only those are predicted again.</summary>
+    /// <summary>Predicting is costly, so each step checks one input of the baselines, and marks the affected nodes in
+    /// <c>isOutdated</c>. Only the marked nodes are predicted again.</summary>
     private void Refresh()
     {
         var weights = UsageOptions.WeightsOf(_state.Cluster?.Spec);
@@ -78,10 +78,10 @@ internal sealed class NodeLoads(CandidateTable table)
             Epoch++;
         }
         var isOutdated = new bool[table.Count]; // by node index
-        var hasNewLoads = UpdatePredictors(weights, isOutdated);
-        UpdateEstimator(hasNewLoads, isOutdated);
+        var hasCreatedLoads = UpdatePredictors(weights, isOutdated);
+        UpdateEstimator(hasCreatedLoads, isOutdated);
         UpdateStandalones(isOutdated);
-        if (HasNewUsage || hasNewLoads)
+        if (HasNewUsage || hasCreatedLoads)
             DiscardMedian(isOutdated);
         (_lastUsage, _lastWeights) = (_usage, weights);
         foreach (var node in table.All)
@@ -99,32 +99,33 @@ internal sealed class NodeLoads(CandidateTable table)
     /// <returns>whether a node got a new <see cref="NodeLoad"/>, because the node or the weights have changed</returns>
     private bool UpdatePredictors(ResourceWeights weights, bool[] isOutdated)
     {
-        var (hasNewWeights, hasNewLoads) = (weights != _lastWeights, false);
-        // The table and the tasks by node are both sorted by node ID, so one merge pass pairs them.
+        var (hasNewWeights, hasCreatedLoads) = (weights != _lastWeights, false);
+        // The table and the tasks by node are both sorted by node ID, so one merge pass pairs them. A keyOrder of 0
+        // means that the current entry has this node's tasks.
         using var tasksByNode = _state.ByNode.GetEnumerator();
-        var hasEntry = tasksByNode.MoveNext();
+        var hasTaskEntry = tasksByNode.MoveNext();
         foreach (var node in table.All)
         {
-            var order = 1;
-            while (hasEntry && (order = string.CompareOrdinal(tasksByNode.Current.Key, node.Node.Key)) < 0)
-                hasEntry = tasksByNode.MoveNext();
-            var tasks = order == 0 ? tasksByNode.Current.Value : SortedMap<ServiceTask>.Empty;
-            if (order == 0)
-                hasEntry = tasksByNode.MoveNext();
+            var keyOrder = 1;
+            while (hasTaskEntry && (keyOrder = string.CompareOrdinal(tasksByNode.Current.Key, node.Node.Key)) < 0)
+                hasTaskEntry = tasksByNode.MoveNext();
+            var tasks = keyOrder == 0 ? tasksByNode.Current.Value : SortedMap<ServiceTask>.Empty;
+            if (keyOrder == 0)
+                hasTaskEntry = tasksByNode.MoveNext();
             var isNew = node.Load is null || hasNewWeights;
             if (isNew)
-                (node.Load, hasNewLoads) = (new NodeLoad(node.Node, weights), true);
+                (node.Load, hasCreatedLoads) = (new NodeLoad(node.Node, weights), true);
             var predictor = node.Load!.Predictor;
             var sample = isNew || HasNewUsage ? _usage.Nodes.GetValueOrDefault(node.Node.Id) : predictor.Sample;
             isOutdated[node.Index] = predictor.Update(sample, tasks);
         }
-        return hasNewLoads;
+        return hasCreatedLoads;
     }
 
     /// <summary>The estimates depend on the services' average usage, and on the smallest node capacity.</summary>
-    private void UpdateEstimator(bool hasNewLoads, bool[] isOutdated)
+    private void UpdateEstimator(bool hasCreatedLoads, bool[] isOutdated)
     {
-        var smallest = hasNewLoads
+        var smallest = hasCreatedLoads
             ? table.All.Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b))
             : _minCapacity;
         if (smallest == _minCapacity && ReferenceEquals(_usage.Averages, _lastUsage?.Averages))
@@ -144,7 +145,7 @@ internal sealed class NodeLoads(CandidateTable table)
         Array.Fill(isOutdated, true);
     }
 
-    /// <summary>Only the nodes without a sample use the median.</summary>
+    /// <summary>Discards the median system usage, and marks the nodes without a sample, which use it.</summary>
     private void DiscardMedian(bool[] isOutdated)
     {
         _medianSystemUsage = null;

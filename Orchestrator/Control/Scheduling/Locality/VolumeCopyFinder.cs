@@ -27,9 +27,10 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
         if (copies.Count == 0 && Reported.WithDriverOptions(mount.Name) is { } withOptions)
             return withOptions;
 
-        // 3. The task joins the bound copy. One of several replicas does so only if it may not fail over.
-        var isOnlyReplica = !IsSharedByReplicas(task, mount);
-        var joinsBoundCopy = isOnlyReplica || policy == FailoverPolicy.Never;
+        // 3. The task joins the bound copy, which has the data. If several replicas of its service mount this name, the
+        // task joins only if it may not fail over. With failover, rule 4 gives each replica its own node's copy.
+        var isOnlyUserInService = !IsSharedByReplicas(task, mount);
+        var joinsBoundCopy = isOnlyUserInService || policy == FailoverPolicy.Never;
         if (joinsBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
             return LocationOf(mount, [bound]);
 
@@ -41,8 +42,9 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
         if (!copies.Any(WasUsed))
             return Reported.ToAdopt(task, mount.Name, policy);
 
-        // 6. The only replica joins the data of other replicas, if any is left. One of several may start its own copy.
-        return isOnlyReplica ? LocationOf(mount, copies.Where(IsUsedBySlots)) : Anywhere(mount);
+        // 6. The volume has been used, but no copy is bound. A task that shares the name with no other replica goes to
+        // a node where former replicas or other services have data, if any. Any other task may start its own copy.
+        return isOnlyUserInService ? LocationOf(mount, copies.Where(IsUsedBySlots)) : Anywhere(mount);
     }
 
     /// <summary>A task without data in the volume should run where the other services that mount it run, or could run.
