@@ -4,8 +4,9 @@ using Orchestrator.Control.Traffic;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Decides when a rolling update or rollback is complete, or must pause for the promotion of its canaries.
-/// A slot is one replica. <c>plan.IsDue</c> tests whether a time has come, or else requeues the service.</summary>
+/// <summary>Decides when a rolling update or rollback is complete, or must pause after its canaries.</summary>
+/// <remarks>A slot is one replica. Canaries are the first few new tasks: the other slots are updated only after a user
+/// or an automatic analysis has promoted the update.</remarks>
 internal sealed class UpdateCompletion(TaskPlan plan, Service service, UpdateProgress progress)
 {
     private UpdateContext Update => progress.Update;
@@ -13,14 +14,19 @@ internal sealed class UpdateCompletion(TaskPlan plan, Service service, UpdatePro
     /// <summary>The change that completes the update, or pauses it for promotion; null if neither is due.</summary>
     public Change? Decide()
     {
-        if (Update.Status is not { IsInProgress: true } status || MustWait(status))
+        if (Update.Status is not { IsInProgress: true } status)
             return null;
-        var isUnverified = plan.State.AwaitsVerification(service); // scaled to zero: the template has not run
+        if (AwaitsCanaryAnalysis || AwaitsRetryOrNode || AwaitsJob || AwaitsStopsOnExcludedNodes(status))
+            return null;
+        // If the service is scaled to zero, the autoscaler starts one task to verify the new template. The update waits
+        // for that task, unless the namespace's quota allows none.
+        var isUnverified = plan.State.AwaitsVerification(service);
         if (isUnverified && QuotaHeadroom.MaxReplicas(plan.State, service) > 0)
-            return null; // the autoscaler starts a task
+            return null;
         var failed = progress.Failures.OneTaskPerFailedSlot();
         if (HasUnfinishedSlot(failed))
-            return progress.Canaries.AreReady() ? Update.SetStatus(PausedForPromotion(status)) : null;
+            return progress.Canaries.AreReady() ? PauseForPromotion(status) : null;
+        // The newest task can still fail the update during its monitor period. IsDue requeues the service until then.
         var lastStart = plan.Active.Where(Update.IsCreatedSinceStart).Max(task => task.RunningSince);
         if (lastStart is not null && !plan.IsDue(lastStart.Value + Update.MonitorPeriod))
             return null;
@@ -31,39 +37,42 @@ internal sealed class UpdateCompletion(TaskPlan plan, Service service, UpdatePro
         });
     }
 
-    private bool MustWait(UpdateStatus status)
-    {
-        if (CanaryAnalysis.Applies(service) && Update.UpdatedSlots().Count > 0)
-            return true; // the analysis promotes the update, or rolls it back
-        if (Update.IsRetrying || Update.NoNodeReason is not null)
-            return true;
-        // This applies even without tasks. A task that starts before the job has completed must get the old version,
-        // which it does only while the update is in progress.
-        if (JobDependencies.AwaitedBy(plan.State, service).Any())
-            return true;
-        // A global service's tasks must leave the nodes that the update excludes. With canaries, they do so only after
-        // the promotion, so the pause for that promotion must not wait for them.
-        return status.Canary == 0 && plan.Active.Any(task => ExcludedTasks.IsExcluded(plan.State, task, service.Spec)
-            && ExcludedTasks.IsCausedByUpdate(plan.State, task));
-    }
+    /// <summary>Once a canary exists, the analysis decides whether the update is promoted or rolled back.</summary>
+    private bool AwaitsCanaryAnalysis => CanaryAnalysis.Applies(service) && Update.UpdatedSlots().Count > 0;
 
-    /// <summary>If the policy tolerates failures, slots whose new task has failed do not delay completion.</summary>
+    /// <summary>A failed new task is being retried, or no node meets a global service's new constraints.</summary>
+    private bool AwaitsRetryOrNode => Update.IsRetrying || Update.NoNodeReason is not null;
+
+    /// <summary>With <c>depends_on</c>, the new version may need a job, such as a database migration, to complete
+    /// first. Even a service without tasks waits: a task that starts meanwhile must get the old version, and gets it
+    /// only while the update is in progress.</summary>
+    private bool AwaitsJob => JobDependencies.AwaitedBy(plan.State, service).Any();
+
+    /// <summary>A global service's tasks must leave the nodes that its new constraints exclude. They leave only after
+    /// any canaries are promoted, which resets <c>Canary</c> to 0, so there is nothing to wait for earlier.</summary>
+    private bool AwaitsStopsOnExcludedNodes(UpdateStatus status) => status.Canary == 0 && plan.Active.Any(task =>
+        ExcludedTasks.IsExcluded(plan.State, task, service.Spec) && ExcludedTasks.IsCausedByUpdate(plan.State, task));
+
+    /// <summary>Ignores the slots whose task has ended and will not be restarted, and those whose new task has failed.
+    /// The update is still in progress, so its policy tolerates these failures.</summary>
     private bool HasUnfinishedSlot(ServiceTask[] failed)
     {
-        var skippedSlots = progress.Replacements().Values.Where(task => Restarts.IsFinal(plan.State, task))
-            .Concat(failed).Select(task => task.SlotKey).ToHashSet();
-        return plan.Active.Any(task => IsUnfinished(task) && !skippedSlots.Contains(task.SlotKey));
+        var ended = progress.Replacements().Values.Where(task => Restarts.IsFinal(plan.State, task));
+        var ignoredSlots = ended.Concat(failed).Select(task => task.SlotKey).ToHashSet();
+        return plan.Active.Any(task => IsUnfinished(task) && !ignoredSlots.Contains(task.SlotKey));
     }
 
+    /// <summary>The task must still be replaced, or has yet to start serving. A global service's task does not count if
+    /// its node is blocked: such a node, for example a paused one, accepts no new task.</summary>
     private bool IsUnfinished(ServiceTask task) => !Update.IsNodeBlocked(task)
         && (Update.IsOutdated(task) || (!task.Status.IsServing && !Restarts.IsFinal(plan.State, task)));
 
-    private UpdateStatus PausedForPromotion(UpdateStatus status)
+    private Change PauseForPromotion(UpdateStatus status)
     {
         var message = $"{progress.Canaries.TargetCount} of {plan.Active.Length} tasks run the new template, the others "
             + $"are waiting for promotion: swarmnet service promote {service.Spec.Name}"
             + $"{Namespaces.Flag(service.Namespace)}, or abort";
-        return status.WithMessage(message) with { State = UpdateState.Paused };
+        return Update.SetStatus(status.WithMessage(message) with { State = UpdateState.Paused });
     }
 
     private UpdateStatus WithFinalMessage(UpdateStatus status, ServiceTask[] failed, bool isUnverified)
@@ -72,18 +81,17 @@ internal sealed class UpdateCompletion(TaskPlan plan, Service service, UpdatePro
         if (isUnverified)
             return status.WithMessage(
                 $"{done}, but was not verified: the namespace's quota allows no task", UpdateReason.Unverified);
-        // An automatic rollback keeps the message that explains the failure. Like an abort, it has cleared
-        // PreviousRevision, but no user requested it.
+        // Only an automatic rollback and "service abort" clear PreviousRevision, and an abort has the reason Requested.
         var isAutomaticRollback = service.PreviousRevision is null && status.Reason != UpdateReason.Requested;
-        var isPromoted = status.Reason == UpdateReason.CanaryPromoted;
-        if (isAutomaticRollback)
-            return status.WithMessage($"{done}: {status.Message}", isPromoted ? status.Reason : UpdateReason.None);
-        if (failed.Length > 0)
+        if (failed.Length > 0 && !isAutomaticRollback)
         {
             var error = progress.Failures.ErrorSuffix(progress.Failures.LastFailed(failed));
             return status.WithMessage($"{done}, but {failed.Length} of its tasks failed, the last one{error}");
         }
-        // A promoted canary keeps the message with the result of its analysis.
-        return isPromoted ? status.WithMessage($"{done}: {status.Message}", status.Reason) : status.WithMessage(done);
+        if (status.Reason == UpdateReason.CanaryPromoted) // keep the result of the canary analysis
+            return status.WithMessage($"{done}: {status.Message}", UpdateReason.CanaryPromoted);
+        if (isAutomaticRollback) // keep the explanation of why the update failed
+            return status.WithMessage($"{done}: {status.Message}");
+        return status.WithMessage(done);
     }
 }

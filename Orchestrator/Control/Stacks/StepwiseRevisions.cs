@@ -3,67 +3,79 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Records a deployment whose client sends its changes one by one, instead of in one transaction. The revision
-/// is unfinished from <see cref="Begin"/> to <see cref="Finish"/>, and only then gets its snapshot. Pure.</summary>
-/// <remarks>A revision's <c>RollbackTo</c> is the target of <c>stack rollback</c>, and null for a deployment.</remarks>
+/// <summary>Records a command (<c>stack deploy</c> or <c>stack rollback</c>) in the stack's history, if the client
+/// sends its changes one by one instead of in one transaction. Pure: the methods return the writes to commit.</summary>
+/// <remarks>The client calls <see cref="Begin"/>, sends its changes, and calls <see cref="Finish"/>. In between, the
+/// stack's newest revision is unfinished: it has no snapshot of the stack's objects yet. If the client is interrupted,
+/// that revision stays unfinished until the next command.</remarks>
 /// <param name="state">the view of the stack's namespace</param>
 public sealed class StepwiseRevisions(StateSnapshot state, string stack)
 {
     private readonly StackRevisions _stored = new(state, stack);
 
-    /// <summary>Adds an unfinished revision, or resumes an interrupted one. A deployment resumes any deployment, and a
-    /// rollback resumes only a rollback to the same target.</summary>
+    /// <summary>Adds an unfinished revision, unless the command continues an interrupted one.</summary>
     /// <param name="request">the new revision, without its number and objects</param>
     public IEnumerable<Change> Begin(StackRevision request)
     {
-        if (_stored.Unfinished is { } unfinished && unfinished.RollbackTo == request.RollbackTo)
+        if (MatchesUnfinishedRevision(request))
             return [];
         var history = HistoryUpToNow(request.Meta.CreatedAt);
         var added = request with { Number = StackRevisions.NumberAfter(history), IsUnfinished = true };
         return _stored.ChangesToStore([.. history, added]);
     }
 
-    /// <summary>Ends the unfinished revision after the client's last change. If the stack's objects have changed, the
-    /// revision is stored. Otherwise it is dropped, and a retry of the last revision updates that one.</summary>
+    /// <summary>Ends the unfinished revision in one of three ways:
+    /// - The stack's objects differ from the last finished revision: the new revision is stored with its snapshot.
+    /// - They are the same, but the command retried that revision's rollout: that revision gets a new rollout.
+    /// - Otherwise the command has changed nothing, and leaves no revision.</summary>
     public IEnumerable<Change> Finish(StackRevision request)
     {
-        // A rollback has nothing to finish if another command has begun meanwhile, which ended the rollback's revision.
-        if (request.RollbackTo is not null && _stored.Unfinished?.RollbackTo != request.RollbackTo)
-            return [];
+        if (IsRollback(request) && !MatchesUnfinishedRevision(request))
+            return []; // another command has begun meanwhile, which ended this rollback's revision
         var history = _stored.Finished.ToList();
+        // A deploy is recorded even if its unfinished revision is gone.
         var finishing = _stored.Unfinished ?? request with { Number = StackRevisions.NumberAfter(history) };
         var snapshot = _stored.Snapshot(finishing);
         var last = history.LastOrDefault();
         if (!StackRevisions.HaveSameObjects(last ?? new() { Stack = stack }, snapshot))
-            history.Add(WithDeployment(snapshot));
-        else if (last is not null && IsRetry(last, snapshot))
-            history[^1] = WithDeployment(last with { HasFailed = false, Services = snapshot.Services });
+            history.Add(WithRollout(snapshot));
+        else if (last is not null && RetriesRolloutOf(last, snapshot))
+            history[^1] = WithRollout(last with { HasFailed = false, Services = snapshot.Services });
         return _stored.ChangesToStore(history);
 
-        // A Deployment tracks the revision's rollout. Managers of version 0.4 cannot store one.
-        StackRevision WithDeployment(StackRevision revision) => state.Format < Formats.Version05
+        // A rollout is tracked in a Deployment record, which managers of version 0.4 cannot store.
+        StackRevision WithRollout(StackRevision revision) => state.Format < Formats.Version05
             ? revision
             : DeploymentLifecycle.WithDeployment(
                 revision, history.FindAll(other => other.Number < revision.Number), request.Meta.CreatedAt);
     }
 
-    /// <summary>The finished revisions, and one more if the stack has changed since the last of them. That one is the
-    /// unfinished revision, which ends here. If there is none, a command such as <c>service update</c> made the
-    /// changes, and an "external" revision records them.</summary>
+    /// <summary>The history on which a new command builds: the finished revisions, followed by a revision for any later
+    /// changes. Those come from an interrupted command, or are external, as by <c>service update</c>.</summary>
     internal List<StackRevision> HistoryUpToNow(DateTimeOffset now)
     {
         var history = _stored.FinishedWithFailureMarked(now);
         if (!_stored.HasUnrecordedChanges())
             return history;
-        var current = _stored.Unfinished is null ? _stored.ExternalSnapshot(now) : _stored.Snapshot(_stored.Unfinished);
-        var wasInterrupted = _stored.Unfinished is { RollbackTo: null }; // its client never finished the deployment
-        // No Deployment tracks this revision, so a failure is inferred from its services, as for those of version 0.4.
-        var hasFailed = wasInterrupted || _stored.Legacy.HasFailedUpdate(current);
-        return [.. history, hasFailed ? current with { HasFailed = true } : current];
+        var interrupted = _stored.Unfinished;
+        var added = interrupted is null ? _stored.ExternalSnapshot(now) : _stored.Snapshot(interrupted);
+        var isInterruptedDeploy = interrupted is not null && !IsRollback(interrupted);
+        // An interrupted deploy always counts as failed. Otherwise the services decide, as nothing tracks this rollout.
+        var hasFailed = isInterruptedDeploy || _stored.Legacy.HasFailedUpdate(added);
+        return [.. history, hasFailed ? added with { HasFailed = true } : added];
     }
 
-    /// <summary>For two revisions with equal objects: the first never became ready, and one of its services was updated
-    /// again. Such an update raises the service's own revision number, although the spec stays the same.</summary>
-    private static bool IsRetry(StackRevision last, StackRevision current) => last.Deployment is not { WasReady: true }
-        && last.Services.Zip(current.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
+    /// <summary>A deploy matches any unfinished deploy, because neither has a rollback target. A rollback matches only
+    /// an unfinished rollback to the same target.</summary>
+    private bool MatchesUnfinishedRevision(StackRevision request) =>
+        _stored.Unfinished is { } unfinished && unfinished.RollbackTo == request.RollbackTo;
+
+    private static bool IsRollback(StackRevision revision) => revision.RollbackTo is not null;
+
+    /// <summary>Whether the last revision never became ready, and the command has updated one of its services again, as
+    /// when a user deploys the same file after a failure. The specs are equal, so only the service's own revision
+    /// number, which every update raises, shows this.</summary>
+    private static bool RetriesRolloutOf(StackRevision last, StackRevision snapshot) =>
+        last.Deployment is not { WasReady: true }
+        && last.Services.Zip(snapshot.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
 }

@@ -8,92 +8,57 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Decides which built images get a private name, which other namespaces can neither run nor replace. In the
-/// namespace <c>blue</c>, <c>shop/web:2</c> becomes <c>swarmnet-ns_blue_shop__web:2</c>. Built images are pushed to the
-/// cluster's nodes, not to a registry.</summary>
-/// <remarks>The plain name is the one in the Compose file. A service without <c>image</c> has the generated name
-/// <c>STACK_SERVICE:latest</c>.</remarks>
-internal sealed class BuildNames(
-    Invocation cli, StackPlan plan, IdentityDto caller, IEnumerable<ServiceDto> deployedServices)
+/// <summary>Chooses between two names for each image of a stack. The plain name is the one in the Compose file, such as
+/// <c>shop/web:2</c>. The private name, such as <c>swarmnet-ns_blue_shop__web:2</c>, belongs to a build that was pushed
+/// to the cluster's nodes for the namespace <c>blue</c>. Other namespaces can neither run nor replace it.</summary>
+internal static class BuildNames
 {
-    private readonly HashSet<string> _deployedRepositories =
-        [.. deployedServices.SelectMany(service => ImagesOf(service.Spec)).Select(PrivateImages.RepositoryOf)];
-
-    private readonly HashSet<string> _generatedNames =
-        new(plan.Services.Select(service => $"{service.Spec.Name}:latest"), StringComparer.OrdinalIgnoreCase);
-
-    /// <returns>the private names, keyed by the plain ones</returns>
+    /// <returns>the private names, keyed by the plain ones; an image that keeps its plain name is omitted</returns>
     public static async Task<Dictionary<string, string>> ChooseAsync(
         Invocation cli, StackPlan plan, CancellationToken ct)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
         var builtNow = plan.Services.Select(service => service.Build?.Image).OfType<string>().ToHashSet();
-        var privateTags = await PrivateTagsAsync(cli, ct);
-        if (builtNow.Count == 0 && privateTags.Count == 0)
+        var earlierBuilds = await EarlierBuildsAsync(cli, ct);
+        if (builtNow.Count == 0 && earlierBuilds.Count == 0)
             return names;
         var caller = await OptionalCall.TryAsync(
             () => cli.Api.GetIdentityAsync(null, null, null, ct), PathClient.IsUnsupported);
         if (caller is null) // versions before 0.3 have no namespaces
             return names;
 
-        var rules = new BuildNames(cli, plan, caller, await cli.Api.ListStackServicesAsync(plan.Name, ct));
+        var deployed = await cli.Api.ListStackServicesAsync(plan.Name, ct);
+        var rules = new PrivateNameRules(plan, caller, deployed.SelectMany(service => ImagesOf(service.Spec)));
         foreach (var image in plan.Services.SelectMany(service => ImagesOf(service.Spec)).Distinct())
         {
-            var privateName = PrivateImages.NameOf(caller.Namespace, image);
-            // An image is private if this deployment builds it privately, or if it takes an earlier private build.
+            var privateName = rules.PrivateNameOf(image);
             var isPrivate = builtNow.Contains(image)
-                ? rules.StackRunsAnyTagOf(privateName) || rules.CallerBuildsPrivately(image)
-                : privateTags.Contains(privateName) && await rules.UsesEarlierBuildAsync(image, privateName, ct);
+                ? rules.IsNewBuildPrivate(image)
+                : earlierBuilds.Contains(privateName) && await UsesEarlierBuildAsync(cli, plan, rules, image, ct);
             if (isPrivate)
                 names[image] = privateName;
         }
         return names;
     }
 
-    /// <summary>A deployer always builds privately. An administrator builds privately only outside the default
-    /// namespace, and only an image with a generated name. An administrator's other builds keep their plain names,
-    /// because scripts and other stacks refer to them.</summary>
-    private bool CallerBuildsPrivately(string image)
+    /// <summary>For an image that is not built now. An earlier build that the stack may use hides a registry's image of
+    /// the same name, unless the user has typed <c>--resolve-image always</c> and the registry has the image.</summary>
+    private static async Task<bool> UsesEarlierBuildAsync(
+        Invocation cli, StackPlan plan, PrivateNameRules rules, string image, CancellationToken ct)
     {
-        if (!caller.Permissions.Contains("create built-image"))
+        if (!rules.MayUseEarlierBuild(image))
             return false;
-        var isDeployer = !caller.Permissions.Contains("create image"); // an administrator has both permissions
-        return isDeployer || (HasGeneratedName(image) && caller.Namespace != TargetNamespaces.Default);
-    }
-
-    /// <summary>Chooses between the earlier private build and the plain name, which a registry supplies.</summary>
-    private async Task<bool> UsesEarlierBuildAsync(string image, string privateName, CancellationToken ct)
-    {
-        if (!EarlierBuildBelongsToStack(image, privateName))
-            return false;
-        // No registry has an image with a generated name, or with a name that is already private in the file.
-        if (HasGeneratedName(image) || NameAndTag(image) == privateName)
+        if (rules.ExistsOnlyAsBuild(image))
             return true;
-        if (ImageFlags.IsAlwaysStated(cli) && await IsInRegistryAsync(image, ct)) // an explicit --resolve-image always
+        if (ImageFlags.IsAlwaysStated(cli) && await IsInRegistryAsync(cli, image, ct))
             return false;
-        if (!SkipsBuildOf(image))
+        if (!plan.BuildableImages.Contains(image)) // without a build section, the file does not show that it is a build
             cli.Error.WriteLine($"Warning: {image} is the image that a deployment built. To take the tag from its "
                 + $"registry, add {ImageFlags.Resolve} {ImageFlags.Always}");
         return true;
     }
 
-    /// <summary>Another stack's build must not stand in for an image that this one takes from a registry.</summary>
-    private bool EarlierBuildBelongsToStack(string image, string privateName)
-    {
-        if (StackRunsAnyTagOf(privateName))
-            return true;
-        if (!SkipsBuildOf(image) || StackRunsAnyTagOf(image))
-            return false;
-        // In the default namespace, an administrator's builds have plain names, so the private one is not among them.
-        return caller.Namespace != TargetNamespaces.Default || CallerBuildsPrivately(image);
-    }
-
-    private bool StackRunsAnyTagOf(string image) => _deployedRepositories.Contains(PrivateImages.RepositoryOf(image));
-
-    /// <summary>The Compose file has a build section for the image, but this deployment does not build it.</summary>
-    private bool SkipsBuildOf(string image) => plan.BuildableImages.Contains(image);
-
-    private async Task<bool> IsInRegistryAsync(string image, CancellationToken ct)
+    private static async Task<bool> IsInRegistryAsync(Invocation cli, string image, CancellationToken ct)
     {
         var auth = cli.IsOn(ImageFlags.WithAuth) ? await ImagePinning.CredentialsAsync(cli, image, ct) : null;
         try
@@ -108,15 +73,14 @@ internal sealed class BuildNames(
         }
     }
 
-    private bool HasGeneratedName(string image) => _generatedNames.Contains(NameAndTag(image));
-
     /// <summary><c>web</c> becomes <c>web:latest</c>. An image with a digest becomes <c>name@digest</c>.</summary>
     public static string NameAndTag(string image) => ImageName.NamesOf(image)[^1];
 
     private static IEnumerable<string> ImagesOf(ServiceSpecDto spec) =>
         spec.TaskTemplate.Containers().Select(container => container.Image).OfType<string>();
 
-    private static async Task<HashSet<string>> PrivateTagsAsync(Invocation cli, CancellationToken ct)
+    /// <summary>The private names, with their tags, of the builds that the cluster already has.</summary>
+    private static async Task<HashSet<string>> EarlierBuildsAsync(Invocation cli, CancellationToken ct)
     {
         // Versions before 0.3 have no pushed images.
         var images = await OptionalCall.TryAsync(
