@@ -16,7 +16,7 @@ public sealed record ErrorDto
     [JsonPropertyName("message")]
     public string? Message { get; set; }
 
-    /// <summary>One of <see cref="ErrorCodes"/>; null from Docker and from older servers.</summary>
+    /// <summary>One of <see cref="ErrorCodes"/>; null from Docker and from servers before version 0.3.</summary>
     [JsonPropertyName("code")]
     public string? Code { get; set; }
 

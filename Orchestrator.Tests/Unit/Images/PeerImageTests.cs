@@ -1,9 +1,8 @@
-using System.Text.Json.Nodes;
 using Orchestrator.Control.Images;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
-using Orchestrator.Manager.Api.Engines;
 using Orchestrator.NodeAgent.Runtime.Docker;
 
 namespace Orchestrator.Tests.Unit.Images;
@@ -75,7 +74,7 @@ public sealed class PeerImageTests
         Assert.That(PrivateImages.OwnerOf(tag), Is.EqualTo(owner));
         Assert.That((Unused(Image), Unused("other:1")), Is.EqualTo((0, 1)));
         var kept = new UsedImageIndex([new() { Image = Image, Service = "web" }]);
-        Assert.That(kept.UseOf(new JsonObject { ["RepoTags"] = new JsonArray(tag) })?.Service, Is.EqualTo("web"));
+        Assert.That(kept.UseOf(new ListedImage("", [tag], []))?.Service, Is.EqualTo("web"));
 
         int Unused(string needed) => UnusedImages.Find(
             [new(tag, "id", default, CopyOf: ImageName.AsListedByEngine(Image))], [new() { ID = "id", RepoTags = [tag] }], [needed]).Count();

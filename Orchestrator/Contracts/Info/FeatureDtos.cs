@@ -8,7 +8,7 @@ public sealed record FeaturesDto
     /// <summary>Init containers, sidecars, their selection, scratch volumes, and secrets as variables.</summary>
     public bool Pods { get; set; }
 
-    /// <summary>The newest log format that the daemon knows; 0 before format 15.</summary>
+    /// <summary>The newest log format that the daemon knows; 0 before version 0.3.</summary>
     public int Format { get; set; }
 
     /// <summary>The log format that all managers know; 0 on a worker, and before version 0.4.</summary>

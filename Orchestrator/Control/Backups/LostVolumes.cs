@@ -62,6 +62,23 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
             : text;
     }
 
+    /// <summary>One skipped volume skips its whole group, because the tasks need all of them on one node.</summary>
+    /// <returns>the reason for the group's other volumes; null if no volume is skipped</returns>
+    public static string? GroupSkipReason(IEnumerable<(string Name, string? Reason)> group, string hostname) => group
+        .Where(volume => volume.Reason is not null)
+        .Select(skipped => $"its task also needs volume {skipped.Name}: restore or reset that one, and then run "
+            + $"swarmnet node replace {hostname}")
+        .FirstOrDefault();
+
+    /// <summary>Restoring the requested volume also restores those that were saved with it. Such a run must not
+    /// overwrite a volume outside the group, or one for which another snapshot is already planned.</summary>
+    public static void RequireInGroup(BackupRun run, string requested, List<Volume> group, IEnumerable<string> planned)
+    {
+        if (!group.Exists(copy => copy.DisplayName == run.Volume) || planned.Contains(run.Volume))
+            throw StorageException.Conflict($"it was saved together with volume {run.Volume}, which has other data "
+                + $"now. To restore both: swarmnet volume restore {BackupCatalog.Arguments(run.Namespace, requested)}");
+    }
+
     /// <returns>a new run, the one in progress, or null if the volume has left the node</returns>
     public (BackupRun? Run, Change[] Changes) Restore(string volume, string hostname, Func<BackupRun> createRun)
     {

@@ -94,7 +94,7 @@ public static class SnapshotNames
     /// <summary>The other volumes of the snapshot's consistency group, without namespace prefixes.</summary>
     public static IEnumerable<string> SiblingsOf(ResticSnapshot snapshot) => ValuesOf(snapshot, SiblingPrefix);
 
-    /// <summary>Whether the group is larger than its sibling tags imply, because an old agent truncated them.</summary>
+    /// <summary>Whether the group is larger than its sibling tags imply: agents of version 0.3 omit some.</summary>
     public static bool HasUnlistedSiblings(ResticSnapshot snapshot) =>
         GroupOf(snapshot)?.EndsWith($"/{SiblingsOf(snapshot).Count() + 1}", StringComparison.Ordinal) == false;
 

@@ -31,7 +31,7 @@ public static class HttpServices
                 EjectAfter = HttpOptions.EjectAfter.Of(spec),
                 EjectFor = HttpOptions.EjectFor.Of(spec),
             },
-            // An older proxy reads only this policy and not the scopes, so it must deny all requests.
+            // A proxy of version 0.3 reads only this policy and not the scopes, so it must deny all requests.
             Gateway = needsScopes ? GatewayPolicy.Closed : PolicyOf(state, service, spec),
             Scopes = needsScopes ? ScopesOf(state, service) : [],
             Pages =

@@ -45,7 +45,7 @@ internal sealed class ServiceTransition(
     /// paused update, the update stays paused, and the rollback target stays the same.</summary>
     private UpdateStatus? UpdateToJoin()
     {
-        // From is the revision before the update. An update that an old manager began lacks it, and cannot be joined.
+        // From is the revision before the update. An update that version 0.1 began lacks it, and cannot be joined.
         if (ChangesTemplate || old.UpdateStatus is not { From: not null } update)
             return null;
         if (!update.IsInProgress && !update.IsPaused)

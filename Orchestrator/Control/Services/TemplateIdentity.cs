@@ -73,7 +73,7 @@ public static class TemplateIdentity
 
     private static ImmutableSortedDictionary<string, string> TaskLabels(ServiceSpec spec)
     {
-        var userLabels = ExclusiveServices.RequestedLabels(spec); // omits a label that old clients add implicitly
+        var userLabels = ExclusiveServices.RequestedLabels(spec); // omits a label that clients before 0.4 add
         var labels = StringMap.Empty.AddRange(userLabels.Where(label => // disabled options count as absent
             ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value)));
         // The domain label matters only if it is why the tasks are on the ingress network. Its value is ignored.

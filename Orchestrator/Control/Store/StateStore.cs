@@ -20,7 +20,7 @@ public sealed class StateStore : IStateMachine
     public Applied Apply(ulong index, ReadOnlyMemory<byte> command)
     {
         var transaction = RecordSerializer.Deserialize<Transaction>(command);
-        if (transaction.Format is < 1 or > Transaction.CurrentFormat)
+        if (transaction.Format is < Formats.First or > Transaction.CurrentFormat)
             throw new InvalidDataException($"log entry {index} has format {transaction.Format}; this version supports "
                 + $"formats up to {Transaction.CurrentFormat}: start the version that wrote it, or a newer one");
         return Apply(index, transaction);
@@ -71,7 +71,7 @@ public sealed class StateStore : IStateMachine
     public Action ReadSnapshot(ulong index, ReadOnlyMemory<byte> snapshot)
     {
         var serialized = RecordSerializer.Deserialize<SerializedState>(snapshot);
-        if (serialized.Format is < 1 or > SerializedState.CurrentFormat)
+        if (serialized.Format is < Formats.First or > SerializedState.CurrentFormat)
             throw new InvalidDataException($"snapshot {index} has format {serialized.Format}; this version "
                 + $"supports formats up to {SerializedState.CurrentFormat}: start the version that wrote it, or a "
                 + "newer one");

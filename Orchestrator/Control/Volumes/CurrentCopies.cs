@@ -16,6 +16,14 @@ public static class CurrentCopies
         return Array.Find(active, copy => copy.IsBound) is { } bound ? [bound] : active;
     }
 
+    /// <returns><c>NODE/NAME</c> of the copy that tasks mount; null unless the volume has exactly one</returns>
+    public static string? QualifiedNameOf(StateSnapshot state, string text) =>
+        !text.Contains('/') && Of(state, text) is [var copy] ? $"{copy.NodeId}/{copy.EngineName}" : null;
+
+    /// <summary>If true, <c>docker volume rm</c> must not delete the node's volume of this name.</summary>
+    public static bool ResolvesToOtherCopy(StateSnapshot state, string text, Node node) =>
+        QualifiedNameOf(state, text) is { } current && current != $"{node.Id}/{text}";
+
     /// <summary>Resolves the name to the Docker volume to mount on this node, or to a rejection.</summary>
     public static ResolvedVolume On(StateSnapshot state, NodeId node, string name)
     {

@@ -4,6 +4,9 @@ namespace Orchestrator.Core.Names;
 /// added. swarmnet 0.1 wrote up to format 4, 0.2 up to 9, 0.3 up to 16, and 0.4 up to 17.</summary>
 public static class Formats
 {
+    /// <summary>The oldest format that is still read. It predates version 0.1.</summary>
+    public const int First = 1;
+
     /// <summary>The format of the first release, which all managers support.</summary>
     public const int Lowest = 4;
 

@@ -23,7 +23,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
         var mayStillRun = mayHaveContainer && !isDead;
         if (status.State.IsTerminal() || mayStillRun)
             return null;
-        // An error takes the task out of the load balancer at once. Older managers recognize this error by its text.
+        // An error takes the task out of the load balancer at once.
         if (Duration < Grace || hasLiveSidecar)
             return status.IsServing ? status.WithError(LegacyMessages.EngineOutage) with { Timestamp = now } : null;
         var hasRun = task.Started || status.State == TaskState.Running;

@@ -24,7 +24,7 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
         SendAsync(Path.Combine(directory, ProxyFiles.Socket(pid)), request, ct);
 
     /// <summary>Receives the services that need a task, until cancelled or until the proxy exits.</summary>
-    /// <returns>at once if the proxy is too old to queue requests</returns>
+    /// <returns>at once if the proxy cannot queue requests, as in builds before version 0.3</returns>
     public async Task WatchActivationsAsync(int pid, Action<ImmutableArray<ServiceId>> received, CancellationToken ct)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

@@ -9,6 +9,8 @@ internal static class FileHeader
     public const int Size = 16;
 
     /// <summary>Format 1, from before swarmnet 0.1, had neither encryption nor members.</summary>
+    public const uint FirstVersion = 1;
+
     public const uint Version = 2;
 
     private const int CheckedSize = 12;

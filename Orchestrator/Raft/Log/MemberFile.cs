@@ -73,7 +73,7 @@ public sealed class MemberFile(string directory, ILogDisk disk)
         var version = FileHeader.ReadVersion(bytes, FileHeader.HardState, _path);
         if (version is null || !Crc32C.IsIntact(bytes, bytes.Length - sizeof(uint)))
             return null;
-        return version == 1 ? ParseFirstFormat(bytes, assumed) : ParseCurrentFormat(bytes);
+        return version == FileHeader.FirstVersion ? ParseFirstFormat(bytes, assumed) : ParseCurrentFormat(bytes);
     }
 
     private static LoadedMember? ParseCurrentFormat(byte[] bytes)

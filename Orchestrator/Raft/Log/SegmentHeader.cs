@@ -14,7 +14,7 @@ internal static class SegmentHeader
     public static EncryptedHeader? Read(FileWindow window, ulong firstIndex)
     {
         var bytes = window.Peek(0, EncryptedHeader.Size);
-        var header = FileHeader.ReadVersion(bytes, FileHeader.Segment, window.Path) == 1
+        var header = FileHeader.ReadVersion(bytes, FileHeader.Segment, window.Path) == FileHeader.FirstVersion
             ? ReadFirstFormat(bytes)
             : EncryptedHeader.Read(bytes, FileHeader.Segment, window.Path);
         return header?.Number == firstIndex ? header : null;
@@ -24,7 +24,7 @@ internal static class SegmentHeader
     public static bool IsTorn(FileWindow window)
     {
         var bytes = window.Peek(0, EncryptedHeader.Size);
-        if (FileHeader.ReadVersion(bytes, FileHeader.Segment, window.Path) == 1)
+        if (FileHeader.ReadVersion(bytes, FileHeader.Segment, window.Path) == FileHeader.FirstVersion)
             return bytes.Length < FirstFormatSize;
         // The file's length may reach the disk before its bytes do. A complete header never ends with a zero.
         return window.Length < EncryptedHeader.Size || (window.Length == EncryptedHeader.Size && bytes[^1] == 0);

@@ -43,7 +43,8 @@ internal static class SnapshotFile
     public static bool IsFirstFormat(string path)
     {
         using var window = new FileWindow(path);
-        return FileHeader.ReadVersion(window.Peek(0, FileHeader.Size), FileHeader.Snapshot, path) == 1;
+        var header = window.Peek(0, FileHeader.Size);
+        return FileHeader.ReadVersion(header, FileHeader.Snapshot, path) == FileHeader.FirstVersion;
     }
 
     /// <summary>The ID of the file's encryption key; 0 if the file is unencrypted or damaged.</summary>

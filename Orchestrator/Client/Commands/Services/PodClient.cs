@@ -26,7 +26,7 @@ internal static class PodClient
     public static async Task RequireFormatAsync(this ApiClient api, int format, string feature, CancellationToken ct)
     {
         var features = await api.GetFeaturesAsync(ct);
-        var impliedFormat = features.Pods ? Formats.Pods : 0; // older daemons report only the Pods flag, and format 0
+        var impliedFormat = features.Pods ? Formats.Pods : 0; // only builds before 0.3 report Pods and format 0
         if (Math.Max(features.Format, impliedFormat) < format)
             throw new CliException(
                 ExitCode.Failed, $"the daemon does not support {feature}", null, "Upgrade swarmnet on all managers.");

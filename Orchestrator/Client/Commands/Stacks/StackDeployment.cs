@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <remarks><see cref="ValidateAsync"/> has a manager dry-run and order the requests. The first possible path is used:
 /// 1. Batch: the client submits all requests at once, and the leader executes them. This needs the dry run.
 /// 2. Stepwise: the managers cannot take a batch, so the client sends the requests one by one in the validated order.
-/// 3. Legacy: there was no dry run, so each service is previewed alone, and the requests are sent one by one.</remarks>
+/// 3. Legacy: without a dry run (before 0.4), each service is previewed alone, and requests go one by one.</remarks>
 internal sealed class StackDeployment
 {
     private readonly IReadOnlyList<NamespaceDeploy> _namespaces;

@@ -13,10 +13,10 @@ internal static class StackPreview
     public static async Task<NamespaceDeploy> CreateAsync(
         Invocation cli, StackPlan plan, bool prunes, CancellationToken ct)
     {
-        plan = await LegacyHostAccess.OmitAsync(cli, plan, ct); // drops host access keys that older versions ignored
+        plan = await LegacyHostAccess.OmitAsync(cli, plan, ct); // drops host access keys that 0.1 and 0.2 ignored
         plan = await StackPaths.ResolveMountsAsync(cli, plan, ct); // decides how each project path is mounted
         var state = await StackState.ReadAsync(cli, plan, prunes, ct);
-        plan = await LegacyAliases.OmitAsync(cli, plan, state, ct); // with older managers, new aliases restart tasks
+        plan = await LegacyAliases.OmitAsync(cli, plan, state, ct); // before version 0.4, new aliases restart tasks
         var changes = StackChanges.Diff(plan, state, prunes);
         cli.Warn(RenamedData.Check(plan, state, changes)); // a rename may abandon a volume's data
         foreach (var change in changes.Services)

@@ -166,7 +166,7 @@ internal sealed class StackRequests
         return new(Cli, "bind paths", _ns.Plan.Name, _pinning.SendAndPrepareAsync)
         {
             Subject = "bind mounts", Body = body,
-            // Pinning is optional with an older manager, without the permission, and if no service changes.
+            // Pinning is optional before version 0.4, without the permission, and if no service changes.
             Tolerates = error => PathClient.IsUnsupported(error) || error.Status == 403
                 || _services.TrueForAll(service => service.Result?.Change is { Changes.Count: 0 }),
         };

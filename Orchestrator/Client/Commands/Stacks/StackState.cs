@@ -49,7 +49,7 @@ internal sealed record StackState
         };
         if (usesPodsOrNames)
             state = state with { Names = await ListNamesAsync(cli, ct) };
-        else if (prunes) // pruning must also work with an old daemon
+        else if (prunes) // pruning must also work with a daemon before version 0.3
             state = state with { Names = await TryListNamesAsync(cli, null, ct) };
         state = await state.CompareSecretsAsync(cli, plan, ct);
         var mayAffectBackups = prunes || !plan.Backups.IsEmpty || state.ChangedSecrets.Count > 0

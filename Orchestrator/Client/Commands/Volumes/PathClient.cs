@@ -7,8 +7,8 @@ internal static class PathClient
 {
     private const string Collection = "/swarmnet/v1/paths";
 
-    /// <summary>Whether the manager is too old for the request. If a namespace is selected, the client replaces the 404
-    /// of an unknown route with <see cref="ApiErrors.NoNamespaces"/>, which has no HTTP status.</summary>
+    /// <summary>Whether the manager lacks the route, which 0.4 or 0.5 added. In a namespace, the client replaces the
+    /// 404 of an unknown route with <see cref="ApiErrors.NoNamespaces"/>, which has no HTTP status.</summary>
     public static bool IsUnsupported(CliException error) => LegacyErrors.IsUnknownRoute(error)
         || error is { Code: ErrorCodes.UpgradeRequired } or { Status: null, ExitCode: ExitCode.Failed };
 

@@ -75,7 +75,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             : [];
     }
 
-    /// <summary>A cluster with an older manager stores no volumes, so only the task history shows the node.</summary>
+    /// <summary>Managers before version 0.3 store no volumes, so only the task history shows the node.</summary>
     private VolumeLocation LocationFromHistory(ServiceTask task, VolumeMount mount) =>
         VolumeMounts.IsLocal(mount.Mount) && state.Node(History.LastTaskOf(task)?.NodeId) is { } node
             ? VolumeLocation.On(mount.Name, [node])

@@ -123,6 +123,8 @@ public sealed record NodeDescription
 }
 
 /// <summary>The features that a node's agent supports or allows. Nodes may run different versions.</summary>
+/// <remarks>Version 0.1 reports none. In the order below, 0.2 has those up to <see cref="Conditions"/>, 0.3 up to
+/// <see cref="SecretDrivers"/>, 0.4 up to <see cref="RoleProbes"/>, and 0.5 up to <see cref="OneOffs"/>.</remarks>
 [Flags]
 public enum AgentCapabilities
 {

@@ -19,7 +19,7 @@ public static class ExclusiveServices
     /// exclusive services, and for StatefulSets even if they are not exclusive, and so not fenced.</summary>
     public static bool IsOnePerSlot(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) || IsStatefulSet(spec);
 
-    /// <summary>Whether the service is exclusive by the user's choice, not by an old client's default.</summary>
+    /// <summary>Whether the service is exclusive by the user's choice, not by a client's default before 0.4.</summary>
     public static bool IsRequested(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) && !IsSetByOldClient(spec);
 
     public static ImmutableSortedDictionary<string, string> RequestedLabels(ServiceSpec spec) =>

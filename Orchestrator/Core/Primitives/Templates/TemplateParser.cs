@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Orchestrator.Core.Primitives.Templates;
 
 /// <summary>A recursive descent parser for a subset of Go's text/template. The dot is the current value.</summary>
-/// <param name="isPortable">true for service templates, which must keep exactly the syntax of older agents: fields,
+/// <param name="isPortable">true for service templates, which must keep exactly the syntax of 0.2 to 0.4: fields,
 /// strings, calls, pipes, parentheses and <c>if</c>. False for the richer syntax of the CLI's <c>--format</c></param>
 /// <param name="check">receives each field of the dot and each call, and throws to reject it</param>
 public sealed class TemplateParser(string source, bool isPortable, Action<TemplateNode> check)
@@ -94,7 +94,7 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
         };
     }
 
-    /// <summary>As in <c>else if</c>. Older agents do not check the token kind of that <c>if</c>.</summary>
+    /// <summary>As in <c>else if</c>. Agents of 0.2 to 0.4 do not check the token kind of that <c>if</c>.</summary>
     private bool IsAtChainedBlock =>
         isPortable ? Next is { Text: "if" } : Next is { Kind: TemplateTokenKind.Name, Text: "if" or "with" };
 

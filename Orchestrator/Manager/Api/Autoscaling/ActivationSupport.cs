@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Api.Autoscaling;
 /// <summary>Checks that incoming requests can wake a service that autoscales to zero replicas (min=0).</summary>
 internal static class ActivationSupport
 {
-    /// <param name="stored">the current spec; if it already has min=0, an older node does not block the update</param>
+    /// <param name="stored">the current spec; if it already has min=0, a node before 0.3 does not block updates</param>
     public static void Require(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
     {
         if (ActivationOptions.ScalesToZero(spec) && (stored is null || !ActivationOptions.ScalesToZero(stored))

@@ -21,6 +21,9 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 
     private NodeId? NodeId => engine == context.Engines.Local ? context.Node.Status.NodeId : engine.Node?.Id;
 
+    public static ListedImage Listed(JsonNode image) =>
+        new(image.Text("Id"), image.Texts("RepoTags"), image.Texts("RepoDigests"));
+
     /// <returns>the reason why each volume must not be deleted, by volume name</returns>
     public async Task<IReadOnlyDictionary<string, string>> KeptVolumesAsync(
         IEnumerable<string> names, CancellationToken ct) => (await QueryUseAsync(RemovalOf(names), ct)).KeptVolumes;
@@ -43,7 +46,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
     public async Task RequireUnusedImageAsync(string name, JsonNode image, CancellationToken ct)
     {
         var kept = await KeptImagesAsync(ct);
-        if (kept.BrokenByRemoving(name, image) is { } use)
+        if (kept.BrokenByRemoving(name, Listed(image)) is { } use)
             throw ApiException.Conflict(
                 $"image {name} is in use by {(use.IsForRollback ? "a kept revision of " : "")}service {use.Service}: "
                 + "remove the service first, or free space with swarmnet image prune", ErrorCodes.InUse);
@@ -66,7 +69,8 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
     /// <summary>Removes the pins of unused images now, instead of waiting for the node's agent to do so.</summary>
     public async Task UnpinAsync(UsedImageIndex kept, IEnumerable<JsonNode> images, CancellationToken ct)
     {
-        var unused = images.Where(image => kept.UseOf(image) is null).Select(image => image.Text("Id")).ToHashSet();
+        var unused = images.Select(Listed).Where(image => kept.UseOf(image) is null)
+            .Select(image => image.Id).ToHashSet();
         if (unused.Count == 0)
             return;
         var pins = await engine.GetAsync(ListPinsPath, ct);
@@ -95,10 +99,9 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
             ? await ReadStateAsync(manager, request, ct)
             : await context.Node.ReadEngineUseAsync(request, ct);
         // Null means that no manager responded. Managers of version 0.3 and earlier do not support this request.
-        if (use is null && request.Removes)
-            throw ApiException.Unavailable("no image or named volume was deleted, because only the managers know what "
-                + "services need, and they are unreachable, locked or of an older version: try again later");
-        return use ?? new EngineUse();
+        return use ?? EngineRemovals.WithoutManagers(request)
+            ?? throw ApiException.Unavailable("no image or named volume was deleted, because only the managers know "
+                + "what services need, and they are unreachable, locked or of an older version: try again later");
     }
 
     private async Task<EngineUse?> ReadStateAsync(

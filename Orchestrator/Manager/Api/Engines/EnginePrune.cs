@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Orchestrator.Control.Safety;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Networks;
@@ -11,14 +12,11 @@ namespace Orchestrator.Manager.Api.Engines;
 /// exclude objects by name, so this class selects objects as the engine would, and deletes them one by one.</summary>
 internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngine engine)
 {
-    /// <summary>From this API version on, pruning keeps named volumes unless the filter <c>all</c> is set.</summary>
-    public const int AnonymousOnlyVersion = 42;
-
     private readonly EngineGuard _guard = new(context, engine);
     private readonly CancellationToken _ct = http.RequestAborted;
 
     public static bool IncludesNamedVolumes(HttpContext http) =>
-        http.Version() < AnonymousOnlyVersion || BooleanFilter(http, "all", byDefault: false);
+        !EngineRemovals.KeepsNamedVolumes(http.Version()) || BooleanFilter(http, "all", byDefault: false);
 
     /// <summary>Forwards the request to the engine's own prune, with no timeout other than the client's.</summary>
     public Task<JsonNode> ForwardAsync() =>
@@ -59,7 +57,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         if (usedByCluster.Count == 0)
             return null;
         var filter = FilterOf("all");
-        var names = listed.Where(volume => volume.Text("Driver") == "local" && volume.Map("Options").IsEmpty
+        var names = listed.Where(volume => EngineRemovals.MayPruneVolume(volume.Text("Driver"), volume.Map("Options"))
                 && filter.Matches(default, volume.Map("Labels")))
             .Select(volume => volume.Text("Name")).Except(usedByCluster.Keys).ToArray();
         var diskUsage = names.Length == 0 ? null : await DiskUsageAsync("volume");
@@ -84,11 +82,11 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
             return null;
         var (filter, onlyDangling) = (FilterOf("dangling", "until"), BooleanFilter(http, "dangling", byDefault: true));
         var selected = (await engine.GetAsync("/images/json", _ct)).Items()
-            .Where(image => !onlyDangling || UsedImageIndex.TagsOf(image).Length == 0).ToArray();
+            .Where(image => !onlyDangling || EngineGuard.Listed(image).Tags().Length == 0).ToArray();
         var usedByCluster = await _guard.KeptImagesAsync(_ct);
         // A placeholder container, which never runs, pins each image that the cluster needs. Outdated pins are removed.
         await _guard.UnpinAsync(usedByCluster, selected, _ct);
-        var unneeded = Array.FindAll(selected, image => usedByCluster.UseOf(image) is null);
+        var unneeded = Array.FindAll(selected, image => usedByCluster.UseOf(EngineGuard.Listed(image)) is null);
         return unneeded.Length == selected.Length ? null : await DeleteImagesAsync(unneeded, filter);
     }
 
@@ -100,7 +98,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var unused = Array.FindAll(images, image => !inContainers.Contains(image.Text("Id")) && Matches(filter, image));
         var before = unused.Length == 0 ? null : await DiskUsageAsync("image");
         var deleted = new List<JsonNode>();
-        foreach (var name in unused.SelectMany(NamesOf))
+        foreach (var name in unused.Select(EngineGuard.Listed).SelectMany(NamesOf))
             deleted.AddRange(await TryDeleteAsync($"/images/{name}") ?? []);
         var after = before is null ? null : await DiskUsageAsync("image") ?? before;
         return new JsonObject
@@ -110,7 +108,6 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         };
     }
 
-    /// <summary>Keeps the containers of tasks, which need their unstarted, suspended and init containers.</summary>
     /// <inheritdoc cref="PruneVolumesAsync"/>
     public async Task<JsonNode?> PruneContainersAsync()
     {
@@ -118,8 +115,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
             return null;
         var filter = FilterOf("until");
         var unused = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
-            .Where(item => item.Text("State") is "created" or "exited" or "dead")
-            .Where(item => !IsManaged(item.Map("Labels")) && Matches(filter, item))
+            .Where(item => EngineRemovals.MayPruneContainer(item.Text("State"), item.Map("Labels")))
+            .Where(item => Matches(filter, item))
             .Select(item => item.Text("Id")).ToArray();
         var diskUsage = unused.Length == 0 ? null : await DiskUsageAsync("container");
         var sizes = diskUsage.Field("Containers").Items()
@@ -134,14 +131,9 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         };
     }
 
-    /// <summary>Includes the containers of Swarm mode tasks, which still hold data after an import.</summary>
-    private static bool IsManaged(ImmutableSortedDictionary<string, string> labels) =>
-        labels.ContainsKey(LabelNames.TaskId) || labels.ContainsKey(LabelNames.Placeholder)
-        || labels.ContainsKey("com.docker.swarm.task.id");
-
     /// <summary>Without force, an image with several tags or digests must be deleted one name at a time.</summary>
-    private static IEnumerable<string> NamesOf(JsonNode image) => UsedImageIndex.TagsOf(image)
-        .Concat(image.Texts("RepoDigests").Where(digest => !digest.StartsWith('<'))).DefaultIfEmpty(image.Text("Id"));
+    private static IEnumerable<string> NamesOf(ListedImage image) =>
+        image.Tags().Concat(image.RepoDigests.Where(digest => !digest.StartsWith('<'))).DefaultIfEmpty(image.Id);
 
     private static bool Matches(PruneFilter filter, JsonNode imageOrContainer) => filter.Matches(
         DateTimeOffset.FromUnixTimeSeconds(imageOrContainer.Number("Created")), imageOrContainer.Map("Labels"));

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
@@ -195,9 +196,8 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var text = http.RouteText("id");
         var results = await SearchAsync(http, view, text);
         results.RequireUnique("volume", text);
-        // If an unreachable node has reported a volume of this name, the user may mean that one.
         foreach (var (other, error) in results.Unreachable)
-            if (other.Node!.Description.Volumes?.Find(text) is not null)
+            if (EngineRemovals.IsAmbiguous(text, other.Node!))
                 throw ApiException.Conflict($"{other.Name} has a volume {text}, so name it as NODE/{text}; {error}");
         if (results.Found is [var (engine, volume)])
             await RemoveCopyAsync(http, view, engine, volume.Text("Name"));
@@ -238,14 +238,11 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
 
     private static string PathOf(string volume) => $"/volumes/{Uri.EscapeDataString(volume)}";
 
-    /// <returns><c>NODE/NAME</c> of the copy that tasks mount; null unless the volume has exactly one</returns>
     private static string? CurrentCopyOf(EngineView view, string text) =>
-        view.IsCluster && !text.Contains('/') && CurrentCopies.Of(view.Manager.Store.Current, text) is [var copy]
-            ? $"{copy.NodeId}/{copy.EngineName}"
-            : null;
+        view.IsCluster ? CurrentCopies.QualifiedNameOf(view.Manager.Store.Current, text) : null;
 
     private static bool ResolvesToOtherCopy(EngineView view, string text, NodeEngine engine) =>
-        CurrentCopyOf(view, text) is { } current && current != $"{engine.Node!.Id}/{text}";
+        view.IsCluster && CurrentCopies.ResolvesToOtherCopy(view.Manager.Store.Current, text, engine.Node!);
 
     private static UnplacedVolume? FindUnplaced(EngineView view, string name) =>
         view.Manager?.Store.Current.UnplacedVolumes.GetValueOrDefault(name);

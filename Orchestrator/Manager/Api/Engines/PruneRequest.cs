@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Contracts;
+using Orchestrator.Control.Safety;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Http;
 
@@ -13,9 +14,9 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
     public async Task RespondAsync()
     {
         var (engines, skipped) = await SelectAsync();
-        if (kind == "volumes" && http.Version() >= EnginePrune.AnonymousOnlyVersion)
+        if (kind == "volumes" && EngineRemovals.KeepsNamedVolumes(http.Version()))
             foreach (var engine in engines)
-                if (await engine.VersionAsync(http.RequestAborted) < EnginePrune.AnonymousOnlyVersion)
+                if (!EngineRemovals.KeepsNamedVolumes(await engine.VersionAsync(http.RequestAborted)))
                     throw ApiException.Bad($"the Docker engine of {engine.Name} is older than version 23, and would "
                         + "also delete all unused named volumes: set DOCKER_API_VERSION=1.41 to confirm that");
         var reports = await Task.WhenAll(engines.Select(PruneAsync));
@@ -53,8 +54,8 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
         if (!view.IsCluster || view.Engines.IsEmpty)
             return ([view.Local], []);
         var nodes = ListFilters.Unchecked(http)[EngineFilters.Node];
-        // Guard against a cluster-wide prune: the volume of a removed database counts as unused, and would be deleted.
-        if (kind == "volumes" && nodes.Count == 0 && view.Engines.Length > 1 && EnginePrune.IncludesNamedVolumes(http))
+        if (kind == "volumes" && !EngineRemovals.MayPruneNamedVolumes(nodes.Count > 0, view.Engines.Length)
+            && EnginePrune.IncludesNamedVolumes(http))
             throw ApiException.Bad("named volumes are pruned only on selected nodes: add --filter node=NAME");
         var reached = await view.FilterByNode(nodes)
             .CallAllAsync(Task.FromResult, NodeEngine.PingTimeout, http.RequestAborted);

@@ -1,5 +1,6 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
+using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Backups;
 
@@ -38,12 +39,11 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         var rows = group.ConvertAll(volume => RowOf(volume, group) with { Reason = _lost.SkipReason(volume) });
         if (CanRestore(rows))
             rows = await FindTargetAsync(group, ct);
-        if (rows.Find(row => row.Reason is not null) is not { } blocked)
+        if (LostVolumes.GroupSkipReason(rows.Select(row => (row.Name, row.Reason)), dead.Hostname) is not { } reason)
             return rows;
-        foreach (var row in rows) // one skipped volume skips its whole group
+        foreach (var row in rows)
         {
-            row.Reason ??= $"its task also needs volume {blocked.Name}: restore or reset that one, and then run "
-                + $"swarmnet node replace {dead.Hostname}";
+            row.Reason ??= reason;
             // Show the last stored backup, so that the user does not abandon data that can be restored.
             if (row.Snapshot is null && _lost.LastBackupOf(row.Name) is { } last)
                 (row.Snapshot, row.SnapshotTime) = (last.Snapshot, last.PhaseStartedAt);
@@ -82,7 +82,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
             {
                 var restores = await _previews.PreviewAsync(row.Name, target, ct); // also of the volumes saved with it
                 foreach (var restore in restores)
-                    FillRow(restore, rows, requested: row.Name);
+                    FillRow(restore, group, rows, requested: row.Name);
                 warnings.AddRange(RestoreEffects.RisksOf(state, restores[0].Run).Append(restores[0].Run.Warning)
                     .Where(text => text.Length > 0).Select(text => $"volume {row.Name}: {text}"));
             }
@@ -100,14 +100,12 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         return rows;
     }
 
-    private void FillRow(RestorePreview preview, List<LostVolumeDto> rows, string requested)
+    private void FillRow(RestorePreview preview, List<Volume> group, List<LostVolumeDto> rows, string requested)
     {
         var run = preview.Run;
-        var row = rows.Find(other => other.Name == run.Volume);
-        // The restore must not overwrite a volume outside the group, or one that already gets another snapshot.
-        if (row is null || row.Snapshot is not null)
-            throw StorageException.Conflict($"it was saved together with volume {run.Volume}, which has other data "
-                + $"now. To restore both: swarmnet volume restore {BackupCatalog.Arguments(run.Namespace, requested)}");
+        var planned = rows.Where(other => other.Snapshot is not null).Select(other => other.Name);
+        LostVolumes.RequireInGroup(run, requested, group, planned);
+        var row = rows.First(other => other.Name == run.Volume);
         var node = state.Node(run.NodeId!.Value)!;
         (row.Snapshot, row.SnapshotTime) = (run.Snapshot, preview.SnapshotTime);
         (row.Target, row.TargetId) = (node.Description.Hostname, node.Key);

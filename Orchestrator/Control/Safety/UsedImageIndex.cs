@@ -1,10 +1,16 @@
-using System.Text.Json.Nodes;
 using Orchestrator.Core.Images;
 
-namespace Orchestrator.Manager.Api.Engines;
+namespace Orchestrator.Control.Safety;
 
-/// <summary>Finds the cluster's uses of an image, given a Docker engine's JSON for that image. Pure.</summary>
-internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
+/// <summary>An image's names, as a Docker engine lists them.</summary>
+public sealed record ListedImage(string Id, ImmutableArray<string> RepoTags, ImmutableArray<string> RepoDigests)
+{
+    /// <summary>Omits untagged entries, and the digests that the containerd image store lists as tags.</summary>
+    public string[] Tags() => [.. RepoTags.Where(tag => !tag.StartsWith('<') && !tag.Contains('@'))];
+}
+
+/// <summary>Finds the cluster's uses of an image, which keep a Docker client from deleting it. Pure.</summary>
+public sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
 {
     private const int ShortIdDigits = 12;
 
@@ -16,29 +22,25 @@ internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
 
     private readonly UsedImage[] _byId = [.. used.Where(use => !use.IsForRollback && IsImageId(use.Image))];
 
-    /// <summary>Omits untagged entries, and the digests that the containerd image store lists as tags.</summary>
-    public static string[] TagsOf(JsonNode image) =>
-        [.. image.Texts("RepoTags").Where(tag => !tag.StartsWith('<') && !tag.Contains('@'))];
-
-    public UsedImage? UseOf(JsonNode image) => UseByName(image)
-        ?? Array.Find(_byId, use => IdHex(image.Text("Id")).StartsWith(IdHex(use.Image), StringComparison.Ordinal));
+    public UsedImage? UseOf(ListedImage image) => UseByName(image)
+        ?? Array.Find(_byId, use => IdHex(image.Id).StartsWith(IdHex(use.Image), StringComparison.Ordinal));
 
     /// <summary>The use that would break if this tag, digest or ID of the image were removed; null if none.</summary>
-    public UsedImage? BrokenByRemoving(string name, JsonNode image)
+    public UsedImage? BrokenByRemoving(string name, ListedImage image)
     {
-        var (names, tags) = (ImageName.NamesOf(name), TagsOf(image));
+        var (names, tags) = (ImageName.NamesOf(name), image.Tags());
         var (repository, reference) = (names[0], names[^1]); // "app" and "app:1", or "app@sha256:…"
         if (tags.Length < 2 || !tags.Contains(reference))
             return UseOf(image); // the whole image would be removed
         // Docker removes only this tag. If it is the repository's last tag, the repository's digests are removed too.
         var isLastTag = tags.Count(tag => PrivateImages.RepositoryOf(tag) == repository) == 1;
-        var removedDigests = image.Texts("RepoDigests")
+        var removedDigests = image.RepoDigests
             .Where(digest => isLastTag && PrivateImages.RepositoryOf(digest) == repository);
         return removedDigests.Prepend(reference).SelectMany(UsesOf).FirstOrDefault();
     }
 
-    private UsedImage? UseByName(JsonNode image) =>
-        image.Texts("RepoTags").Concat(image.Texts("RepoDigests")).SelectMany(UsesOf).FirstOrDefault();
+    private UsedImage? UseByName(ListedImage image) =>
+        image.RepoTags.Concat(image.RepoDigests).SelectMany(UsesOf).FirstOrDefault();
 
     /// <summary>A node that cannot pull an image copies it from another node, and gives it a generated tag that belongs
     /// to a namespace. No spec names that tag, so it is matched by the digest that it contains.</summary>

@@ -1,16 +1,16 @@
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
-using Orchestrator.Manager.Api.Common;
-using Orchestrator.Manager.Sessions.Networks;
 
-namespace Orchestrator.Manager.Api.Nodes;
+namespace Orchestrator.Control.Nodes;
 
-/// <summary>The target of <c>node replace</c>. The node may have been removed already.</summary>
-internal sealed record DeadNode(NodeId Id, string Hostname)
+/// <summary>The target of <c>node replace</c>. The node may have been removed already. Pure.</summary>
+public sealed record DeadNode(NodeId Id, string Hostname)
 {
     /// <summary>A new host may have reused the name. So this prefers, in order: a node that is down, a removed node
     /// that still has volume records, a node that is up, and any other removed node.</summary>
     /// <param name="state">covers all namespaces</param>
-    public static DeadNode Find(StateSnapshot state, string text)
+    /// <param name="findNode">the usual lookup, which throws for an unknown or ambiguous name</param>
+    public static DeadNode Find(StateSnapshot state, string text, Func<StateSnapshot, string, Node> findNode)
     {
         var matching = state.Nodes.Values.Where(node => Matches(node.Key, node.Description.Hostname)).ToList();
         var down = matching.FindAll(node => node.IsDown);
@@ -22,7 +22,7 @@ internal sealed record DeadNode(NodeId Id, string Hostname)
         if (matching.Count == 0 && state.Events.After(EventCursor.Start).LastOrDefault(evt =>
             evt is { Type: "node", Action: "remove" } && Matches(evt.Subject, evt.Attributes["name"])) is { } removal)
             return new(new(removal.Subject), removal.Attributes["name"]);
-        var found = Lookups.Node(state, text); // throws for an unknown or ambiguous name
+        var found = findNode(state, text);
         return new(found.Id, found.Description.Hostname);
 
         bool Matches(string id, string host) => id == text || host.Equals(text, StringComparison.OrdinalIgnoreCase);
@@ -32,26 +32,14 @@ internal sealed record DeadNode(NodeId Id, string Hostname)
             .MaxBy(row => row.Meta.CreatedAt);
     }
 
-    /// <exception cref="ApiException">the node is not down, so it may be writing data that the backups lack</exception>
+    /// <summary>Rejects a node that is not down, because it may be writing data that the backups lack.</summary>
     public static void RequireDown(Node node)
     {
         var host = node.Description.Hostname;
         if (node.IsReady)
-            throw ApiException.Conflict($"node {host} is not down, and its backups are older than its volumes. Move "
-                + $"the volumes instead: swarmnet node drain --move-volumes {host}");
+            throw StorageException.Conflict($"node {host} is not down, and its backups are older than its volumes. "
+                + $"Move the volumes instead: swarmnet node drain --move-volumes {host}");
         if (!node.IsDown)
-            throw ApiException.Conflict($"node {host} is not down yet: try again when swarmnet node ls shows Down");
-    }
-
-    /// <summary>Also pings the host, unless an earlier ping has already shown that it does not respond.</summary>
-    /// <inheritdoc cref="RequireDown"/>
-    public async Task RequireDeadAsync(ManagerContext manager, CancellationToken ct)
-    {
-        if (manager.Store.Current.Node(Id) is not { } node)
-            return;
-        RequireDown(node);
-        if (RouteChanges.MayCarryTraffic(node) && await manager.ProbeDataPaths([node.Number], ct) is { Count: > 0 })
-            throw ApiException.Conflict($"only the daemon of node {Hostname} is down: the host responds, and its tasks "
-                + "may still be writing. Start the daemon, or power off the host");
+            throw StorageException.Conflict($"node {host} is not down yet: try again when swarmnet node ls shows Down");
     }
 }
