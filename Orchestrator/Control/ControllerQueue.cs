@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control;
 
 /// <summary>One controller's work queue. The caller supplies monotonic time and each decision's outcome.</summary>

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>The backup policy of a volume, or of the cluster state. If the volume name contains <c>{{.Task.Slot}}</c>,

@@ -1,4 +1,3 @@
-using System.Text.Json.Serialization;
 using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>Features that an older daemon would ignore in a request, instead of rejecting them.</summary>

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>What the replacement of a dead node would do with the volumes of one namespace.</summary>

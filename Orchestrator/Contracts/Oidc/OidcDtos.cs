@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>In an update, absent fields keep their value, and a list replaces the stored list.</summary>

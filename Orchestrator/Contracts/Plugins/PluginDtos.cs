@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>A plugin that is installed on a node, configured in the cluster, or both.</summary>

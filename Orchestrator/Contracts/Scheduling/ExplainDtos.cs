@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>Explains a service's failing and pending tasks, and where its next task would be placed.</summary>

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>Explains a node's reservations, and which pending tasks it could accept.</summary>

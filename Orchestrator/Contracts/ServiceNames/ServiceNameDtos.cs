@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>A DNS name with its own address and port map, backed by the tasks of one or more services.</summary>

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>The recent HTTP traffic to the services of one namespace, summed over all nodes.</summary>

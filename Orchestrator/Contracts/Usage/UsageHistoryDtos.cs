@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>A service's or node's usage. Value i covers one step from Start + i × StepSeconds; null is a gap.</summary>

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Orchestrator.Contracts;
 
 /// <summary>Asks the managers to pin a stack's services to the nodes that have their bind mount sources, like node

@@ -1,8 +1,6 @@
 using System.Collections.Frozen;
 using System.Globalization;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Access;
 

@@ -1,7 +1,5 @@
 using Orchestrator.Control.Autoscaling.Forecasting;
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Autoscaling;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Autoscaling;
 
 /// <param name="Current">the count in effect, with tasks that are not ready yet</param>

@@ -1,7 +1,5 @@
 using System.Runtime.CompilerServices;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Autoscaling;

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Autoscaling;
 
 /// <param name="Total">in the target's unit: the sum over the measured replicas for CPU and memory, otherwise the

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Autoscaling;
 
 /// <summary>Limits how fast a replica count changes, like the scaling policies of a HorizontalPodAutoscaler.</summary>

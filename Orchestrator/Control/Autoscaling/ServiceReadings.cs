@@ -1,6 +1,4 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Autoscaling;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Autoscaling;
 
 /// <summary>Keeps the replica count from flapping, as in a HorizontalPodAutoscaler. A recommendation is the count that

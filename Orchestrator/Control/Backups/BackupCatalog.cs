@@ -1,7 +1,5 @@
 using Orchestrator.Control.Jobs;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 

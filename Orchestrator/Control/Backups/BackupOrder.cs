@@ -1,5 +1,4 @@
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;

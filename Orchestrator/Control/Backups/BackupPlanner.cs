@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Decides the state transitions of backups and restores that need no restic command: leaving the queue,

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Jobs;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Backups;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Chooses the lineage ID for a dump of a replicated database. A lineage ID identifies data, so that the

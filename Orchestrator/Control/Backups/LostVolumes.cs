@@ -1,8 +1,6 @@
 using Orchestrator.Control.Nodes;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 

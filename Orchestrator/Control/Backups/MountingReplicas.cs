@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;

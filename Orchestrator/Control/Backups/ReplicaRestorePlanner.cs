@@ -1,6 +1,4 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 

@@ -1,8 +1,5 @@
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 

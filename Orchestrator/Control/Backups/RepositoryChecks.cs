@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>A restic repository in use. <c>Target</c> is its location, plus the node for a local folder.</summary>

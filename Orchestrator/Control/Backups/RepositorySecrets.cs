@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Resolves a repository's secrets by name, so that a secret rotation applies at once. Pure.</summary>

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Forms consistency groups, like a Kubernetes VolumeGroupSnapshot. Sibling volumes, which the same tasks

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Applies the result of a restic command to a <see cref="BackupRun"/>, which backs up or restores one volume.

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Extends a restore to the siblings of its volume. A backup stops a task once, and saves all volumes that the

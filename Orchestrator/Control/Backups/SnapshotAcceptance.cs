@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Classifies a volume's snapshots as good or suspect, so that backups of an accidentally replaced volume do

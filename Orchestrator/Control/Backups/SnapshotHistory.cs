@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Backups;
 
 public sealed record VolumeSnapshots(string Volume, BackupRepository Repository, ResticResult Result);

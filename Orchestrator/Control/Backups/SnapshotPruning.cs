@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Builds the restic requests that delete the expired snapshots after a backup, and reports on them.</summary>

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Backups;
 
 /// <summary>One restic request. The caller adds the repository's secrets, executes it, and sets the result.</summary>

@@ -1,7 +1,5 @@
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Orchestrator.Control.Images;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Certificates;
 
 /// <summary>Decides where a host's TLS certificate comes from. The default namespace is passed as "". Pure.</summary>

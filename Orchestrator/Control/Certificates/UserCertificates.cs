@@ -1,6 +1,4 @@
 using System.Globalization;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Certificates;
 

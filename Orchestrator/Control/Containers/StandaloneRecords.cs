@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Containers;
 
 /// <param name="RecordId">the <see cref="StandaloneContainer.Id"/> in its label; empty without one</param>

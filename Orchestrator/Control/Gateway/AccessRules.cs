@@ -1,6 +1,5 @@
 using System.Net;
 using Orchestrator.Control.Services;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 

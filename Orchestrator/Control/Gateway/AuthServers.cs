@@ -1,7 +1,5 @@
 using System.Runtime.CompilerServices;
 using Orchestrator.Control.Networks;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 

@@ -1,8 +1,6 @@
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 

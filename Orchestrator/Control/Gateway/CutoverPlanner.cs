@@ -1,6 +1,4 @@
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 

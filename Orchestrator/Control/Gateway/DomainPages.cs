@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Gateway;

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>Finds the secrets and configs that the gateway needs for a service's ingress routes (the <c>--domain</c>

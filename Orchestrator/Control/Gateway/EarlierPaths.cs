@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>During an update, keeps routing the HTTP paths of an earlier revision, whose tasks may not serve the new

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>An update may change a program and its port together. The proxy must then reach the old tasks on their old

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>For a rollback: merges the proxy options that the old tasks rely on into the current spec. Pure.</summary>

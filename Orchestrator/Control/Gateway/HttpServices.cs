@@ -1,7 +1,5 @@
 using Orchestrator.Control.Certificates;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Traffic;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>The gateway can show a maintenance page instead of a service. A page's scope is one host and path, or empty

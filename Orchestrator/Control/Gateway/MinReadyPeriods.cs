@@ -1,7 +1,4 @@
 using System.Runtime.CompilerServices;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Gateway;

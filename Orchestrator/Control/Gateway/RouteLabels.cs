@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>Edits the labels in which a spec stores its HTTP routes and proxy options. Pure.</summary>

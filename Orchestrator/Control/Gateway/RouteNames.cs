@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>An HTTP route's name is its host and path prefix, such as <c>example.com/api</c>. Its owner is the service

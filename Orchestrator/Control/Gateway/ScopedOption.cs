@@ -1,5 +1,3 @@
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>A gateway option in one scope, such as the allow-list of <c>example.com/admin</c>. The option's label sets

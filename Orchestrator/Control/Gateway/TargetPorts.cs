@@ -1,6 +1,4 @@
 using System.Runtime.CompilerServices;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Gateway;

@@ -1,6 +1,4 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Images;
 

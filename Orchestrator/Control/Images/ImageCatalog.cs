@@ -1,9 +1,7 @@
 using System.Runtime.CompilerServices;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Scheduling;
 using Orchestrator.Core.Security;
 

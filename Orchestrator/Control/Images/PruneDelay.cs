@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 
 namespace Orchestrator.Control.Images;

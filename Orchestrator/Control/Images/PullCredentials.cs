@@ -1,8 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Images;
 

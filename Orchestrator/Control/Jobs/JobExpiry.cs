@@ -1,6 +1,5 @@
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 

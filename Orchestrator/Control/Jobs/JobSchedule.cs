@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using Cronos;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 

@@ -1,7 +1,5 @@
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 

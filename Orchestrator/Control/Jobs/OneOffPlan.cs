@@ -1,7 +1,4 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Jobs;

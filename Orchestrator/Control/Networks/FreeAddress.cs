@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Networks;
 

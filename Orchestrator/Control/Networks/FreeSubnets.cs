@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Networks;
 
 /// <summary>Allocates IPv4 subnets that overlap no network and, if possible, no route of any node. Pure.</summary>

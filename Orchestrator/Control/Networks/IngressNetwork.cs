@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Networks;
 
 /// <summary>The network for published ports, created with every cluster. Pure.</summary>

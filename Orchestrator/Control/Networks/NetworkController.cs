@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Networks;
 
 /// <summary>Grows networks before they run out of addresses.</summary>

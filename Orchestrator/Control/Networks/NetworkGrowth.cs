@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Networks;
 
 /// <summary>Adds subnets to networks that run short of addresses. Existing addresses never change. Pure.</summary>

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Networks;
 
 /// <summary>Allocates the numbers that identify nodes in networks. Pure.</summary>

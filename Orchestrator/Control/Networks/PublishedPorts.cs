@@ -1,6 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Networks;
 

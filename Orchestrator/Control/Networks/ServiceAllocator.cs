@@ -1,9 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Networks;
 

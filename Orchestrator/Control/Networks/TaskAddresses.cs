@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Networks;
 
 /// <summary>Allocates task addresses round-robin. A released address is reused last, because caches and connections may

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Nodes;
 
 /// <summary>Evicts tasks from nodes under memory pressure, one at a time in the whole cluster.</summary>

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling.Preemption;
 using Orchestrator.Control.Scheduling.Sharing;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Nodes;

@@ -2,10 +2,7 @@ using Orchestrator.Control.Pods;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Nodes;
 

@@ -2,7 +2,6 @@ using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Preemption;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Nodes;

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Queues;
 
 /// <summary>A namespace's fair-share queue, as in Kueue or YARN. Shares are fractions of the cluster.</summary>

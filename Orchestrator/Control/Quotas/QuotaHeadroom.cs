@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Quotas;
 
 /// <summary>How far the autoscaler may scale a service, by the rules of quota admission. Pure.</summary>

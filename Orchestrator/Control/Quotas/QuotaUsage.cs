@@ -1,5 +1,4 @@
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Quotas;
 

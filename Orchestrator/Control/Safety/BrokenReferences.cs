@@ -1,8 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Safety;
 
 /// <summary>Limits what a Docker client's prune or <c>volume rm</c> deletes from a node's engine. These rules apply in

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Safety;
 

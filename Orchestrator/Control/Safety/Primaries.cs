@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Safety;
 
 /// <summary>Finds the primary of a replicated database: the task that passes the service's role probe. Pure.</summary>

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Safety;
 
 /// <summary>Orders an operation that stops the replicas of a database one by one. The primary waits for the standbys

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Safety;
 
 /// <summary>Checks a stop against the limits on unavailable replicas (slots). These are the service's disruption

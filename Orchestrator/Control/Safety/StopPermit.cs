@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 #pragma warning disable STOP001 // the only code that may set these properties of a task
 
 namespace Orchestrator.Control.Safety;

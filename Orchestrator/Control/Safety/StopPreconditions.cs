@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Safety;
 
 /// <summary>Collects optimistic concurrency checks on the ready tasks that a decision's stops rely on. If two decisions

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Safety;
 
 /// <summary>Tracks which tasks and replicas (slots) are ready during one decision. A task that the decision has stopped

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling.Affinities;
 using Orchestrator.Control.Scheduling.Sharing;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Networks;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling;

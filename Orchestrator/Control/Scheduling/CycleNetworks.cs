@@ -1,7 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling.Explaining;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 

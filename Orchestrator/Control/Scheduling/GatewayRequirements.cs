@@ -1,7 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Keeps tasks that need the HTTP proxy (gateway) off nodes that lack it (0.2 or earlier). Pure.</summary>

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Scheduling.Locality;
 using Orchestrator.Control.Scheduling.Preemption;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Allocates a node's generic resources and dynamic host ports to a task. A generic resource is either a plain

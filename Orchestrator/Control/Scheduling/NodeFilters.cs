@@ -1,8 +1,5 @@
 using Orchestrator.Control.Scheduling.Explaining;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Scheduling;
 using Orchestrator.Core.Templating;
 

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Queues;
 using Orchestrator.Control.Scheduling.Preemption;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Control.Volumes;
 

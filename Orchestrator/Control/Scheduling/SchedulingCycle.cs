@@ -1,6 +1,5 @@
 using Orchestrator.Control.Scheduling.Locality;
 using Orchestrator.Control.Scheduling.Preemption;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 

@@ -1,7 +1,5 @@
 using Orchestrator.Control.Queues;
 using Orchestrator.Control.Scheduling.Preemption;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 

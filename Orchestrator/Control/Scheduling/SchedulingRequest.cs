@@ -1,9 +1,6 @@
 using System.Text;
 using Orchestrator.Control.Scheduling.Loads;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Scheduling;
 using Orchestrator.Core.Templating;
 

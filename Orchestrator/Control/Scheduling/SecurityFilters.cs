@@ -1,5 +1,4 @@
 using Orchestrator.Control.Scheduling.Explaining;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 

@@ -2,7 +2,6 @@ using Orchestrator.Control.Scheduling.Affinities;
 using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Control.Scheduling.Locality;
 using Orchestrator.Control.Scheduling.Sharing;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 

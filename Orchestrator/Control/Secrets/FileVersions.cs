@@ -1,6 +1,5 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Secrets;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using Orchestrator.Control.Networks;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.ServiceNames;
 

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.ServiceNames;
 
 /// <summary>Finds the backends of a service name: a DNS name for some services, like a Kubernetes Service.</summary>

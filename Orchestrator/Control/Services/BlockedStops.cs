@@ -1,6 +1,5 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 

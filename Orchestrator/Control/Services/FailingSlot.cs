@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Services;
 
 /// <summary>A slot, or a global service's node, whose task failed and has not run stably since.</summary>

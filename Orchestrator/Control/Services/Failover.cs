@@ -1,5 +1,4 @@
 using Orchestrator.Control.Nodes;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 

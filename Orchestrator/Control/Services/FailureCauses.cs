@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Services;
 
 /// <summary>Selects the tasks that show why services do not converge. Pure.</summary>

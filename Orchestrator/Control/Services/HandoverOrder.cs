@@ -1,6 +1,5 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Safety;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 

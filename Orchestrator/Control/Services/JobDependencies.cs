@@ -1,6 +1,4 @@
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 

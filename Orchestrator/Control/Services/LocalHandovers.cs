@@ -1,6 +1,3 @@
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Services;
 
 /// <summary>Finds replacement tasks that a node may start as soon as their old task on that node has stopped, without

@@ -1,6 +1,4 @@
 using Orchestrator.Control.Nodes;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Pods;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;

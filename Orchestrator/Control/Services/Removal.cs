@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Services;
 
 /// <summary>Cleans up a removed service: stops its tasks, then deletes them, its revisions and webhooks.</summary>

@@ -1,8 +1,6 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 

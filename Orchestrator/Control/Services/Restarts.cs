@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Services;
 
 /// <summary>Applies the restart policy to finished tasks.</summary>

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Traffic;
 using Orchestrator.Control.Volumes;
 

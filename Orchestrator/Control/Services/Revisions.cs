@@ -2,9 +2,7 @@ using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Services;
 

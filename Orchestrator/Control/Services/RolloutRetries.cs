@@ -1,5 +1,3 @@
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Services;
 
 /// <summary>During the update of a Kubernetes workload, retries a failed task until the update's deadline. No other

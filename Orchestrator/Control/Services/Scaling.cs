@@ -1,6 +1,5 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;

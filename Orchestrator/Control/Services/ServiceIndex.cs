@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Services;
 
 /// <summary>Indexes the services that changes to other objects affect. Updated incrementally.</summary>

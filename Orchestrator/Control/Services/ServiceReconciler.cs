@@ -1,7 +1,6 @@
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 

@@ -1,9 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Jobs;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Traffic;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Services;

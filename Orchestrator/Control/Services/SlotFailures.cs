@@ -1,5 +1,3 @@
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Services;
 
 /// <summary>Finds the slots (replicas) in which a rolling update has failed: their new task has ended early, or has

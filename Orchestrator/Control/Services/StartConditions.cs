@@ -1,5 +1,4 @@
 using Orchestrator.Control.Nodes;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 

@@ -1,7 +1,4 @@
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 

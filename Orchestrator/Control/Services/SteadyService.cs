@@ -1,6 +1,5 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Services;

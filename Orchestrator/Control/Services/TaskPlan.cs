@@ -1,8 +1,5 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Services;

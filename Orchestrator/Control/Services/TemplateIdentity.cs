@@ -1,7 +1,5 @@
 using System.Runtime.CompilerServices;
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Services;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Quotas;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Traffic;
 
 namespace Orchestrator.Control.Services;

@@ -1,7 +1,5 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 

@@ -2,7 +2,6 @@ using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Sharing;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 

@@ -1,8 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 

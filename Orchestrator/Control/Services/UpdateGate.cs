@@ -1,5 +1,4 @@
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 

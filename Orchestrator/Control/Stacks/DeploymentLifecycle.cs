@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>The state machine of a <see cref="Deployment"/>, which is one deploy or rollback of a stack. A deployment

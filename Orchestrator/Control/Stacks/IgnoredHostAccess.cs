@@ -1,7 +1,4 @@
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Stacks;
 

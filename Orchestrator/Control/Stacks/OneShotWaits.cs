@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>Keeps a deployment from interrupting the <see cref="OneShots"/>, such as migrations, that an earlier

@@ -2,9 +2,7 @@ using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Stacks;
 

@@ -1,8 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Stacks;

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Stacks;
 

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>Records a command (<c>stack deploy</c> or <c>stack rollback</c>) in the stack's history, if the client

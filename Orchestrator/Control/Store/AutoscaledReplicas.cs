@@ -1,6 +1,3 @@
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Store;
 
 /// <summary>The effective replica count. The spec of an autoscaled service holds only its initial count.</summary>

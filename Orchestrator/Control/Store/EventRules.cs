@@ -1,5 +1,4 @@
 using System.Globalization;
-using Orchestrator.Core.Options;
 using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
 
 namespace Orchestrator.Control.Store;

@@ -1,6 +1,4 @@
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;

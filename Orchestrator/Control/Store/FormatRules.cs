@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Store;
 
 /// <summary>Computes the storage format version that a transaction needs. During an upgrade, managers write only what

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Store;
 
 /// <summary>The events of fair-share scheduling queues. A "hold" event reports that a node's capacity is reserved for

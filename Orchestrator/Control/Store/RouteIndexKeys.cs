@@ -1,5 +1,3 @@
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Store;
 
 /// <summary>Key prefixes in the store's secondary index. <c>OnX</c> is the prefix of the index on X. In a cutover, an

@@ -1,6 +1,3 @@
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Store;
 
 /// <summary>The ways in which a spec refers to another object. Each member describes the form of its targets.</summary>

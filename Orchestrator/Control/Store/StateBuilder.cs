@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;

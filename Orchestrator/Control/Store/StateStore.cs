@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Store;

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Store;
 
 /// <summary>Appends a transaction's events to the event log. Each resource type has its own rules. Pure.</summary>

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Store;
 
 /// <summary>The store's schema: per table, its name, the log format that introduced it, and its event rules.</summary>

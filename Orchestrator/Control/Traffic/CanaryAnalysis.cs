@@ -1,7 +1,5 @@
 using System.Globalization;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Traffic;
 

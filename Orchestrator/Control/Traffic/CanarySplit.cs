@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Traffic;
 
 /// <summary>The share of requests for the canary tasks of an update. Pure.</summary>

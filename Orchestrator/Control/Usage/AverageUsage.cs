@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Usage;
 
 /// <summary>For each service, a moving average of the mean usage of its tasks.</summary>

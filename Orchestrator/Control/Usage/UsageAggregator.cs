@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Usage;
 
 /// <summary>A report that has passed <see cref="UsageValidation"/>.</summary>

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Usage;
 
 /// <summary>Filters a usage report: keeps only plausible values, and only tasks assigned to the node.</summary>

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Warns about data in the anonymous volumes of an image, which the next task will not have. Pure.</summary>

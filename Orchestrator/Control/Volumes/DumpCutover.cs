@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Switches a volume to the new copy (a Docker volume on one node) into which a restore loads a database dump.

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Pins the services of one deployment to the nodes that have the files of their relative bind mounts (paths),

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>A pin keeps a service on the node that has the files of its relative bind mounts, like a required node

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>The kind of data that a task mounts from its node's disk, from weakest to strongest tie.</summary>

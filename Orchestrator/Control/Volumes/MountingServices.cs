@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Volumes;

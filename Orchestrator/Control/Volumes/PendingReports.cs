@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Keeps tasks with volumes from starting after the cluster state was restored from a backup. The state may

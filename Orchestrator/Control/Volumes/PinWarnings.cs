@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Collects a deployment's warnings about pins. A pin keeps a service on the node that has the files of its

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Records the node on which each replica last ran, to locate data that no volume object tracks, such as bind

@@ -1,6 +1,3 @@
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>A service being deployed, with the bind-mounted host paths that pin it to a node.</summary>

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>After the cluster is restored from a backup, the state may lack a node's copy of a volume. Removing the

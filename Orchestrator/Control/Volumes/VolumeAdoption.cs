@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Creates records for the volumes that were in use before the cluster tracked volumes. Each record describes

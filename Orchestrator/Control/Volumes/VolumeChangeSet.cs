@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>A unit of work over the volume table: it loads records on first use, and collects uncommitted changes.

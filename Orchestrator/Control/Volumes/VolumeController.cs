@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Reconciles a node's stored volume records with the volumes that the node reports. The keys are node IDs.

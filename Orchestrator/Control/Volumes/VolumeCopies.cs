@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Lookups and edits of <see cref="Volume"/> records. Each record is one node's copy of a volume.</summary>

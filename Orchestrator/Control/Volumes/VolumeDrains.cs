@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Decides which tasks may run on a drained or paused node because their volumes are there. Pure.</summary>

@@ -1,6 +1,4 @@
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 

@@ -1,7 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>When a task may start without the data of its local volume.</summary>

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Updates <see cref="Volume"/> records from task statuses. Each record is one node's copy of a named volume,

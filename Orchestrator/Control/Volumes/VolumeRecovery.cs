@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Repairs the volume table after the cluster state was restored from a backup, by merging the volume copies

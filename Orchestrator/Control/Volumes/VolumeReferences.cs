@@ -1,5 +1,4 @@
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Finds the IDs of the nodes that <see cref="VolumeController"/> must reconcile after a state change. A

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Finds the tasks that use each volume. The result is computed from the tasks, and not stored.</summary>

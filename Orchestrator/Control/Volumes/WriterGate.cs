@@ -1,6 +1,4 @@
 using Orchestrator.Control.Nodes;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Volumes;

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A row of the replicated store: immutable, versioned, found by its key.</summary>

@@ -3,7 +3,6 @@ using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
-using MessagePack;
 using MessagePack.Formatters;
 
 namespace Orchestrator.Core.Serialization;

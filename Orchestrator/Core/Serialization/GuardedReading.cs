@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Serialization;
 
 /// <summary>Reads untrusted array and map lengths. MessagePack returns counts of 2^31 or more as negative.</summary>

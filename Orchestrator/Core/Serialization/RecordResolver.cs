@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using MessagePack;
 using MessagePack.Formatters;
 
 namespace Orchestrator.Core.Serialization;

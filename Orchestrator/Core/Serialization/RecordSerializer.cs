@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text;
-using MessagePack;
 using MessagePack.Formatters;
 
 namespace Orchestrator.Core.Serialization;

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using MessagePack;
 using Orchestrator.Core.Model;
 using Orchestrator.Core.Serialization;
 

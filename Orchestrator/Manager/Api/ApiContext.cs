@@ -1,5 +1,3 @@
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Audit;
 using Orchestrator.Core.Images;

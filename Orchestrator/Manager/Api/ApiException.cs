@@ -1,6 +1,3 @@
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Contracts;
-
 namespace Orchestrator.Manager.Api;
 
 /// <summary>An error response: an HTTP status from 400 up, a message for the user and a code for programs.</summary>

@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage.History;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;

@@ -1,5 +1,4 @@
 using MessagePack;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Clustering;
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Leader;
 using Orchestrator.Raft;
 using Orchestrator.Raft.Algorithm;

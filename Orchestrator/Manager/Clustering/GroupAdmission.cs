@@ -1,7 +1,6 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
 using Orchestrator.Manager.Sessions;

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Collections;
 using Orchestrator.Manager.Leader;
 using Orchestrator.Raft;

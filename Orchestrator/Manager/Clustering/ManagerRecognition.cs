@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Raft;
 
 namespace Orchestrator.Manager.Clustering;

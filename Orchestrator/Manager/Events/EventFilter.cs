@@ -1,6 +1,3 @@
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Manager.Events;
 
 /// <summary>Applies the <c>--filter key=value</c> options of an event stream. Each key must match a value.</summary>

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Events;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Manager.Leader;
 
 /// <summary>When a <see cref="WatchLoop"/> runs its next step: as soon as one of these conditions holds.</summary>

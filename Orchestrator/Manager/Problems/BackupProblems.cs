@@ -1,5 +1,4 @@
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Problems;
 

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Scheduling.Explaining;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Problems;
 

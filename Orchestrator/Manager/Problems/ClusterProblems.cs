@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Problems;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Images;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 
 namespace Orchestrator.Manager.Problems;

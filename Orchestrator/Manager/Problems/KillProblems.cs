@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Manager.Problems;
 
 /// <summary>Processes that were killed recently, for lack of memory or at the end of a grace period. Pure.</summary>

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Scheduling.Rebalancing;
 using Orchestrator.Control.Scheduling.Sharing;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Manager.Problems;

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader.Webhooks;
 

@@ -1,10 +1,8 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Nodes;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
 

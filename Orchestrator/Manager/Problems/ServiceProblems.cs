@@ -1,7 +1,6 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Manager.Problems;
 
 /// <summary>Connected nodes whose tasks cannot reach each other. Pure.</summary>

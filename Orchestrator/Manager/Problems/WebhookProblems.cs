@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Manager.Problems;
 
 /// <summary>Event webhooks whose receiver accepts nothing, so that alerts do not arrive. Pure.</summary>

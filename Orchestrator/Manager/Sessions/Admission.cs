@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions;
 

@@ -2,7 +2,6 @@ using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Sessions.Networks;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Transport;
 

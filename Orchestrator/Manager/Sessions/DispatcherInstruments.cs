@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions;
 

@@ -1,10 +1,8 @@
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>Excuses missing heartbeats that may be the fault of this manager instead of the nodes. Pure.</summary>

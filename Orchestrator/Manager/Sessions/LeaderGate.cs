@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions;

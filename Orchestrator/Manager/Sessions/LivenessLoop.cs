@@ -1,6 +1,5 @@
 using System.Collections.Frozen;
 using Microsoft.Extensions.Logging;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions;
 

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Networks;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Sessions.Volumes;

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>Decides when a session sends its <see cref="PluginSet"/>.</summary>

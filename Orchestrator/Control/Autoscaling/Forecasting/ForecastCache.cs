@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Autoscaling.Forecasting;
 

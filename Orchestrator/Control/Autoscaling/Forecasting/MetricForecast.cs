@@ -1,5 +1,4 @@
 using System.Globalization;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Autoscaling.Forecasting;
 

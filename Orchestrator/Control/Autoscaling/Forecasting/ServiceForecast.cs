@@ -1,5 +1,4 @@
 using Orchestrator.Control.Usage;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Autoscaling.Forecasting;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Autoscaling.Forecasting;
 
 /// <summary>The time from the creation of a service's task to its readiness.</summary>

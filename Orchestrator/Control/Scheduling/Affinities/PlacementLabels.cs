@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Affinities;

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling.Loads;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling.Explaining;

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Scheduling.Explaining;
 
 /// <summary>Finds the nodes that are not down and cannot encrypt traffic. A single such node prevents tasks on

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Scheduling.Explaining;
 
 /// <summary>The unassigned tasks of one service revision.</summary>

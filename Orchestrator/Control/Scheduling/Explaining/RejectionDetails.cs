@@ -1,5 +1,3 @@
-using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Explaining;

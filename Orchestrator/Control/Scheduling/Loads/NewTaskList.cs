@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Scheduling.Loads;

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Scheduling.Loads;
 
 /// <summary>A node's predicted usage, and its score for the usage (load-aware) strategy. Lower is better.</summary>

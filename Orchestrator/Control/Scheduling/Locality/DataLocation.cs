@@ -1,5 +1,4 @@
 using Orchestrator.Control.Scheduling.Explaining;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Scheduling.Locality;
 
 /// <summary>For error messages: names the node that has a service's bind mount paths, and how to change it.</summary>

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Scheduling.Sharing;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling.Locality;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Scheduling.Sharing;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 

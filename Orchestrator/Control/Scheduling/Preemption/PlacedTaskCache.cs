@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Scheduling.Preemption;
 
 /// <summary>The candidates for preemption: the tasks that hold resources on each node, loaded on demand.</summary>

@@ -1,6 +1,3 @@
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Scheduling.Preemption;
 
 /// <param name="Level">higher comes first</param>

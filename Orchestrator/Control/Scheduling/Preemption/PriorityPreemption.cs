@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Scheduling.Preemption;
 
 /// <summary>Chooses lower-priority victims for a group of identical tasks that fit on no node, as in kube-scheduler. It

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Scheduling.Preemption;
 
 /// <summary>Finds the fewest tasks to preempt on a node. Ties are broken by eviction order.</summary>

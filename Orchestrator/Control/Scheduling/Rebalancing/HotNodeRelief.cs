@@ -1,5 +1,4 @@
 using Orchestrator.Control.Scheduling.Loads;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 

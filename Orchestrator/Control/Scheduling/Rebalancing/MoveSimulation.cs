@@ -1,7 +1,6 @@
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Control.Scheduling.Sharing;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;

@@ -1,8 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling.Loads;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>Rebalances opted-in services after nodes join or return, a few tasks at a time.</summary>

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;

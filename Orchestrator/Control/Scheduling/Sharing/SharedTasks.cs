@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Scheduling.Sharing;
 
 /// <summary>Resolves dependencies like Docker's <c>--network container:</c> and <c>--volumes-from</c>. A dependent task

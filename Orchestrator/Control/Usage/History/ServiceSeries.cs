@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Usage.History;

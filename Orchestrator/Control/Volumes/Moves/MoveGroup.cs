@@ -1,8 +1,6 @@
 using System.Globalization;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Explaining;
-using Orchestrator.Control.Store;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes.Moves;
 

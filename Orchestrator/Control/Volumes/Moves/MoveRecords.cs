@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Finds and creates the stored records of volume moves. A move locks the source node's copy of the volume and

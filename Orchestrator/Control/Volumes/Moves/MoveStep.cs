@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Control.Volumes.Moves;
 
 public sealed record MoveDecision(ImmutableArray<Change> Changes, TransferCommand Command = TransferCommand.None)

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The keys and policy for remote access: one row, created when it is first needed.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary><see cref="Namespaces.Default"/> always exists, but is stored only if it has settings.</summary>

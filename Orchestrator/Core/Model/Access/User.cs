@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A person or program that reaches the API with a client certificate or a bearer token.</summary>

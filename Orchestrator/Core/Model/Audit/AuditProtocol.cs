@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>One request in a node's audit log. Omits body, query and error text, which could quote secrets.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Requests a scale-up from zero. A node's proxy has queued requests for these services, or has received the

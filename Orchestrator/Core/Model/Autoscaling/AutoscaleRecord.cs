@@ -1,4 +1,3 @@
-using MessagePack;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.Model;

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Requests one restic operation on a node. The manager then sends <see cref="ResticInput"/> frames.

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The replica that runs the dump or restore command, in a database with one volume per replica.</summary>

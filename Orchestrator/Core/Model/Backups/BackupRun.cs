@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>One backup or restore with restic: of a volume's files, a database dump, or the cluster state.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Records a restore from a cluster backup. The original cluster may still run, so the restored one gets its

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A domain whose certificates, including its subdomains', are ordered with lego by ACME DNS-01.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The certificate of one host, and the leader's progress toward the next one. It contains private keys: no

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Signs the certificates of private domains. Nodes do not trust it.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The CA and join tokens that replace the cluster's when the rotation completes.</summary>

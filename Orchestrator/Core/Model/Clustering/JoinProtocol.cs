@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The HTTP paths of the cluster's TLS port. Bodies are MessagePack; a rejection is a status code with a plain

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A manager's request for logs to the leader, which holds all agent sessions. A complete response ends with

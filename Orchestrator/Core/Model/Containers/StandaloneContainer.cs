@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A container that <c>docker run</c> placed through a manager. Its engine is the source of truth; this record

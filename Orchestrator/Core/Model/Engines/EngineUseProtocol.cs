@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Asks a manager whether services use the volumes or images that a Docker request on a node names.</summary>

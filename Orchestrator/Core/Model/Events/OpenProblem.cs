@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A problem that was reported in an event. Stored so that a new leader does not report it again.</summary>

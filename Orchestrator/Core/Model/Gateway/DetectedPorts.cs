@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A task's TCP ports, from which the gateway infers the backend port for the service's domains.</summary>

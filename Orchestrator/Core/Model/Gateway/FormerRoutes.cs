@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>HTTP routes that move to another service. The old service serves them until the new one is ready.</summary>

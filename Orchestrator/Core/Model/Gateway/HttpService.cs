@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>How the proxy treats the requests for a service. Derived from the service's options; not stored.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A network from which connections reach the gateway, the built-in HTTP reverse proxy.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The configuration that a node's daemon sends to its HTTP proxy, which is both the gateway (ingress for

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The gateway policy for a path prefix, like an nginx location. Each host has one with no path.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Operates on a node's images. The agent's first frame is always an <see cref="ImageReply"/>.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The agent pings other nodes' routers, and sends one report, or none if it has no router.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The state that a node needs to route task traffic and published ports, as a full snapshot or a delta.

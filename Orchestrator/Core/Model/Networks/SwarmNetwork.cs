@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A network that tasks on all nodes can join. Only its subnets and its sharing change.</summary>

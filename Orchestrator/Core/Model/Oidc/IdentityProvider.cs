@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A trusted OpenID Connect issuer, and the roles that its tokens get.</summary>

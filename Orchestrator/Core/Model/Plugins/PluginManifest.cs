@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The validated contents of a plugin's <c>plugin.json</c>.</summary>

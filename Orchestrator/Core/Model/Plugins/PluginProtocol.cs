@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>All enabled plugins that run on every node. Agents keep it in memory only.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The cluster's configuration of a plugin. The plugin's files are installed on each host.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Records the node on which each replica of a service last ran, to locate data that no <see cref="Volume"/>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>One task's value of a secret with a driver, or the reason why it has none yet.</summary>

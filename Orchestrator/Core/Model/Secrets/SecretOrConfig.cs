@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>One version of a secret or config. Its data is immutable, so tasks and revisions can reference it.

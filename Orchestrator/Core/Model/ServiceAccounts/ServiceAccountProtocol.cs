@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Replaces all service account tokens of a node's tasks. Only for agents that support namespaces.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A DNS name on one network for the tasks of some services, like a Kubernetes Service.</summary>

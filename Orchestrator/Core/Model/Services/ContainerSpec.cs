@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The container (or process) a task runs. Null and empty values inherit from the image.</summary>

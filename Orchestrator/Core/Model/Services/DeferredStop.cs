@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Keeps a removed service reachable until the services that depend on it have stopped.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The seccomp, AppArmor and SELinux settings of a container. Null means the engine's default.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A workload: the spec that a user wrote, and the state that the managers keep for it.</summary>

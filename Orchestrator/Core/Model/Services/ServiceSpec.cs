@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A service as its user wrote it. Omitted values stay null or empty, so that the spec can be read, edited and

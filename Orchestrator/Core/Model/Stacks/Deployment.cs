@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The rollout of a <see cref="StackRevision"/>, like a Helm upgrade. The leader sets its outcome.</summary>

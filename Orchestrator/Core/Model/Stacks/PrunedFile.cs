@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A version of a secret or config that a deployment pruned. Only a stack's rollback reads it.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>One entry of a stack's history: a copy of the objects that a deployment or rollback produced.</summary>

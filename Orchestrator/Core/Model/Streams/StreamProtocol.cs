@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Tells an agent with <see cref="AgentHello.SupportsStreams"/> to dial a manager. May be repeated.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 // After the handshake, these streams carry the frames of TaskChannel between the client and the agent.

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The machine-readable form of <see cref="TaskStatus.Error"/>. Code never parses the text.</summary>

@@ -1,4 +1,3 @@
-using MessagePack;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Model;

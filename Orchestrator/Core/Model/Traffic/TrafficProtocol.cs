@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The agent sends one <see cref="NodeTraffic"/> frame.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <param name="TaskName"><c>service.slot.taskid</c></param>

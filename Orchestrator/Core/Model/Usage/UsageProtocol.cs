@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The usage of a task, a service or a node. Rates are averages since the previous sample.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Requests a <see cref="PathReport"/> on absolute host paths from an agent. Since version 0.5.</summary>

@@ -1,5 +1,4 @@
 using System.Text;
-using MessagePack;
 
 namespace Orchestrator.Core.Model;
 

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>The signed ID and state of a node's copy of a volume. The node stores them in a file beside the data, so

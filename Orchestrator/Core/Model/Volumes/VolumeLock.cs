@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>Locks a node's copy of a volume for a move, backup or restore, and so blocks other changes.</summary>

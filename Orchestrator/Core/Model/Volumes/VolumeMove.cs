@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A move of related volumes from one node to another. The record is kept for a day after it ends.</summary>

@@ -1,5 +1,3 @@
-using MessagePack;
-
 namespace Orchestrator.Core.Model;
 
 /// <summary>A deploy webhook. Any caller with its URL can deploy another version of the service's image.</summary>

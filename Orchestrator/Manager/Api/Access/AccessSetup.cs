@@ -1,5 +1,4 @@
 using System.Net;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Common;

@@ -1,7 +1,6 @@
 using System.Formats.Tar;
 using System.Text;
 using System.Text.Json;
-using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Api.Access;
 

@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Access;

@@ -1,5 +1,4 @@
 using System.Net;
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Api.Access;

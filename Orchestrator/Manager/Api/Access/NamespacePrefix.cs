@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Access;

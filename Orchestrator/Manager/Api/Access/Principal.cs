@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Access;

@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Http;
 

@@ -1,6 +1,4 @@
 using System.Globalization;
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Audit;
 
 namespace Orchestrator.Manager.Api.Access;

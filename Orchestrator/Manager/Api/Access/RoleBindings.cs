@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Access;

@@ -1,6 +1,4 @@
 using System.Security.Cryptography.X509Certificates;
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Contracts;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Http;

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Images;

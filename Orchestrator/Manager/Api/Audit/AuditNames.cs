@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
 

@@ -1,7 +1,5 @@
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Orchestrator.Contracts;
 using Orchestrator.Core.Images;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;

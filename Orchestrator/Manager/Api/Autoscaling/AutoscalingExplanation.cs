@@ -1,7 +1,5 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Autoscaling;
 using Orchestrator.Control.Quotas;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;

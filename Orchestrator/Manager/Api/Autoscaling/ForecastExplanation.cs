@@ -1,6 +1,4 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Autoscaling.Forecasting;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;

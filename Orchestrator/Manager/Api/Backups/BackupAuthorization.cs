@@ -1,6 +1,5 @@
 using Orchestrator.Control.Access;
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;

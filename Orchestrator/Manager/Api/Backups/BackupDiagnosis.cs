@@ -1,6 +1,5 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Leader.Backups;
 using Orchestrator.Manager.Problems;

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Core.Names;

@@ -1,7 +1,5 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Leader.Backups;
 
 namespace Orchestrator.Manager.Api.Backups;

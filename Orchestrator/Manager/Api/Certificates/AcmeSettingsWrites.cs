@@ -1,7 +1,5 @@
 using System.Buffers.Text;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Certificates;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Certificates;

@@ -1,8 +1,6 @@
 using System.Net;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 

@@ -1,4 +1,3 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Networks;
 using Orchestrator.Manager.Api.Common;
 

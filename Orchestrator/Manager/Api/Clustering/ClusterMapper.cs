@@ -1,5 +1,4 @@
 using System.Globalization;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Networks;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;

@@ -1,6 +1,4 @@
 using System.Security.Cryptography.X509Certificates;
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Security;

@@ -1,7 +1,5 @@
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Orchestrator.Contracts;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Common;

@@ -1,5 +1,4 @@
 using System.Net;
-using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Clustering;

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Orchestrator.Contracts;
 using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Api.Clustering;

@@ -1,5 +1,3 @@
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Common;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Api.Common;

@@ -1,4 +1,3 @@
-using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Clustering;
 

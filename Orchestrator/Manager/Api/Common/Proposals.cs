@@ -1,6 +1,4 @@
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;

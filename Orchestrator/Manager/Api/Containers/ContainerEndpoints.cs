@@ -1,8 +1,6 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;

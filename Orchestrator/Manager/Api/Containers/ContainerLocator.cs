@@ -1,5 +1,3 @@
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;
 

@@ -1,6 +1,4 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;

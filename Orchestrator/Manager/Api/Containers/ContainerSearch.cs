@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Engines;
 
 namespace Orchestrator.Manager.Api.Containers;

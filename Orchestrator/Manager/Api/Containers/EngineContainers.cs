@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Manager.Api.Engines;
 
 namespace Orchestrator.Manager.Api.Containers;

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Control.Containers;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Leader.Containers;

@@ -1,5 +1,3 @@
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;

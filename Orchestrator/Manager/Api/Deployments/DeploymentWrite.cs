@@ -1,6 +1,3 @@
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Manager.Api.Deployments;
 
 /// <summary>One API request of a stack deployment, which creates, updates or removes an object.</summary>

@@ -1,5 +1,4 @@
 using Orchestrator.Control;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Raft;

@@ -1,4 +1,3 @@
-using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Deployments;

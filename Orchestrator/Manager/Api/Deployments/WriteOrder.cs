@@ -1,4 +1,3 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Core.Options;
 

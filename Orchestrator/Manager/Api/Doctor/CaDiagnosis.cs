@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Problems;
 

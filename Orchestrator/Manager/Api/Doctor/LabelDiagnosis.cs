@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Problems;

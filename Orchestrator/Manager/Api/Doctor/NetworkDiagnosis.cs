@@ -1,7 +1,6 @@
 using System.Globalization;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling.Explaining;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;

@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 

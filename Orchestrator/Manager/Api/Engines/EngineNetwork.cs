@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Networks;

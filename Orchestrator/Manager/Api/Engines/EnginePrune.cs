@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Control.Safety;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Http;

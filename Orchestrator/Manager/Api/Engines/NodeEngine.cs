@@ -2,8 +2,6 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;

@@ -1,6 +1,4 @@
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Safety;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Http;

@@ -1,6 +1,4 @@
 using System.Runtime.CompilerServices;
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Api.Events;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Problems;
 

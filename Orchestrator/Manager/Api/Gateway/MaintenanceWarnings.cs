@@ -1,5 +1,4 @@
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Gateway;

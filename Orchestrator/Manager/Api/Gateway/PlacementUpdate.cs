@@ -1,7 +1,5 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Access;
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Scheduling;
 using Orchestrator.Core.Serialization;

@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Access;
 

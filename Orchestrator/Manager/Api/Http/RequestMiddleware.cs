@@ -1,8 +1,6 @@
 using System.Diagnostics;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Common;

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Access;
 using Orchestrator.Control.Images;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;

@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Core.Images;
 using Orchestrator.Manager.Api.Common;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Nodes;

@@ -1,5 +1,4 @@
 using System.Text;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Services;
 
 namespace Orchestrator.Manager.Api.Logs;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Tasks;
 

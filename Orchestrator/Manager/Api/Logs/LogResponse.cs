@@ -1,6 +1,4 @@
 using System.Text;
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Tasks;
 

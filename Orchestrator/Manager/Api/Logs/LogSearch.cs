@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Logs;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Tasks;
 
 namespace Orchestrator.Manager.Api.Logs;

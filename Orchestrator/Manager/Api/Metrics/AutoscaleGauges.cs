@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Metrics;

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
 using static Orchestrator.Core.Primitives.Instruments;
 

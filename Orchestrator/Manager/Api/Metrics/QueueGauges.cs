@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
 using Orchestrator.Control.Queues;
-using Orchestrator.Control.Store;
 using static Orchestrator.Core.Primitives.Instruments;
 
 namespace Orchestrator.Manager.Api.Metrics;

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Metrics;

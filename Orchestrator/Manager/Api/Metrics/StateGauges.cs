@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Problems;
 using static Orchestrator.Core.Primitives.Instruments;

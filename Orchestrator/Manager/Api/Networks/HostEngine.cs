@@ -1,6 +1,4 @@
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Contracts;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Engines;

@@ -1,7 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Contracts;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Containers;
 using Orchestrator.Manager.Api.Engines;

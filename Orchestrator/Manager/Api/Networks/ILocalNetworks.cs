@@ -1,5 +1,3 @@
-using Orchestrator.Contracts;
-
 namespace Orchestrator.Manager.Api.Networks;
 
 /// <summary>This engine's user-created local networks, such as bridges. For containers, not for services.</summary>

@@ -1,6 +1,4 @@
 using System.Text.Json;
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Contracts;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;

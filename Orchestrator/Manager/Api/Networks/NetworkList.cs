@@ -1,8 +1,5 @@
 using System.Text.RegularExpressions;
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Networks;

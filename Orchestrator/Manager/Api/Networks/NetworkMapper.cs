@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Net;
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Tasks;

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Api.Networks;
 

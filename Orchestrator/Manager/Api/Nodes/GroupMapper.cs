@@ -1,4 +1,3 @@
-using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Clustering;
 

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Clustering;
 

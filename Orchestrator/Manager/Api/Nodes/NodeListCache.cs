@@ -1,5 +1,3 @@
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Collections;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Http;

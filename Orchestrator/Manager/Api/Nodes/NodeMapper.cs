@@ -1,4 +1,3 @@
-using Orchestrator.Contracts;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Common;

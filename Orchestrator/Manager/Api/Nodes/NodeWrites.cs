@@ -1,7 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Pods;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;

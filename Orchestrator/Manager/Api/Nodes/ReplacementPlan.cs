@@ -1,7 +1,5 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Nodes;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Backups;
 
 namespace Orchestrator.Manager.Api.Nodes;

@@ -2,7 +2,6 @@ using System.Buffers.Text;
 using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Access;
 
 namespace Orchestrator.Manager.Api.Oidc;

@@ -1,4 +1,3 @@
-using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
 

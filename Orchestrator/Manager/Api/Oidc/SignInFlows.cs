@@ -2,10 +2,8 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.IdentityModel.Protocols.OpenIdConnect;
-using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Access;
 
 namespace Orchestrator.Manager.Api.Oidc;

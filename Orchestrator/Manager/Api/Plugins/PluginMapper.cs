@@ -1,4 +1,3 @@
-using Orchestrator.Contracts;
 using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Api.Plugins;

@@ -1,6 +1,4 @@
 using System.Text;
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Api.Plugins;

@@ -1,7 +1,5 @@
 using System.Globalization;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Queues;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Queues;

@@ -1,7 +1,5 @@
 using System.Globalization;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Quotas;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Quotas;

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Text.Json;
-using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Api.Recovery;
 

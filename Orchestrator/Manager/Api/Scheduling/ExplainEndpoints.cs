@@ -1,10 +1,7 @@
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Autoscaling;
 using Orchestrator.Manager.Api.Common;

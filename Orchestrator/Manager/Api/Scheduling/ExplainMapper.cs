@@ -1,7 +1,5 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Problems;

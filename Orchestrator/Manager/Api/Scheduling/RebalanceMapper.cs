@@ -1,4 +1,3 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Scheduling.Rebalancing;
 
 namespace Orchestrator.Manager.Api.Scheduling;

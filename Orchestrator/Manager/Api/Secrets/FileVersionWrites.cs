@@ -3,7 +3,6 @@ using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Certificates;
 using Orchestrator.Manager.Api.Common;

@@ -1,6 +1,4 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services.Specs;

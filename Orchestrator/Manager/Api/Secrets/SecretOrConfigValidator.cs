@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Unicode;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Templating;
 using Orchestrator.Manager.Api.Common;

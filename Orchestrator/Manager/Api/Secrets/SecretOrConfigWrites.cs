@@ -1,10 +1,8 @@
 using System.Security.Cryptography;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;

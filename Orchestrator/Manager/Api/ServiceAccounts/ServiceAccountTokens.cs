@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Access;
 

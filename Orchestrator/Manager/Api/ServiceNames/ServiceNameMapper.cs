@@ -1,7 +1,5 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.ServiceNames;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 

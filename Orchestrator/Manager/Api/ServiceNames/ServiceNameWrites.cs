@@ -1,8 +1,6 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.ServiceNames;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Services.Specs;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Access;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Api.Services;
 

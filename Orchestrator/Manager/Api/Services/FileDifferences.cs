@@ -1,7 +1,5 @@
 using System.Globalization;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Api.Services;
 

@@ -1,4 +1,3 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Images;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Options;

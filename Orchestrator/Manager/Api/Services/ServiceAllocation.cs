@@ -1,10 +1,8 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Networks;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services.Specs;
 

@@ -1,8 +1,6 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Networks;

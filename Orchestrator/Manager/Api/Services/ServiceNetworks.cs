@@ -1,6 +1,3 @@
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.Services.Specs;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Access;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Access;
 

@@ -1,8 +1,6 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Api.Common;
 

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Access;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Access;
 

@@ -5,7 +5,6 @@ using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;

@@ -1,9 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Services.Specs;
 

@@ -1,7 +1,5 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;

@@ -1,6 +1,4 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Backups;

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 

@@ -1,7 +1,4 @@
-using Microsoft.AspNetCore.Http;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Audit;

@@ -1,7 +1,5 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Jobs;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Templates;

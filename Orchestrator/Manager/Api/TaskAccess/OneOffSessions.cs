@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.TaskAccess;

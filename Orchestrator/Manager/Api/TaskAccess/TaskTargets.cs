@@ -1,5 +1,4 @@
 using System.Globalization;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Tasks;
 

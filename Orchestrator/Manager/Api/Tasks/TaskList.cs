@@ -1,6 +1,4 @@
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 

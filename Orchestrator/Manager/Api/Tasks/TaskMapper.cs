@@ -1,9 +1,7 @@
 using System.Globalization;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Pods;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;

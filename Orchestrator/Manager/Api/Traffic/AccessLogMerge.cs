@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Orchestrator.Contracts;
 using Orchestrator.Manager.Leader.Traffic;
 
 namespace Orchestrator.Manager.Api.Traffic;

@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Orchestrator.Contracts;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
 

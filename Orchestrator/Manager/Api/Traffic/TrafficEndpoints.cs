@@ -1,9 +1,6 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;

@@ -1,5 +1,3 @@
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Control.Usage.History;
 using Orchestrator.Control.Usage.Recommending;

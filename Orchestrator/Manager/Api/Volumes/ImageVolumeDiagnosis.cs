@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Volumes;

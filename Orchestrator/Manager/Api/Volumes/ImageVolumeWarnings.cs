@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Http;
 using Orchestrator.Control.Images;
 using Orchestrator.Core.Images;
 using Orchestrator.Manager.Api.Engines;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Leader.Volumes;
 

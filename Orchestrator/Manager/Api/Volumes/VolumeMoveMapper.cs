@@ -1,5 +1,3 @@
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Manager.Api.Common;
 

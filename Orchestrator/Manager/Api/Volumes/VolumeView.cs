@@ -1,6 +1,4 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Names;

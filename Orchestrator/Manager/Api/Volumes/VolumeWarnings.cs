@@ -1,7 +1,6 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Locality;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;

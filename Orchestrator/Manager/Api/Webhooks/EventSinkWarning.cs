@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Manager.Api.Webhooks;
 
 internal static class EventSinkWarning

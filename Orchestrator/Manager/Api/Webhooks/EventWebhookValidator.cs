@@ -1,5 +1,4 @@
 using System.Net;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
 using Orchestrator.Manager.Api.Http;

@@ -1,5 +1,3 @@
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Webhooks;

@@ -1,6 +1,5 @@
 using Orchestrator.Control;
 using Orchestrator.Control.Autoscaling.Forecasting;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Manager.Leader.Autoscaling;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Orchestrator.Control.Autoscaling;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Leader.Autoscaling;

@@ -1,7 +1,6 @@
 using System.IO.Pipelines;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Images;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 using Orchestrator.Manager.Leader.Images;
 

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Backups;
 

@@ -1,6 +1,5 @@
 using System.Buffers;
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Recovery;
 using Orchestrator.Core.Serialization;
 

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Certificates;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 

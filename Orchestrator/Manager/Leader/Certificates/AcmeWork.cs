@@ -2,7 +2,6 @@ using System.Net;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Certificates;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Leader.Certificates.Lego;

@@ -1,5 +1,4 @@
 using System.Net;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 

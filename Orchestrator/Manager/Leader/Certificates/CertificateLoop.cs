@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Certificates;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Security;
 

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Certificates;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Leader.Certificates;

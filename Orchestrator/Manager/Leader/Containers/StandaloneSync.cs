@@ -1,5 +1,4 @@
 using Orchestrator.Control.Containers;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Containers;
 

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Images;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 using Orchestrator.Manager.Leader.Backups;
 

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Leader.Networks;

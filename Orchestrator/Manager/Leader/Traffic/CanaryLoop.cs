@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Traffic;
 
 namespace Orchestrator.Manager.Leader.Traffic;

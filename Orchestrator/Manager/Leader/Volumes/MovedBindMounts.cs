@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes.Moves;
 
 namespace Orchestrator.Manager.Leader.Volumes;

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Images;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;

@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Manager.Leader.Webhooks;
 
 /// <summary>Sets aside (defers) the events of an object, such as a service, that a webhook's receiver rejects. They are

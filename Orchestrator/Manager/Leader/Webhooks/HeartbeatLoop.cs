@@ -1,6 +1,5 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Orchestrator.Contracts;
 using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Leader.Webhooks;

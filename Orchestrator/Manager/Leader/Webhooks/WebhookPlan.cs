@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Leader.Webhooks;

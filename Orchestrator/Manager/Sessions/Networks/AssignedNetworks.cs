@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>Builds the network attachments of a task's assignment. Pure.</summary>

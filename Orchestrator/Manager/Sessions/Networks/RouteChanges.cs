@@ -2,7 +2,6 @@ using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;

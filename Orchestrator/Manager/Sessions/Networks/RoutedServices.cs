@@ -1,7 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 

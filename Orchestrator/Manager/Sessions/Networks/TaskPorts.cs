@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Sessions.Networks;

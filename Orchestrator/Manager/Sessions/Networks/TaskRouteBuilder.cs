@@ -1,6 +1,5 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
 

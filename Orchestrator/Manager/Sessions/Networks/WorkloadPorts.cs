@@ -1,5 +1,3 @@
-using Orchestrator.Control.Store;
-
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>Port routing for the tasks of Kubernetes workloads. Their published ports come from Kubernetes Services,

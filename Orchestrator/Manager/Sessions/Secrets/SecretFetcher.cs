@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Sessions.Secrets;

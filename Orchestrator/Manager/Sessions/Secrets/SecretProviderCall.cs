@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Sessions.Secrets;

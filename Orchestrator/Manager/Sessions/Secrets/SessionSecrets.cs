@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Orchestrator.Control.Store;
 using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.Core.Model.ServiceTask>;
 
 namespace Orchestrator.Manager.Sessions.Secrets;

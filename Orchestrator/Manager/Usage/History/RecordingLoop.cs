@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Control.Usage.History;
 

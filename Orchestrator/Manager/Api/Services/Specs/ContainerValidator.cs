@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text;
-using Orchestrator.Contracts;
 using Orchestrator.Core.Templating;
 using Orchestrator.Manager.Api.Common;
 

@@ -1,5 +1,3 @@
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services.Specs;

@@ -1,6 +1,4 @@
 using System.Net;
-using Orchestrator.Contracts;
-using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services.Specs;

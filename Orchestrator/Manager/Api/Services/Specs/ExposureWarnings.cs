@@ -1,7 +1,6 @@
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services.Specs;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 

@@ -1,6 +1,4 @@
-using Orchestrator.Contracts;
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Autoscaling;

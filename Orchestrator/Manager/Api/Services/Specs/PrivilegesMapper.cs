@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 

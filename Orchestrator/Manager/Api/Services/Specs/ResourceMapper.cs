@@ -1,4 +1,3 @@
-using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services.Specs;

@@ -1,5 +1,4 @@
 using System.Net;
-using Orchestrator.Contracts;
 using Orchestrator.Core.Transport;
 using Orchestrator.Manager.Api.Common;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Explaining;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Scheduling;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Scheduling.Locality;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Problems;
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Orchestrator.Contracts;
 using Orchestrator.Manager.Leader.Volumes;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;

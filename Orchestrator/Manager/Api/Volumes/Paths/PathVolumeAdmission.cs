@@ -1,5 +1,4 @@
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 
