@@ -128,7 +128,8 @@ internal sealed class AgentSession(
                     break;
                 case StatusAck ack:
                     context.Outbox.Acknowledge(ack.Number);
-                    if (context.Lease.Acknowledge(ack.Number))
+                    // Until the complete assignment set arrives, a held task may already have a replacement.
+                    if (context.Lease.Acknowledge(ack.Number) && _assignmentVersion > 0)
                         context.Fence.StartHeldTasks();
                     break;
                 case DialBackMessage dialBack: // a manager asks this agent to open a stream to it

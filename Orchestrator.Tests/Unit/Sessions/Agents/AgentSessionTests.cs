@@ -1,3 +1,4 @@
+using Orchestrator.Core.Options;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.Tests.Support.Sessions.Agents;
 
@@ -224,6 +225,33 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
+    public async Task A_new_session_renews_the_lease_at_once_but_starts_only_the_held_tasks_that_it_assigns()
+    {
+        var first = await ConnectAsync();
+        await first.SendAsync(Assignments.Complete(1, Exclusive(1), Exclusive(2)));
+        await first.HearAsync<AgentStatusReport>(report => report.Updates.IsEmpty);
+        first.Abort();
+
+        var next = await _manager.SessionAsync();
+        var renewal = await next.HearAsync<AgentStatusReport>(report => report.Updates.IsEmpty);
+        await next.SendAsync(new StatusAck { Number = renewal.Number });
+        await next.SendAsync(Assignments.Complete(1, Exclusive(1) with { Desired = TaskState.Ready }, Exclusive(2)));
+
+        await next.HearAsync(Assignments.Id(2), TaskState.Running);
+        Assert.That(_rig.Runtime.CountOf("start"), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_held_task_starts_with_the_first_renewal_after_its_assignment()
+    {
+        var session = await ConnectAsync();
+
+        await session.SendAsync(Assignments.Complete(1, Exclusive(1)));
+
+        await session.HearAsync(Assignments.Id(1), TaskState.Running);
+    }
+
+    [Test]
     public async Task The_agent_fails_over_to_a_manager_from_the_session_settings()
     {
         var second = await _rig.AddManagerAsync();
@@ -403,6 +431,9 @@ internal sealed class AgentSessionTests
             if (await _manager.SessionAsync() is var session && wanted(session))
                 return session;
     }
+
+    private static Assignment Exclusive(int number) =>
+        Assignments.Of(number) with { ServiceLabels = StringMap.Empty.Add(ServiceOptions.Exclusive.Label, "true") };
 
     private int Running() => _rig.Runtime.Containers.Count(container => container.State == ContainerState.Running);
 
