@@ -5,6 +5,7 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.Tests.Unit.Tasks;
 
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class FenceTests
 {
     private static readonly Assignment Exclusive =
@@ -56,6 +57,23 @@ internal sealed class FenceTests
         RenewLease(2);
         Assign(Exclusive);
         Assert.That(_rig.StatusOf(1)!.State, Is.EqualTo(TaskState.Orphaned), "an end is final");
+    }
+
+    [Test]
+    public async Task A_lease_does_not_revive_a_held_task_that_was_deleted()
+    {
+        Assign(Exclusive);
+        await _rig.UntilAsync(1, TaskState.Ready);
+        var runner = _rig.Runners.Find(Exclusive.TaskId)!;
+        var engine = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _rig.Runtime.Before = (_, _) => engine.Task; // the container's removal is still in progress
+
+        Assign();
+        RenewLease(1);
+
+        var task = runner.View.Task;
+        engine.SetResult();
+        Assert.That((task.IsDeleted, task.Assignment.Desired), Is.EqualTo((true, TaskState.Ready)));
     }
 
     private void Assign(params Assignment[] tasks)

@@ -30,12 +30,12 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
 
     public void Check() => _changed.Set();
 
-    /// <summary>Starts the held tasks after the lease was renewed.</summary>
+    /// <summary>Starts the held tasks after the lease was renewed, except those deleted meanwhile.</summary>
     public void StartHeldTasks()
     {
         foreach (var task in _held.Keys)
-            if (_held.TryRemove(task, out var assigned))
-                runners.Find(task)?.Assign(assigned);
+            if (_held.TryRemove(task, out var assigned) && runners.Find(task) is { View.Task.IsDeleted: false } runner)
+                runner.Assign(assigned);
         Check();
     }
 
