@@ -10,6 +10,7 @@ public sealed class TaskSocketsTests
 
     [TestCase("/var/run/docker.sock", DockerSocketMode.Cluster, "/run/absent/swarmnet.sock.d/rw")]
     [TestCase("//run/./docker.sock", DockerSocketMode.ReadOnly, "/run/absent/swarmnet.sock.d/ro")]
+    [TestCase("/var/lib/../run/docker.sock", DockerSocketMode.ReadOnly, "/run/absent/swarmnet.sock.d/ro")]
     [TestCase("/dev/null", DockerSocketMode.Cluster, "/run/absent/swarmnet.sock.d/rw")]
     [TestCase("/var/run/docker.sock", DockerSocketMode.Engine, "/var/run/docker.sock")]
     [TestCase("/var/run", DockerSocketMode.Cluster, "/var/run")]
@@ -19,6 +20,7 @@ public sealed class TaskSocketsTests
 
     [TestCase("/")]
     [TestCase("/var/run/")]
+    [TestCase("/srv/..")]
     [TestCase("/run/absent")]
     [TestCase("/var/run/absent/swarmnet.sock")]
     public void A_read_only_socket_excludes_mounts_with_full_access(string source) => Assert.That(

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Text;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
@@ -59,8 +60,7 @@ public sealed record TaskSockets(string ApiSocket, string Engine)
 
     private static string Normalize(string path)
     {
-        var parts = path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(part => part != ".");
-        var full = $"/{string.Join('/', parts)}/";
+        var full = MountSources.Normalize($"/{path}") + "/";
         return (full.StartsWith("/var/run/", StringComparison.Ordinal) ? full["/var".Length..] : full).TrimEnd('/');
     }
 
