@@ -2,6 +2,7 @@ using Docker.DotNet.Models;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Primitives.Linux;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.Tests.Support.Runtime.Docker;
@@ -94,6 +95,28 @@ public sealed class ImageStoreTests
         await Eventually.True("the request", () => engine.Requests.Any(line => line.Contains("/get", StringComparison.Ordinal)));
         _time.Advance(TimeSpan.FromMinutes(10));
         await Assert.ThatAsync(() => saving.WaitAsync(Eventually.Patience), Throws.TypeOf<IOException>().With.Message.Contains("stalled"));
+    }
+
+    [Test]
+    public async Task An_archive_counts_as_saved_only_after_a_successful_fsync()
+    {
+        const uint NamedPipe = 0x1000 | (uint)DurableFile.OwnerOnly; // accepts writes, but fails fsync
+        await using var engine = await FakeEngine.StartAsync(http => http.Json("{}"));
+        using var client = engine.Client(time: _time);
+        var archives = new SavedImages(new EngineImages(client, _time), _directory);
+        var image = new ImageRecord("app:1", "sha256:a", default, Pushed: "app:1@sha256:b");
+
+        await Assert.ThatAsync(
+            () => archives.ReconcileAsync([image], BreakDisk, default),
+            Throws.TypeOf<RuntimeException>().With.Message.Contains("cannot sync"));
+        Assert.That(archives.Has(image), Is.False);
+
+        await archives.ReconcileAsync([image], (_, _) => true, default);
+        Assert.That(Directory.GetFiles(_directory).Select(File.ReadAllText), Is.EqualTo(["{}"]));
+        Assert.That(archives.Has(image));
+
+        static bool BreakDisk(string directory, long size) =>
+            LibC.mknodat(LibC.AT_FDCWD, LibC.CString($"{directory}/a.tar.partial"), NamedPipe, 0) == 0;
     }
 
     private ImageStore Store(EngineClient client) => new(client, Ledger, _time, NullLogger.Instance);

@@ -49,13 +49,10 @@ internal sealed class SavedImages(EngineImages engine, string directory)
 
     private async Task SaveAsync(ImageRecord entry, string path, CancellationToken ct)
     {
-        var partial = $"{path}.partial";
-        await using (var file = File.Create(partial))
-        {
-            await engine.SaveAsync(entry.Name, file, ct);
-            file.Flush(flushToDisk: true);
-        }
-        File.Move(partial, path);
+        // Shared with readers, because the file is still open when it gets its final name.
+        await using var file = File.Open($"{path}.partial", FileMode.Create, FileAccess.ReadWrite, FileShare.Read);
+        await engine.SaveAsync(entry.Name, file, ct);
+        DurableFile.Publish(file, path, overwrite: false);
     }
 
     private string PathOf(ImageRecord entry) => Path.Combine(directory, $"{entry.Id.Split(':')[^1]}.tar");
