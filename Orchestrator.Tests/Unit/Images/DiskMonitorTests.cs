@@ -109,6 +109,25 @@ public sealed class DiskMonitorTests
         Assert.That((monitor.Current.Pressure, monitor.Current.Full), Is.EqualTo(("", "")));
     }
 
+    [TestCase("/media/My Files", @"/media/My\040Files")]
+    [TestCase("/a\tb\nc\\040", @"/a\011b\012c\134040")]
+    public void Escapes_in_mount_points_are_decoded(string path, string escaped)
+    {
+        var table = $"2 1 8:16 / {escaped} rw - ext4 /dev/sdb rw";
+        var assignment = Assignments.Of();
+        var container = assignment.Template.Container with { Mounts = [new() { Type = MountType.Bind, Target = path }] };
+        var task = new TaskRecord
+        {
+            Assignment = assignment with { Template = new() { Container = container } },
+            Status = new() { State = TaskState.Running, Container = new() { Pid = 7 } },
+        };
+
+        var disks = MountedDisks.Of([task], _ => table).ToList();
+
+        Assert.That(disks.Select(disk => disk.Path), Is.EqualTo([$"/proc/7/root{path}"]));
+        Assert.That(MountedDisks.WithEarlier([], disks, [task], () => table).Select(disk => disk.Path), Is.EqualTo([path]));
+    }
+
     private DiskMonitor Monitor(FreeSpaceThreshold? both = null)
     {
         var defaults = new DaemonOptions();
