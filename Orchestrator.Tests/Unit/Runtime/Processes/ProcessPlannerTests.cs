@@ -17,6 +17,19 @@ public sealed class ProcessPlannerTests
             Is.EqualTo(new[] { "-c", "true" }));
     }
 
+    [Test]
+    public void A_relative_PATH_entry_is_searched_in_the_working_directory()
+    {
+        using var directory = new TemporaryDirectory();
+        var program = Path.Combine(Directory.CreateDirectory(directory.Child("tools")).FullName, "sleep");
+        File.WriteAllText(program, "");
+        File.SetUnixFileMode(program, UnixFileMode.UserExecute);
+
+        var plan = Plan(Plain with { Dir = directory.Path, Env = [$"PATH=tools:{ProgramPath.Default}"] });
+
+        Assert.That(plan.Argv, Is.EqualTo(new[] { program, "1" }));
+    }
+
     [TestCase("swarmnet")]
     [TestCase("swarmnet:latest")]
     [TestCase("swarmnet:1.2@sha256:0123")]

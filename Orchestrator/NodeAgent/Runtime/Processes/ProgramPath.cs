@@ -16,8 +16,8 @@ internal static class ProgramPath
         if (name.Contains('/'))
             return IsProgram(Path.Combine(directory, name)) ? Path.GetFullPath(Path.Combine(directory, name)) : null;
         foreach (var folder in path.Split(':', StringSplitOptions.RemoveEmptyEntries))
-            if (name.Length > 0 && IsProgram(Path.Combine(folder, name)))
-                return Path.Combine(folder, name);
+            if (name.Length > 0 && IsProgram(Path.Combine(directory, folder, name)))
+                return Path.Combine(directory, folder, name);
         return null;
     }
 
