@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Tests.Support.Sessions;
+using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Sessions;
 
@@ -61,6 +62,35 @@ public sealed class LivenessLoopTests
             await time.PassAsync(1);
         }
         Assert.That(store.Current.Node(Id)!.IsDown);
+        await stop.CancelAsync();
+        await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    [Test]
+    public async Task A_node_is_logged_as_down_only_if_it_was_marked(CancellationToken ct)
+    {
+        var (time, store, log) = (new FakeTimeProvider(), new StateStore(), new KeptLog());
+        var proposer = new DirectProposer(store);
+        proposer.Apply(Change.Create(new Node { Id = Id, Status = new NodeStatus { State = NodeState.Unknown } }));
+        var context = new DispatchingContext(store, proposer, time, IdSource.Secure);
+        var sessions = new SessionTable(time);
+        sessions.Open(Id);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var loop = new LivenessLoop(context, sessions, new NodeWriter(context), log).RunAsync(stop.Token);
+        var timeout = (int)store.Current.HeartbeatTimeouts.Down.TotalSeconds;
+        await time.PassAsync(timeout - 1);
+
+        proposer.Hold();
+        time.Advance(TimeSpan.FromSeconds(1));
+        await Eventually.True("the write", () => proposer.Proposals == 1);
+        sessions.Touch(Id);
+        proposer.Apply(Change.Update(store.Current.Node(Id)!));
+        proposer.Release();
+        await time.PassAsync(1);
+        Assert.That((store.Current.Node(Id)!.IsDown, log.Text), Is.EqualTo((false, "")));
+
+        await time.PassAsync(timeout);
+        Assert.That(log.Text, Does.Contain("is down"));
         await stop.CancelAsync();
         await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

@@ -3,7 +3,6 @@ using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Orchestrator.Control;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
@@ -271,20 +270,5 @@ public sealed class DeployWebhookTests
     {
         using var response = await caller.PostAsync(path, new StringContent(body));
         return new Answer((int)response.StatusCode, await response.Content.ReadAsStringAsync(), null);
-    }
-
-    private sealed class KeptLog : ILogger
-    {
-        private readonly StringBuilder _text = new();
-
-        public string Text => _text.ToString();
-
-        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            _text.AppendLine(formatter(state, exception)).Append(exception);
     }
 }

@@ -138,11 +138,13 @@ internal sealed partial class LivenessLoop(
 
     private HeartbeatTimeouts Timeouts => context.Store.Current.HeartbeatTimeouts;
 
+    /// <returns>whether a change was written</returns>
     private async Task<bool> TryChangeAsync(NodeId id, Func<Node, Node?> change, CancellationToken ct)
     {
         try
         {
-            return await writer.ChangeAsync(id, change, ct);
+            Node? changed = null;
+            return await writer.ChangeAsync(id, node => changed = change(node), ct) && changed is not null;
         }
         catch (ProposalException e)
         {
