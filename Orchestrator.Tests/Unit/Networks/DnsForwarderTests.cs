@@ -109,6 +109,27 @@ public sealed class DnsForwarderTests
     }
 
     [Test]
+    public async Task A_reply_is_used_for_as_long_as_the_forwarder_waits()
+    {
+        using var gate = new ManualResetEventSlim();
+        var queried = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var clock = new FakeTimeProvider();
+        var refusing = Server(question => [DnsMessages.Reply(question, 5)]);
+        var slow = Server(question =>
+        {
+            queried.SetResult();
+            gate.Wait();
+            return [DnsMessages.Reply(question, 0, "192.0.2.7")];
+        });
+        var answer = Forwarder(clock, refusing, refusing, slow).QueryAsync(Query, isStream: false, default);
+        await queried.Task.WaitAsync(Eventually.Patience);
+        clock.Advance(DnsForwarder.ServerTimeout + DnsForwarder.StaggerDelay);
+
+        gate.Set();
+        Assert.That(DnsMessages.Read(await answer).Records, Is.EqualTo(new[] { "192.0.2.7 60" }));
+    }
+
+    [Test]
     public async Task The_last_server_has_four_seconds_to_respond([Values(0, 2)] int silent)
     {
         using var gate = new ManualResetEventSlim();

@@ -88,7 +88,8 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
             pending.Add(send(server, end.Token));
 
             // After the last attempt, all pending queries get the remaining time.
-            var delay = Task.Delay(attempt + 1 < order.Length ? StaggerDelay : ServerTimeout, time, end.Token);
+            var wait = attempt + 1 < order.Length ? StaggerDelay : Timeout.InfiniteTimeSpan;
+            var delay = Task.Delay(wait, time, end.Token);
             while (pending.Count > 0)
             {
                 if (await Task.WhenAny([.. pending, delay]) is not Task<byte[]?> finished)
