@@ -160,6 +160,29 @@ public sealed class EngineNetworksTests
     }
 
     [Test]
+    public async Task A_network_removal_that_gets_no_response_is_retried_after_the_next_container()
+    {
+        await using var engine = await FakeEngine.StartAsync(_engine.ServeAsync);
+        await using var runtime = RuntimeTasks.Runtime(engine.Client());
+        var first = await runtime.PrepareAsync(Task("t1", Front), default);
+        var second = await runtime.PrepareAsync(Task("t2"), default);
+        await runtime.ReconcileNetworksAsync([], default);
+        _engine.Before = context =>
+        {
+            var isRemoval = context.Request.Path.Value!.EndsWith("/networks/n1", StringComparison.Ordinal);
+            if (isRemoval)
+                context.Abort();
+            return System.Threading.Tasks.Task.FromResult(isRemoval);
+        };
+        await runtime.RemoveAsync(first, default);
+        Assert.That(Names(), Is.EqualTo(new[] { "my_net" }));
+
+        _engine.Before = _ => System.Threading.Tasks.Task.FromResult(false);
+        await runtime.RemoveAsync(second, default);
+        Assert.That(Names(), Is.Empty);
+    }
+
+    [Test]
     public async Task A_network_of_another_driver_uses_the_local_config_only_network()
     {
         _engine.AddNetwork("""

@@ -27,7 +27,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     /// <summary>The networks to keep even without tasks; null until the first sync.</summary>
     private volatile ImmutableHashSet<NetworkId>? _desired;
 
-    /// <summary>Some obsolete networks could not be removed, because containers still use them.</summary>
+    /// <summary>Some obsolete networks could not be removed: containers use them, or the engine failed.</summary>
     private volatile bool _needsPrune;
 
     /// <returns>each network's name in the engine</returns>
@@ -110,11 +110,17 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         var obsolete = (await ListAsync(ct)).Where(network => !desired.Contains(network.Key)).ToArray();
         var used = obsolete.Length == 0 ? [] : await ListUsedAsync(ct);
         _needsPrune = false;
-        foreach (var (_, network) in obsolete)
+        try
         {
             // The engine would remove a network that only a created, unstarted container refers to.
-            if (used.Contains(network.Name) || !await RemoveAsync(network, ct))
-                _needsPrune = true;
+            foreach (var (_, network) in obsolete)
+                if (used.Contains(network.Name) || !await RemoveAsync(network, ct))
+                    _needsPrune = true;
+        }
+        catch
+        {
+            _needsPrune = true;
+            throw;
         }
     }
 
