@@ -261,6 +261,25 @@ internal sealed class TrafficPolicyTests
         }
     }
 
+    [Test]
+    public async Task A_failed_rotation_repeats_no_line_of_the_access_log()
+    {
+        using var directory = new TemporaryDirectory();
+        Directory.CreateDirectory(directory.Child(AccessLogFiles.Names[1]));
+        var log = new AccessLogWriter(directory.Path, TimeProvider.System, maxBytes: 1);
+        var writing = log.RunAsync();
+        await using var rig = await StartAsync(log: log);
+        await rig.ServeAsync(http => http.Response.WriteAsync("ok"), http => http with { LogsRequests = true });
+        var path = directory.Child(AccessLogFiles.Names[0]);
+
+        await rig.RawGetAsync("/");
+        await Eventually.True("the log", () => File.Exists(path));
+        log.Complete();
+        await writing;
+
+        Assert.That(await File.ReadAllLinesAsync(path), Has.Length.EqualTo(1));
+    }
+
     private static async Task<List<string>> SendManyAsync(ProxyRig rig, int count)
     {
         var responses = new List<string>();

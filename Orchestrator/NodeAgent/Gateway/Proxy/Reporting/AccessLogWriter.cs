@@ -110,15 +110,20 @@ internal sealed class AccessLogWriter(string directory, TimeProvider time, long 
                 throw;
             }
             if (length + lines.Length >= maxBytes)
-                for (var older = AccessLogFiles.Names.Length - 1; older > 0; older--)
-                    if (File.Exists(PathOf(older - 1)))
-                        File.Move(PathOf(older - 1), PathOf(older), overwrite: true);
+                FileErrors.Try(Rotate); // the lines are written, and the next batch retries the rotation
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return false;
         }
+    }
+
+    private void Rotate()
+    {
+        for (var older = AccessLogFiles.Names.Length - 1; older > 0; older--)
+            if (File.Exists(PathOf(older - 1)))
+                File.Move(PathOf(older - 1), PathOf(older), overwrite: true);
     }
 
     private string PathOf(int generation) => Path.Combine(directory, AccessLogFiles.Names[generation]);
