@@ -138,6 +138,8 @@ internal sealed class TaskNetworkTests
     [TestCase("00000000000000000000000000000000:0050", "0A", true)]
     [TestCase("0100007F:0050", "0A", false)] // loopback is unreachable from outside
     [TestCase("00000000000000000000000001000000:0050", "0A", false)]
+    [TestCase("0000000000000000FFFF00000100007F:0050", "0A", false)] // ::ffff:127.0.0.1
+    [TestCase("B80D012000000000000000000100007F:0050", "0A", true)] // 2001:db8::7f00:1
     [TestCase("0500000A:0050", "01", false)] // a connection
     public void Listening_sockets_are_read_from_the_kernels_table(string local, string state, bool listens) =>
         Assert.That(

@@ -19,6 +19,7 @@ internal static class ListeningPorts
     private const string EmptyQueues = "00000000:00000000";
     private const string OnlyFinToSend = "00000001:"; // the FIN counts as one byte of the send queue
     private const string Ipv4Mapped = "0000000000000000FFFF0000";
+    private const string Ipv6Loopback = "00000000000000000000000001000000";
 
     /// <summary>
     /// FIN_WAIT1, LAST_ACK and CLOSING: the program has closed the socket, but the kernel has yet to deliver the rest
@@ -28,9 +29,6 @@ internal static class ListeningPorts
 
     /// <summary>ESTABLISHED, SYN_RECV, CLOSE_WAIT and the closing states: a client may still wait for data.</summary>
     private static readonly ImmutableArray<string> Open = [Established, SynReceived, CloseWait, .. Closing];
-
-    /// <summary>Suffixes of the loopback addresses 127.x.x.x and ::1, in the kernel's reversed byte order.</summary>
-    private static readonly ImmutableArray<string> Loopback = ["7F", "00000000000000000000000001000000"];
 
     /// <returns>false if the process has exited; true if this daemon lacks permission to check</returns>
     public static bool AreListening(int pid, IEnumerable<uint> ports, bool matchAny)
@@ -78,6 +76,10 @@ internal static class ListeningPorts
 
     private static bool IsLoopback(IPAddress address) => IPAddress.IsLoopback(ClientAddress.Unmap(address));
 
+    /// <summary>Matches ::1 and 127.x.x.x, in the kernel's reversed byte order.</summary>
+    private static bool IsLoopback(string address) =>
+        address.Replace(Ipv4Mapped, "", StringComparison.Ordinal) is Ipv6Loopback or [_, _, _, _, _, _, '7', 'F'];
+
     /// <summary>Proxies connect from 169.254.0.0/18. The kernel writes an address in hex with its bytes reversed, so
     /// 169.254.1.2 is 0201FEA9.</summary>
     private static bool IsFromProxy(string line) =>
@@ -105,7 +107,7 @@ internal static class ListeningPorts
                 continue;
             if (!filter(state, queues) || (state == CloseWait && IsFromProxy(line)))
                 continue;
-            if (local.Split(':') is [var address, var port] && !Loopback.Any(address.EndsWith))
+            if (local.Split(':') is [var address, var port] && !IsLoopback(address))
                 yield return uint.Parse(port, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
         }
     }
