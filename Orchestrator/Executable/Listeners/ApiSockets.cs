@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Orchestrator.Core.Primitives.Linux;
 using Orchestrator.Executable.Composition;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
@@ -25,8 +26,8 @@ internal sealed class ApiSockets : IDisposable
         if (!paths.AreAvailable)
             return;
         DataPaths.Create(paths.Folder);
-        Open(paths.Full, ApiSocketKind.Task);
-        Open(paths.ReadOnly, ApiSocketKind.ReadOnlyTask);
+        await OpenAsync(paths.Full, ApiSocketKind.Task);
+        await OpenAsync(paths.ReadOnly, ApiSocketKind.ReadOnlyTask);
     }
 
     public Socket Bind(EndPoint address) => _bound.TryGetValue(address.ToString()!, out var bound)
@@ -40,9 +41,9 @@ internal sealed class ApiSockets : IDisposable
             socket.Dispose();
     }
 
-    private void Open(string path, ApiSocketKind kind)
+    private async Task OpenAsync(string path, ApiSocketKind kind)
     {
-        File.Delete(path);
+        await ClearStaleSocketAsync(path);
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         _bound[path] = (socket, kind);
         try
@@ -56,26 +57,40 @@ internal sealed class ApiSockets : IDisposable
         }
     }
 
-    /// <summary>Deletes the socket of a killed daemon. Fails if another daemon is listening on it.</summary>
+    /// <summary>Deletes the socket of a killed daemon. Fails if anything else has this path.</summary>
     private static async Task ClearStaleSocketAsync(string path)
     {
+        const int SocketFile = 12; // S_IFSOCK >> 12
         try
         {
             Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-            if (!File.Exists(path))
-                return;
-            using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-            await probe.ConnectAsync(new UnixDomainSocketEndPoint(path));
-        }
-        catch (SocketException)
-        {
+            if (LibC.statx(LibC.AT_FDCWD, path, LibC.AT_SYMLINK_NOFOLLOW, LibC.STATX_BASIC_STATS, out var status) < 0)
+                return; // binding reports any error other than a missing file
+            if (status.Mode >> 12 != SocketFile)
+                throw new OptionException($"{path} is not a socket: remove it, or choose another path with --socket");
+            if (await HasListenerAsync(path))
+                throw new OptionException(
+                    $"another daemon listens on {path}: stop it, or choose another path with --socket");
             File.Delete(path);
-            return;
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or SocketException)
         {
             throw new OptionException($"cannot use the socket {path}: {exception.Message}");
         }
-        throw new OptionException($"another daemon listens on {path}: stop it, or choose another path with --socket");
+    }
+
+    /// <exception cref="SocketException">there may be a listener: access is denied, or its backlog is full</exception>
+    private static async Task<bool> HasListenerAsync(string path)
+    {
+        using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            await probe.ConnectAsync(new UnixDomainSocketEndPoint(path));
+            return true;
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused || !File.Exists(path))
+        {
+            return false;
+        }
     }
 }
