@@ -52,6 +52,13 @@ internal sealed class DeclaredPolicyTests
     }
 
     [Test]
+    public async Task A_command_keeps_a_backslash_in_double_quotes()
+    {
+        await _cluster.OkAsync(Deploy, Compose($"""{Basic}, command: 'dump "a\r\\1\"" b\c'"""));
+        Assert.That(Policies.Single().Settings.Command, Is.EqualTo(["dump", "a\\r\\1\"", "bc"]));
+    }
+
+    [Test]
     public async Task A_policy_is_shown_changed_and_rolled_back_without_an_update_of_its_service()
     {
         var first = Compose($"{Basic}, command: dump 'a b', restore-command: [load], members: one, keep-last: 3");

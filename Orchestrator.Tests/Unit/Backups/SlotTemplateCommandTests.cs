@@ -29,6 +29,15 @@ internal sealed class SlotTemplateCommandTests
     [TearDown]
     public async Task StopAsync() => await _shop.DisposeAsync();
 
+    [Test]
+    public async Task The_commands_keep_a_backslash_in_double_quotes()
+    {
+        await _shop.SucceedAsync(
+            $"""volume backup --command 'dump "\r\$"' --restore-command 'load "\copy"' {Template}""");
+        var settings = State.All(StoredKinds.BackupPolicies).Values.Single().Settings;
+        Assert.That(settings.Command.Concat(settings.RestoreCommand), Is.EqualTo(["dump", @"\r$", "load", @"\copy"]));
+    }
+
     [TestCase($"inspect {Template}")]
     [TestCase($"rm {Template}")]
     [TestCase("reset 'data-{{ .Task.Ordinal }}'")]

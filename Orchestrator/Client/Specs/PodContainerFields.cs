@@ -41,7 +41,7 @@ internal sealed record PodContainerFields(string Name, string? Before, Invocatio
         if (!values.TryGetValue("name", out var name) || !values.TryGetValue("image", out var image))
             throw new FormatException("name and image are required, as in name=log,image=busybox");
         var words = new ArgumentNormalizer(command, command.Path, stopAtFirstArgument: false)
-            .Read([.. flags, "--", image, .. ShellWords.Split(values.GetValueOrDefault("args", ""))]);
+            .Read([.. flags, "--", image, .. ShellWords.SplitPosix(values.GetValueOrDefault("args", ""))]);
         var parsed = command.Parse(words.Tokens, new ParserConfiguration { ResponseFileTokenReplacer = null });
         return parsed.Errors is [var error, ..]
             ? throw new FormatException(error.Message)

@@ -10,7 +10,13 @@ public static class ShellWords
             ? word
             : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
-    public static IReadOnlyList<string> Split(string text)
+    /// <summary>As in Docker's CLI, a backslash in double quotes escapes any character.</summary>
+    public static IReadOnlyList<string> Split(string text) => Split(text, isPosix: false);
+
+    /// <summary>As in a POSIX shell, a backslash in double quotes stays unless a special character follows.</summary>
+    public static IReadOnlyList<string> SplitPosix(string text) => Split(text, isPosix: true);
+
+    private static List<string> Split(string text, bool isPosix)
     {
         var words = new List<string>();
         for (var i = 0; i < text.Length; i++)
@@ -21,7 +27,7 @@ public static class ShellWords
             for (; i < text.Length && !char.IsWhiteSpace(text[i]); i++)
             {
                 if (text[i] is '\'' or '"')
-                    i = TakeQuoted(text, i, word, escapes: text[i] == '"');
+                    i = TakeQuoted(text, i, word, isPosix);
                 else if (text[i] != '\\')
                     word.Append(text[i]);
                 else if (++i < text.Length)
@@ -35,15 +41,19 @@ public static class ShellWords
     }
 
     /// <returns>the index of the closing quote</returns>
-    private static int TakeQuoted(string text, int start, StringBuilder word, bool escapes)
+    private static int TakeQuoted(string text, int start, StringBuilder word, bool isPosix)
     {
         for (var i = start + 1; i < text.Length; i++)
         {
             if (text[i] == text[start])
                 return i;
-            if (escapes && text[i] == '\\' && i + 1 < text.Length)
+            var isEscape = text[start] == '"' && text[i] == '\\' && i + 1 < text.Length
+                && (!isPosix || text[i + 1] is '$' or '`' or '"' or '\\' or '\n');
+            if (isEscape)
                 i++;
-            word.Append(text[i]);
+            var continuesLine = isEscape && isPosix && text[i] == '\n';
+            if (!continuesLine)
+                word.Append(text[i]);
         }
         throw new FormatException($"the quote {text[start]} at position {start + 1} is never closed");
     }

@@ -47,7 +47,7 @@ internal static class RepositoryFlags
     {
         if (cli.Text("--command") is not { } text)
             return null;
-        var words = cli.Read("--command", text, ShellWords.Split);
+        var words = cli.Read("--command", text, ShellWords.SplitPosix);
         return words is [_, ..] ? words : throw CliException.Usage("--command is empty");
     }
 

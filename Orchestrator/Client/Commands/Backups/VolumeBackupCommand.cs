@@ -127,7 +127,7 @@ internal static class VolumeBackupCommand
         if (members == "one")
             await cli.Api.RequireBackupFeatureAsync("--members one", ct);
         var restore = cli.Text("--restore-command") is { } text
-            ? cli.Read("--restore-command", text, ShellWords.Split)
+            ? cli.Read("--restore-command", text, ShellWords.SplitPosix)
             : null;
         if (restore is [_, ..])
             await cli.Api.RequireBackupFeatureAsync("--restore-command", ct);

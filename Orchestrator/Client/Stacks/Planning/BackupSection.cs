@@ -61,6 +61,6 @@ internal sealed class BackupSection(
     private int Count(string key) => Text(key) is null ? 0 : int.CreateSaturating(section.Integer(key) ?? 0);
 
     private IReadOnlyList<string> Command(string key) => section.Find(key) is YamlText
-        ? section.Read(key, text => ShellWords.Split(text).ToImmutableArray()) ?? []
+        ? section.Read(key, text => ShellWords.SplitPosix(text).ToImmutableArray()) ?? []
         : section.List(key) ?? [];
 }
