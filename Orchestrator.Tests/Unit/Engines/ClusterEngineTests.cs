@@ -1,9 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Leader;
 using Orchestrator.Tests.Support.Runtime.Docker;
 
@@ -188,6 +190,18 @@ public sealed class ClusterEngineTests
     public async Task A_local_network_shows_its_containers() =>
         Assert.That((await _host.GetAsync("/networks/bridge")).Body, Does.Contain("attached"));
 
+    [TestCase("db", "sha256:12db", "db:latest")]
+    [TestCase("db", "sha256:db12", "db:latest")]
+    [TestCase("db1", "sha256:db12", "db1")]
+    [TestCase("sha256:db12", "sha256:db12", "sha256:db12")]
+    public async Task A_copy_of_an_image_has_only_the_requested_tag(string name, string id, string exported)
+    {
+        var view = _host.Context.Engines.OfCluster(_host.Context.Manager!);
+        var image = JsonNode.Parse($$"""{"Id":"{{id}}","RepoTags":["db:latest","db:2"]}""")!;
+        await ImageCopies.EnsureImageAsync(name, new(view.Of(FakeNode.Id)!, image), view.Of(Far)!, null, default);
+        Assert.That(_near.Requests.Select(Uri.UnescapeDataString), Has.Some.EndsWith($"/images/{exported}/get"));
+    }
+
     [Test]
     public async Task Info_counts_the_engines_images() =>
         Assert.That((int)(await _host.GetAsync("/info")).Json["Images"]!, Is.EqualTo(2));
@@ -223,6 +237,7 @@ public sealed class ClusterEngineTests
             ["containers", "both", "json"] => $$"""{"Id":"{{own}}1","Name":"/both"}""",
             ["containers", "db", "json"] => """{"Id":"db12","Name":"/other"}""",
             ["images", "json"] => """[{"Id":"1","RepoTags":["app:1"]},{"Id":"2","RepoTags":["junk:1"]}]""",
+            ["images", _, "get"] or ["images", "load"] => "{}",
             ["networks"] => """
                 [{"Id":"own","Name":"mine","Scope":"local"},{"Id":"1","Name":"bridge","Scope":"local"},
                  {"Id":"5","Name":"needed","Scope":"local"},

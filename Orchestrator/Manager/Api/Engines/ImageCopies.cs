@@ -83,7 +83,11 @@ internal static class ImageCopies
     private static async Task<string> CopyAsync(
         string name, EngineImage source, NodeEngine target, CancellationToken ct)
     {
-        var isId = source.Image.Text("Id").Contains(name, StringComparison.Ordinal);
+        var id = source.Image.Text("Id");
+        // As in the engine, a tag takes precedence over an ID prefix.
+        var isId = !source.Image.Texts("RepoTags").Contains(Tagged(name))
+            && (id.StartsWith(name, StringComparison.Ordinal)
+                || id.StartsWith($"sha256:{name}", StringComparison.Ordinal));
         // The export of a bare repository name would hold all of its tags.
         var exported = isId ? name : Tagged(name);
         using var export = await source.Engine.CreateRequestAsync(
