@@ -10,6 +10,8 @@ namespace Orchestrator.Executable.EntryPoints;
 /// <summary>Logs to standard error, one line per event, as text or JSON.</summary>
 public static class HostLogging
 {
+    private const string TimestampFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
+
     /// <param name="levels">may change while the log is in use</param>
     public static ILoggerFactory Create(DaemonOptions options, LogLevels levels) => LoggerFactory.Create(builder =>
     {
@@ -18,13 +20,17 @@ public static class HostLogging
         // This category repeats the daemon's own error messages with a stack trace.
         builder.AddFilter("Microsoft.Extensions.Hosting", LogLevel.None);
         if (options.LogFormat == LogFormat.Json)
-            builder.AddJsonConsole(options => options.UseUtcTimestamp = true);
+            builder.AddJsonConsole(options =>
+            {
+                options.UseUtcTimestamp = true;
+                options.TimestampFormat = TimestampFormat;
+            });
         else
             builder.AddSimpleConsole(options =>
             {
                 options.SingleLine = true;
                 options.UseUtcTimestamp = true;
-                options.TimestampFormat = "yyyy-MM-ddTHH:mm:ss.fffZ ";
+                options.TimestampFormat = $"{TimestampFormat} ";
                 options.ColorBehavior = LoggerColorBehavior.Disabled;
             });
         builder.Services.Configure<ConsoleLoggerOptions>(
