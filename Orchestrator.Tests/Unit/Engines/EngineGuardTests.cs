@@ -103,6 +103,15 @@ public sealed class EngineGuardTests(bool isWorker)
         Assert.That((string?)_created!["HostConfig"]!["Mounts"]![0]!["Source"], Is.EqualTo(Copy));
     }
 
+    [TestCase("other", 400)]
+    [TestCase("app:1", 201)]
+    public async Task Fields_that_differ_only_in_case_must_agree(string second, int status)
+    {
+        var response = await _host.PostAsync("/containers/create", $$"""{"Image":"app:1","image":"{{second}}"}""");
+        var isForwarded = _engine.Requests.Any(line => line.Contains("/containers/create", StringComparison.Ordinal));
+        Assert.That((response.Status, isForwarded), Is.EqualTo((status, status == 201)), response.Body);
+    }
+
     [Test]
     public async Task A_container_on_a_stale_copy_does_not_start() =>
         Assert.That((await _host.SendAsync("POST", "/containers/old/start")).Body, Does.Contain("mounts a stale copy of volume data"));

@@ -9,8 +9,15 @@ namespace Orchestrator.Manager.Api.Engines;
 /// <remarks>A missing field, or one of another type, reads as empty: the engine validates it.</remarks>
 internal static class JsonTree
 {
-    public static Task<JsonObject> ReadAsync(HttpContext http) =>
-        RequestBody.ReadAsync(http, JsonTreeContext.Default.JsonObject);
+    /// <exception cref="ApiException">two spellings of a field disagree, so a check could miss the engine's</exception>
+    public static async Task<JsonObject> ReadAsync(HttpContext http)
+    {
+        var body = await RequestBody.ReadAsync(http, JsonTreeContext.Default.JsonObject);
+        foreach (var values in body.GroupBy(field => field.Key, field => field.Value, StringComparer.OrdinalIgnoreCase))
+            if (values.Skip(1).Any(value => !JsonNode.DeepEquals(value, values.First())))
+                throw ApiException.Bad($"{values.Key}: the field is given twice");
+        return body;
+    }
 
     public static Task RespondAsync(HttpContext http, JsonNode value, int status = StatusCodes.Status200OK) =>
         Respond.JsonAsync(http, status, value, JsonTreeContext.Default.JsonNode);
