@@ -97,6 +97,24 @@ public sealed class SchedulerProperties
         Assert.That(plane.Wanted(id).Count(task => task.NodeId is null), Is.Zero);
     }
 
+    [Test]
+    public void Space_around_a_spread_key_is_ignored()
+    {
+        var plane = new ControlPlane(1);
+        for (var node = 0; node < 4; node++)
+            plane.AddNode($"n{node}", old => old with
+            {
+                Spec = old.Spec with { Labels = StringMap.Empty.Add("zone", node == 0 ? "small" : "large") },
+            });
+        plane.AddService("web", 6, spec => spec with
+        {
+            Template = spec.Template with { Placement = new Placement { Spread = [" node.labels.zone "] } },
+        });
+        plane.Settle();
+        var alone = plane.State.Nodes.Values.Single(node => node.Spec.Labels["zone"] == "small");
+        Assert.That(plane.State.AllocatedOn(alone.Id).Tasks, Is.EqualTo(3));
+    }
+
     /// <summary>Compares with first-fit decreasing, on equal nodes and with one task size per service.</summary>
     [Test]
     public void Binpack_uses_no_more_nodes_than_first_fit([Seeds(100)] int seed)

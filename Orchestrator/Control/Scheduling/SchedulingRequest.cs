@@ -28,7 +28,9 @@ public sealed class SchedulingRequest
         var placement = spec.Template.Placement;
         Platforms = placement?.Platforms ?? [];
         MaxReplicasPerNode = placement?.MaxReplicasPerNode ?? 0;
-        SpreadKeys = placement is null ? [] : [.. placement.Spread.Select(NodeAttribute.Find).OfType<NodeAttribute>()];
+        SpreadKeys = placement is null
+            ? []
+            : [.. placement.Spread.Select(static key => NodeAttribute.Find(key.Trim())).OfType<NodeAttribute>()];
         Ports = spec.Endpoint is null ? [] : [.. HostPort.Of(spec)];
         Networks = state.NetworksOf(spec);
         EncryptedNetwork = Networks.FirstOrDefault(static network => network.Spec.IsEncrypted);
