@@ -114,6 +114,16 @@ public sealed class ManifestTranslationTests
         Assert.That(result.Container("web").Env, Is.EqualTo(["A=${B} {{\"{{\"}}x}}!"]));
     }
 
+    [TestCase("$$(A)", "A=$$(A)")]
+    [TestCase("$$$(A) $$(A) $(A)", "A=$$x $$(A) x")]
+    public void An_escaped_reference_to_an_earlier_value_is_kept(string value, string expected)
+    {
+        var result = Translated.Of(
+            Deployment(container: $"env: [{{name: A, value: x}}, {{name: A, value: '{value}'}}]"));
+
+        Assert.That(result.Container("web").Env, Is.EqualTo([expected]));
+    }
+
     [Test]
     public void A_Service_maps_its_ports_to_every_selected_workload()
     {

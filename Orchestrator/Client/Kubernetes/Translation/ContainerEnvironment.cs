@@ -93,13 +93,18 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
     private void AddValue(string name, Field value)
     {
         var (text, self) = (TemplateText.Escape(value.Text ?? ""), $"$({name})");
-        if (_variables.TryGetValue(name, out var earlier) && text.Contains(self, StringComparison.Ordinal))
+        var parts = text.Split("$$"); // an escaped dollar sign starts no reference
+        if (_variables.TryGetValue(name, out var earlier)
+            && parts.Any(part => part.Contains(self, StringComparison.Ordinal)))
         {
             // Bounded, because repeated redefinitions could double the text each time.
             if (earlier.File is not null || (long)earlier.Text!.Length * text.Length > 1 << 24)
                 value.Error($"{name} cannot be defined in terms of its earlier value: use two names");
             else
-                text = text.Replace(self, earlier.Escaped, StringComparison.Ordinal);
+            {
+                var escaped = earlier.Escaped;
+                text = string.Join("$$", parts.Select(part => part.Replace(self, escaped, StringComparison.Ordinal)));
+            }
         }
         Define(name, new Variable(text, IsLiteral: false));
     }
