@@ -24,6 +24,9 @@ internal sealed class DeploymentRig(ApiHost host) : IAsyncDisposable
     /// <summary>Takes a request and the function that delivers it.</summary>
     public Func<HttpRequestMessage, Func<HttpResponseMessage>, HttpResponseMessage>? Intercept { get; set; }
 
+    /// <summary>Null for the default.</summary>
+    public TimeProvider? Clock { get; set; }
+
     /// <summary>Hides the route that validates deployments.</summary>
     public bool IsOlder { get; set; }
 
@@ -43,6 +46,7 @@ internal sealed class DeploymentRig(ApiHost host) : IAsyncDisposable
         context => context with
         {
             FixedAddress = ApiAddress.Parse(host.TcpAddress()) with { Decorate = inner => new Handler(inner, this) },
+            Clock = Clock ?? context.Clock,
             Variable = name => name == "SWARMNET_NAMESPACE" ? "blue" : null,
             OpenInput = () => new MemoryStream(Encoding.UTF8.GetBytes(input)),
         },

@@ -1,3 +1,5 @@
+using System.Net;
+using Orchestrator.Tests.Support.CommandLine;
 using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
 using static Orchestrator.Tests.Unit.Kubernetes.ManifestCluster;
 
@@ -45,6 +47,32 @@ public sealed class InterruptedDeploymentTests
             Assert.That(!isStepwise || ReferenceEquals(rig.Host.State, completed));
         }
         Assert.That(results, Has.Count.GreaterThan(isStepwise ? 8 / stride : 1).And.All.EqualTo(results[^1]));
+    }
+
+    [Test]
+    public async Task An_election_counts_towards_the_timeout_of_a_stepwise_rollback()
+    {
+        await using var rig = await DeploymentRig.StartAsync();
+        foreach (var image in (string[])["app:1", "app:2"])
+        {
+            await rig.OkAsync(Deploy, Compose($"web: image: {image}"));
+            await rig.Host.CompleteDeploymentsAsync();
+        }
+        var attempts = 0;
+        rig.Clock = new SkippingClock();
+        rig.Intercept = (request, send) =>
+        {
+            if (!request.RequestUri!.AbsolutePath.EndsWith("/rollback", StringComparison.Ordinal))
+                return send();
+            return ++attempts <= 3 ? Refusal(500, "no_leader") : Refusal(413, "too_large");
+        };
+        var outcome = await rig.RunAsync("stack rollback --timeout 10s shop");
+        Assert.That(outcome.Error, Does.Contain("not converged within 7s"));
+
+        static HttpResponseMessage Refusal(int status, string code) => new((HttpStatusCode)status)
+        {
+            Content = new StringContent($$"""{"message":"refused","code":"{{code}}"}"""),
+        };
     }
 
     private static (string, string) ComposeFiles() => (

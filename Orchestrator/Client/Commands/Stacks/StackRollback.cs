@@ -31,7 +31,7 @@ internal static class StackRollback
         var supportsAtomic = await cli.Api.GetDeploymentBaseIndexAsync(ct) is not null;
         if (supportsAtomic && await retrier.SendAsync(() => TrySubmitAsync(cli, stack, plan, ct), ct) is { } stored)
             return await FollowAsync(cli, stack, stored, retrier.TimeLeft, ct);
-        return await RunStepwiseAsync(cli, stack, plan, timeout, ct);
+        return await RunStepwiseAsync(cli, stack, plan, retrier.TimeLeft, ct);
     }
 
     /// <summary>Rolls back in one transaction. The revision is explicit, so a retry cannot undo the rollback.</summary>
