@@ -100,6 +100,15 @@ public sealed class NetworkCommandTests
         Assert.That(daemon.Seen.Count, Is.EqualTo(exitCode == 0 ? 1 : 0));
     }
 
+    [TestCase("-f", "Every network is in use")]
+    [TestCase("-f --filter until=24h", "No unused network matches")]
+    public async Task A_prune_that_removes_nothing_says_why(string flags, string reason)
+    {
+        await using var daemon = (await FakeDaemon.StartAsync()).On("POST /networks/prune", "{}");
+        var outcome = await CliRun.RunAsync(daemon, ["network", "prune", .. flags.Split(' ')]);
+        Assert.That(outcome.Error, Does.StartWith(reason));
+    }
+
     [Test]
     public async Task A_service_shows_the_names_of_its_networks()
     {

@@ -17,13 +17,15 @@ internal static class NetworkPrune
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)
     {
-        var filters = FilterSyntax.ToJson(cli.Filters("label", "label!", "until"));
+        var filters = cli.Filters("label", "label!", "until");
         if (!cli.IsOn("--force"))
             await Confirmation.PromptAsync(
                 cli, "This removes all networks that are not used by a service or container. Continue?", ct);
-        if ((await cli.Api.PruneNetworksAsync(filters, ct)).NetworksDeleted is not { Count: > 0 } names)
+        var report = await cli.Api.PruneNetworksAsync(FilterSyntax.ToJson(filters), ct);
+        if (report.NetworksDeleted is not { Count: > 0 } names)
         {
-            cli.Error.WriteLine("Every network is in use: nothing was removed.");
+            var reason = filters.Count > 0 ? "No unused network matches the filters" : "Every network is in use";
+            cli.Error.WriteLine($"{reason}: nothing was removed.");
             return;
         }
         cli.Out.WriteLine("Deleted Networks:");
