@@ -10,6 +10,8 @@ public sealed class ProbingTests
     [TestCase("http", "/healthz", ProbeKind.Http, "http://localhost:80/healthz")]
     [TestCase("http", "127.0.0.1:81/a b", ProbeKind.Http, "http://localhost:81/a%20b")]
     [TestCase("http", " https://localhost:8443/x ", ProbeKind.Http, "https://localhost:8443/x")]
+    [TestCase("http", ":8080/check?u=http://x", ProbeKind.Http, "http://localhost:8080/check?u=http://x")]
+    [TestCase("http", "8080?u=http://x", ProbeKind.Http, "http://localhost:8080/?u=http://x")]
     [TestCase("tcp", "5432", ProbeKind.Tcp, "5432")]
     [TestCase("tcp", ":5432", ProbeKind.Tcp, "5432")]
     [TestCase("exec", """["pg_isready", ""]""", ProbeKind.Exec, """["pg_isready", ""]""")]

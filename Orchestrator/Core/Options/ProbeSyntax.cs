@@ -64,9 +64,9 @@ public static class ProbeSyntax
 
     private static string FullUrlOf(string text)
     {
-        if (text.Contains("://", StringComparison.Ordinal))
-            return text;
         var end = text.IndexOfAny(['/', '?']);
+        if (end > 0 && text[(end - 1)..].StartsWith("://", StringComparison.Ordinal))
+            return text;
         if (PortOf(end < 0 ? text : text[..end]) is not null)
             return $"http://localhost:{text}";
         return text is [':' or '/', ..] ? $"http://localhost{text}" : $"http://{text}";
