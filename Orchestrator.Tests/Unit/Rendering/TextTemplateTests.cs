@@ -27,6 +27,7 @@ public sealed class TextTemplateTests
     [TestCase("{{if and .Yes (not .Nothing)}}ok{{end}}", "ok")]
     [TestCase("{{range .Rows}}{{.P}},{{end}}", "1,2,")]
     [TestCase("{{range $k, $v := .Labels}}{{$k}}={{$v}} {{$.Name}};{{end}}", "a=1 web;b-c=2 web;")]
+    [TestCase("{{range $k, $v := .Labels}}{{range $k, $v := $.List}}{{$v}}{{end}}{{$k}}{{$v}};{{end}}", "xya1;xyb-c2;")]
     [TestCase("{{range .Nothing}}x{{else}}none{{end}}", "none")]
     [TestCase("{{with .Labels}}{{.a}}{{end}}", "1")]
     [TestCase("{{.Missing}}", "<no value>")]

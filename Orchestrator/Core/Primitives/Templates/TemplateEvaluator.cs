@@ -40,6 +40,7 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
 
     private void WriteRange(BlockNode block, T collection)
     {
+        var shadowed = _variables.Where(variable => block.Variables.Contains(variable.Key)).ToArray();
         foreach (var (key, element) in data.Entries(collection))
         {
             if (block.Variables is [.., var elementName])
@@ -48,6 +49,8 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
                 _variables[keyName] = key;
             Write(block.Then, element);
         }
+        foreach (var (name, value) in shadowed)
+            _variables[name] = value;
     }
 
     private T Evaluate(TemplateNode node, T dot) => node switch
