@@ -21,4 +21,6 @@ public enum MembershipFailure
     NotAllowed,
 
     LeadershipLost,
+
+    TimedOut,
 }

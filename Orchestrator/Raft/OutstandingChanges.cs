@@ -38,7 +38,7 @@ internal sealed class OutstandingChanges(RaftNodeOptions options)
     public void Tick(long now)
     {
         foreach (var (_, change) in _all.Where(entry => HasTimedOut(entry, now)))
-            change.Fail(Lost());
+            change.Fail(TimedOut());
         _all.RemoveAll(entry => entry.Change.IsCancelled || HasTimedOut(entry, now));
     }
 
@@ -51,6 +51,10 @@ internal sealed class OutstandingChanges(RaftNodeOptions options)
 
     private bool HasTimedOut(WaitingChange waiting, long now) =>
         now - waiting.Change.TakenAt > options.TicksOf(options.ProposalTimeout);
+
+    private MembershipException TimedOut() => new(MembershipFailure.TimedOut,
+        $"the membership change was not committed within {options.ProposalTimeout.TotalSeconds:0.#} s, and may still "
+        + "take effect: check the list of managers, then try again");
 
     private static MembershipException Lost() => new(MembershipFailure.LeadershipLost,
         "the leader changed before the membership change was committed: check the list of managers, then try again");

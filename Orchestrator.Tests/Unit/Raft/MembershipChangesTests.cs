@@ -109,6 +109,18 @@ public sealed class MembershipChangesTests
     }
 
     [Test]
+    public async Task A_change_that_is_not_committed_in_time_reports_the_timeout()
+    {
+        _group = await NodeGroup.StartAsync(3);
+        var leader = await _group.LeaderAsync();
+        foreach (var follower in _group.Followers(leader))
+            _group.Network.HoldTo(follower.Id, _group.Ids);
+        var change = leader.Changes.ChangeAddressAsync(leader.Id, "elsewhere", default);
+        var error = await Assert.ThrowsAsync<MembershipException>(() => _group.DriveAsync(change));
+        Assert.That(error!.Message, Does.Contain("not committed within 30 s, and may still take effect"));
+    }
+
+    [Test]
     public async Task A_change_of_address_is_seen_by_all()
     {
         _group = await NodeGroup.StartAsync(3);
