@@ -91,6 +91,22 @@ public sealed class ComposeLimitsTests
         Assert.That(ProblemsOf(text), Has.Some.Contains(problem));
 
     [Test]
+    public void Includes_nest_32_files_deep()
+    {
+        Assert.That(PlanOf(32).Services, Has.Exactly(1).Items);
+        var error = Assert.Throws<ComposeException>(() => PlanOf(33))!;
+        Assert.That(error.Problems.Single().Text, Does.Contain("more than 32 files"));
+
+        static StackPlan PlanOf(int depth) => StackPlanner.Plan(new ComposeInput
+        {
+            Name = "s", Files = ["1"], Folder = "/f", Home = "/h", Variable = _ => null,
+            ReadFile = path => int.TryParse(Path.GetFileName(path), out var level)
+                ? Encoding.UTF8.GetBytes(level < depth ? $"include: [./{level + 1}]" : "services: { a: { image: x } }")
+                : null,
+        });
+    }
+
+    [Test]
     public void An_oversized_Compose_file_is_rejected() =>
         Assert.That(ProblemsOf(new string('#', 1_000_001)), Has.Some.Contains("the limit is 1000000 bytes"));
 

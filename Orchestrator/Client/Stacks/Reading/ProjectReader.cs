@@ -61,7 +61,7 @@ internal sealed class ProjectReader(
             ? sources.FullPath(given.Text, parent.Folder)
             : Path.GetDirectoryName(files[0]) ?? "/";
         var nested = variables.WithFiles(EnvironmentFiles(value, parent, folder), value.Location, sources, problems);
-        return new ProjectReader(sources, problems, [.. includeChain, parent.Path, .. files], nested)
+        return new ProjectReader(sources, problems, [.. includeChain.Union([parent.Path]), .. files], nested)
             .Read([.. files.Select(path => sources.Describe(path, folder))]);
     }
 
