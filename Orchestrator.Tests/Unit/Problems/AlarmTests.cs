@@ -75,6 +75,36 @@ public sealed class AlarmTests : IDisposable
     }
 
     [Test]
+    public async Task A_second_loss_of_quorum_is_a_new_event_although_a_webhook_missed_the_end_of_the_first()
+    {
+        await using var added = await HookReceiver.StartAsync();
+        Assert.That((await CreateAsync("--event", "problem.*")).ExitCode, Is.Zero);
+        var alarm = new QuorumAlarm(Context, _host.Group, new("m1"), _ => Task.FromResult(_host.State));
+        var healthy = _host.Group.Status;
+        var lost = FakeGroup.Of(null, [.. Enumerable.Range(1, 3).Select(number => FakeGroup.Member($"m{number}", number == 1))]);
+        await StayAsync(lost);
+        _receiver.IsDown = true;
+        await StayAsync(healthy);
+        Assert.That((await CreateAsync("added", added, ["--event", "problem.*"])).ExitCode, Is.Zero);
+
+        await StayAsync(lost);
+        _receiver.IsDown = false;
+        await StayAsync(healthy);
+
+        Assert.That(Received, Is.EqualTo(["swarmnet.problem.open", "swarmnet.problem.resolve"]));
+        Assert.That(added.Events.Select(one => (string)one.Json["type"]!), Is.EqualTo(Received));
+        Assert.That(added.Events.First().Id, Is.Not.EqualTo(_receiver.Events.First().Id));
+
+        async Task StayAsync(GroupStatus status)
+        {
+            _host.Group.Status = status;
+            await alarm.StepAsync(default);
+            _clock.Advance(QuorumAlarm.Delay);
+            await alarm.StepAsync(default);
+        }
+    }
+
+    [Test]
     public async Task The_heartbeat_stops_without_a_quorum()
     {
         Assert.That((await CreateAsync("--heartbeat", "1m")).ExitCode, Is.Zero);
@@ -114,9 +144,11 @@ public sealed class AlarmTests : IDisposable
     public async Task A_heartbeat_that_could_mislead_its_monitor_is_refused(string message, params string[] options) =>
         Assert.That((await CreateAsync(options)).Error, Does.Contain(message));
 
-    private Task<CliOutcome> CreateAsync(params string[] options) => CliRun.RunAsync(
+    private Task<CliOutcome> CreateAsync(params string[] options) => CreateAsync("hook", _receiver, options);
+
+    private Task<CliOutcome> CreateAsync(string name, HookReceiver receiver, string[] options) => CliRun.RunAsync(
     [
         "-H", _host.Address.Replace("http", "tcp", StringComparison.Ordinal), "webhook", "create", "--allow-local",
-        "--url", _receiver.Url, .. options, "hook",
+        "--url", receiver.Url, .. options, name,
     ]);
 }

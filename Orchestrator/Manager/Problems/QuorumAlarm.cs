@@ -21,6 +21,9 @@ internal sealed class QuorumAlarm(
     private DateTimeOffset? _lostAt;
     private ClusterEvent? _lossEvent;
 
+    /// <summary>There was a leader after <see cref="_lossEvent"/>, which is kept only to report its end.</summary>
+    private bool _hasEnded;
+
     /// <summary>Read once for each loss of quorum.</summary>
     private StateSnapshot? _state;
 
@@ -39,7 +42,7 @@ internal sealed class QuorumAlarm(
         var (status, now) = (group.Status, context.Time.GetUtcNow());
         if (status.Leader is not null)
         {
-            _lostAt = null;
+            (_lostAt, _hasEnded) = (null, true);
             await ResolveAsync(now, ct);
             return;
         }
@@ -49,6 +52,8 @@ internal sealed class QuorumAlarm(
             member is { IsVoter: true, IsReachable: true } && string.CompareOrdinal(member.Node.Value, self.Value) < 0);
         if (now - _lostAt < Delay || !isReporter || status.MemberOf(self) is not { IsVoter: true })
             return;
+        if (_hasEnded)
+            (_lossEvent, _state, _hasEnded) = (null, null, false);
         var state = _state ??= await readLog(ct);
         var problem = NodeProblems.OfQuorum(state, status);
         _lossEvent ??= new ClusterEvent
