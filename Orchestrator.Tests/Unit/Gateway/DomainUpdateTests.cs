@@ -120,6 +120,17 @@ public sealed class DomainUpdateTests
     }
 
     [Test]
+    public void An_automatic_rollback_restores_the_domain_that_a_return_to_an_earlier_image_removed()
+    {
+        Start("", OnNetwork);
+        Update("domain=a.test=81", image: "app:2");
+        Finish();
+        Update("", image: "app:1");
+        FailUpdate();
+        Assert.That(Service.Spec.Labels, Is.EqualTo(Labels("domain=a.test=81")));
+    }
+
+    [Test]
     public void An_automatic_rollback_returns_from_a_domain_to_a_published_port_80()
     {
         Start("", spec => spec with { Endpoint = new EndpointSpec { Ports = [new() { Target = 80, Published = 80 }] } });

@@ -29,8 +29,7 @@ internal static class DomainRollback
     private static ServiceSpec NewestSpecWithTemplateOf(StateSnapshot state, ServiceRevision target)
     {
         var template = TemplateIdentity.Canonical(target.Spec);
-        return state.RevisionsOf(target.ServiceId)
-            .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
+        return state.RevisionsOf(target.ServiceId).Last(revision => HasTemplate(revision, template)).Spec;
     }
 
     /// <summary>The options are valid, and no domain needs an ingress network that the old tasks lack.</summary>
@@ -62,7 +61,7 @@ internal static class DomainRollback
     {
         if (state.Service(target.ServiceId) is not { } service)
             return spec;
-        var updateRevision = service.TemplateRevision; // introduced the task template that is being rolled back
+        var updateRevision = RevisionOfLastUpdate(state, service);
         var beforeUpdate = state.Revision(service.Id, updateRevision - 1)?.Spec;
         if (beforeUpdate is null || !TemplateIdentity.AreSameVersion(beforeUpdate, target.Spec))
             return spec; // the history does not show that this update replaced the target's tasks
@@ -73,6 +72,19 @@ internal static class DomainRollback
         var withDomains = RouteLabels.CopyFrom(beforeUpdate, spec, GatewayRules.DependsOnProxy);
         return RouteAdmission.Check(state, service with { Spec = withDomains }) is null ? withDomains : spec;
     }
+
+    /// <summary>The revision in which the service last switched to its current task template. This is newer than
+    /// <c>TemplateRevision</c> if that update returned to the template of an earlier revision.</summary>
+    private static ulong RevisionOfLastUpdate(StateSnapshot state, Service service)
+    {
+        var template = TemplateIdentity.Canonical(state.Revision(service.Id, service.TemplateRevision)!.Spec);
+        return state.RevisionsOf(service.Id).Reverse()
+            .SkipWhile(revision => !HasTemplate(revision, template))
+            .TakeWhile(revision => HasTemplate(revision, template)).Last().Number;
+    }
+
+    private static bool HasTemplate(ServiceRevision revision, byte[] template) =>
+        TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template);
 
     private static bool IsNetworkPolicy(string label) =>
         ServiceOptions.Find(label) is { } option && NetworkPolicyOptions.All.Contains(option);
