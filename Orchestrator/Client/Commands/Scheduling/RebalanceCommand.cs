@@ -22,7 +22,7 @@ internal static class RebalanceCommand
         ],
     };
 
-    private static Task RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+    private static async Task RunAsync(Invocation cli, CancellationToken ct) => await ListOutput.TableOrJsonAsync(
         cli, () => cli.Api.RebalanceAsync(RequestOf(cli), ct), JsonText.NodeOf, Write);
 
     private static RebalanceRequestDto RequestOf(Invocation cli) => new()

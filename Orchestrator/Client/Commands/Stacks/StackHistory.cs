@@ -29,7 +29,7 @@ internal static class StackHistory
                 $"at {cli.Address}", "Upgrade all managers, or use: swarmnet service history SERVICE");
     }
 
-    private static Task RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+    private static async Task RunAsync(Invocation cli, CancellationToken ct) => await ListOutput.TableOrJsonAsync(
         cli, () => ReadAsync(cli, stack => cli.Api.ListStackRevisionsAsync(stack, ct)), StackHistoryClient.ToJson,
         Write);
 

@@ -25,7 +25,7 @@ internal static class EventWebhookDeliveries
         Flags = [Flag.Text("--from", "Resend the event at this cursor and all later events", "cursor")],
     };
 
-    private static Task ShowAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+    private static async Task ShowAsync(Invocation cli, CancellationToken ct) => await ListOutput.TableOrJsonAsync(
         cli,
         () => NameSearch.WithHintAsync(cli, EventWebhookClient.Kind, cli.Arguments[0], cli.Api.ListDeliveriesAsync, ct),
         JsonText.NodeOf, Write);
