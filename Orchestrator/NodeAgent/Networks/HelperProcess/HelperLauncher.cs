@@ -1,5 +1,7 @@
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
+/// <summary>Starts and stops the <see cref="Helper"/> process. It serves the Docker network plugin, and DNS in
+/// the router: the network namespace that forwards the node's overlay traffic.</summary>
 /// <param name="binary">path of this program</param>
 public sealed class HelperLauncher(HelperOptions options, string binary, TimeProvider time)
 {
