@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.Tests.Unit.Tasks;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class FenceTests
+internal sealed class FenceTests : IDisposable
 {
     private static readonly Assignment Exclusive =
         Assignments.Of(1) with { ServiceLabels = StringMap.Empty.Add(ServiceOptions.Exclusive.Label, "true") };
@@ -34,8 +34,9 @@ internal sealed class FenceTests
         await _stop.CancelAsync();
         await _watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _rig.DisposeAsync();
-        _stop.Dispose();
     }
+
+    public void Dispose() => _stop.Dispose();
 
     [Test]
     public async Task An_exclusive_task_starts_with_a_lease_and_stops_when_it_expires()
