@@ -59,7 +59,7 @@ internal static class PodRows
     };
 
     private static bool HasEnded(TaskDto task) =>
-        TaskStates.IsTerminal(task.Status.State) || task.Status.State == "remove";
+        TaskStateNames.IsTerminal(task.Status.State) || task.Status.State == "remove";
 
     private static bool HasOutcome(TaskDto task) =>
         task.DesiredState != "remove" && task.Status.State is "complete" or "failed" or "rejected";

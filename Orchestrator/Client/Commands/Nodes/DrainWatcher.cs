@@ -77,8 +77,8 @@ internal static class DrainWatcher
 
     /// <summary>A down node reports no status, so its tasks count as gone once their desired state is final.</summary>
     internal static bool Remains(TaskDto task, NodeDto node) =>
-        !TaskStates.IsTerminal(task.Status.State)
-        && !(node.Status.State == "down" && TaskStates.IsTerminal(task.DesiredState));
+        !TaskStateNames.IsTerminal(task.Status.State)
+        && !(node.Status.State == "down" && TaskStateNames.IsTerminal(task.DesiredState));
 
     private static async Task<string> DescribeAsync(List<(NamespaceView View, TaskRow Row)> tasks, CancellationToken ct)
     {
@@ -87,7 +87,7 @@ internal static class DrainWatcher
             .DistinctBy(task => task.Row.Task.ServiceId).Take(MaxListed))
         {
             // Skip the lookup for a stopping task: its service may have been removed, and the request would fail.
-            var all = TaskStates.IsTerminal(row.Task.DesiredState)
+            var all = TaskStateNames.IsTerminal(row.Task.DesiredState)
                 ? []
                 : await TaskListing.RowsAsync(view.Cli, [new("service", row.Task.ServiceId!)], named: true, ct);
             lines.Add(view.Cli.Hints.Apply($"  {view.Qualify(row.Name)} {WaitReason(row, all)}"));
@@ -97,7 +97,7 @@ internal static class DrainWatcher
 
     private static string WaitReason(TaskRow task, IEnumerable<TaskRow> ofService)
     {
-        if (TaskStates.IsTerminal(task.Task.DesiredState))
+        if (TaskStateNames.IsTerminal(task.Task.DesiredState))
             return "is stopping";
         if (task.Task.Status.StopBlockedBy is { } reason)
             return $"keeps running: {reason}";
@@ -106,7 +106,7 @@ internal static class DrainWatcher
         if (task.Task.Slot is not > 0) // a task of a global service
             return "keeps running until the node's other tasks have stopped";
         var replacement = ofService.FirstOrDefault(row => row.Name == task.Name && row.Task.Id != task.Task.Id
-            && !TaskStates.IsTerminal(row.Task.DesiredState));
+            && !TaskStateNames.IsTerminal(row.Task.DesiredState));
         return replacement?.Task.Status switch
         {
             null => "is queued: the service's --update-parallelism and --max-unavailable limit how many tasks move "

@@ -5,7 +5,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>The routes that plan and submit a <see cref="DeploymentBatch"/>.</summary>
+/// <summary>The routes that plan and submit a <see cref="DeploymentWriter"/>.</summary>
 internal sealed class DeploymentEndpoints(ApiContext context)
 {
     private const int MaxRequests = 50_000;
@@ -26,7 +26,7 @@ internal sealed class DeploymentEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var deployment = await RequestBody.ReadAsync(http, DeploymentJson.Wire.DeploymentDto, DeploymentDto.MaxBytes);
         Validate(deployment.Requests ?? []);
-        var batch = new DeploymentBatch(http, manager, batchRoutes, deployment);
+        var batch = new DeploymentWriter(http, manager, batchRoutes, deployment);
         using var deadline = new Deadline(MaxDuration, manager.Time, http.RequestAborted);
         try
         {

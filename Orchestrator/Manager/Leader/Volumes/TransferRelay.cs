@@ -77,7 +77,7 @@ internal sealed class TransferRelay : IAsyncDisposable
             UpdateStatus(status => status with { IsBusy = false });
             _stepEnded();
             var command = await _commands.Reader.ReadAsync(_lifetime.Token);
-            // The receiver starts by creating the volumes, and is told their size. The sender runs the passes.
+            // The receiver starts by creating the volumes, and receives their size. The sender runs the passes.
             var peer = command == VolumeFrameKind.Start ? receiver : sender;
             await WriteAsync(peer, sizeFrame with { Kind = command });
             await RelayStepAsync(sender, receiver);

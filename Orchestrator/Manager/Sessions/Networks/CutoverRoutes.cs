@@ -8,13 +8,13 @@ namespace Orchestrator.Manager.Sessions.Networks;
 internal static class CutoverRoutes
 {
     /// <param name="before">the service's routes in the previous route table</param>
-    public static ServiceRoutes Of(CutoverPhase phase, StateSnapshot state, ServiceId id, ServiceRoutes before)
+    public static ServiceRoutes Of(DomainCutoverPhase phase, StateSnapshot state, ServiceId id, ServiceRoutes before)
     {
         var current = ServiceRoutes.Of(state, id, before) ?? ServiceRoutes.None;
         var next = phase switch
         {
-            CutoverPhase.AwaitingOwner => KeepPreviousDomains(current, before, state),
-            CutoverPhase.AwaitingTask => HoldRequests(current, state),
+            DomainCutoverPhase.AwaitingOwner => KeepPreviousDomains(current, before, state),
+            DomainCutoverPhase.AwaitingTask => HoldRequests(current, state),
         };
         next = next with { Service = ServiceRoutes.ReuseUnchanged(before.Service, next.Service) };
         return next.IsSameAs(before) ? before : next;

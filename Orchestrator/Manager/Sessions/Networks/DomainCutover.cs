@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-internal enum CutoverPhase
+internal enum DomainCutoverPhase
 {
     /// <summary>A route has lost its owner, and nodes keep serving the old routes. The stack's old and new owners are
     /// all in this phase, so that swapped domains change together.</summary>
@@ -19,7 +19,7 @@ internal enum CutoverPhase
 /// <remarks>For example, one call removes a.test from the service "old", which then awaits an owner and keeps serving.
 /// The next call creates the service "new" with a.test. That ends the cutover of "old", and "new" awaits its task.
 /// This record is the phase of one service. A route's owner is the service whose spec has it.</remarks>
-internal sealed record DomainCutover(CutoverPhase Phase, DateTimeOffset Since)
+internal sealed record DomainCutover(DomainCutoverPhase Phase, DateTimeOffset Since)
 {
     public static readonly TimeSpan NewOwnerTimeout = TimeSpan.FromSeconds(5);
 
@@ -33,7 +33,7 @@ internal sealed record DomainCutover(CutoverPhase Phase, DateTimeOffset Since)
         var next = SortedMap<DomainCutover>.Empty.ToBuilder();
         // AwaitingOwner is not carried over: nodes still serve the old routes, so the same moves are found again.
         foreach (var (id, cutover) in before.Cutovers)
-            if (cutover.Phase == CutoverPhase.AwaitingTask && cutover.IsActive(now) && AwaitsTask(state, new(id)))
+            if (cutover.Phase == DomainCutoverPhase.AwaitingTask && cutover.IsActive(now) && AwaitsTask(state, new(id)))
                 next[id] = cutover;
 
         var stacks = StackRouteMoves.Find(before, changed, state);
@@ -47,7 +47,7 @@ internal sealed record DomainCutover(CutoverPhase Phase, DateTimeOffset Since)
                     next[id] = wait;
             else
                 foreach (var owner in moves.NewOwners.Where(owner => AwaitsTask(state, owner.Id)))
-                    next[owner.Key] = new(CutoverPhase.AwaitingTask, now);
+                    next[owner.Key] = new(DomainCutoverPhase.AwaitingTask, now);
         }
         return next.ToImmutable();
     }
@@ -55,12 +55,12 @@ internal sealed record DomainCutover(CutoverPhase Phase, DateTimeOffset Since)
     /// <summary>Reuses a wait for an owner that is in progress, so that changes do not restart its timeout.</summary>
     private static DomainCutover ContinueOrBeginWait(IEnumerable<string> ids, RouteTable before, DateTimeOffset now) =>
         ids.Select(id => before.Cutovers.GetValueOrDefault(id))
-            .FirstOrDefault(cutover => cutover?.Phase == CutoverPhase.AwaitingOwner)
-        ?? new(CutoverPhase.AwaitingOwner, now);
+            .FirstOrDefault(cutover => cutover?.Phase == DomainCutoverPhase.AwaitingOwner)
+        ?? new(DomainCutoverPhase.AwaitingOwner, now);
 
     /// <summary>False after the timeout, and if the clock was set back.</summary>
     private bool IsActive(DateTimeOffset now) =>
-        Since <= now && now < Since + (Phase == CutoverPhase.AwaitingOwner ? NewOwnerTimeout : TaskTimeout);
+        Since <= now && now < Since + (Phase == DomainCutoverPhase.AwaitingOwner ? NewOwnerTimeout : TaskTimeout);
 
     private static bool PublishesNewPort(ServiceId id, StateSnapshot before, StateSnapshot after) =>
         (after.Service(id)?.IngressPorts ?? []).Except(before.Service(id)?.IngressPorts ?? []).Any();

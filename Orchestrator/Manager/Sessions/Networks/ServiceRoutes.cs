@@ -59,7 +59,7 @@ internal sealed record ServiceRoutes
         {
             IsClusterWide = hasDomain || HadDomain(state, stored) || service?.Http is { IsAuthServer: true }
                 || !effective.IngressPorts.IsEmpty || WorkloadPorts.MayHaveConnections(state, effective)
-                || SpecsOf(tasks, stored.Id, state).Any(TaskPorts.HasIngressPort),
+                || SpecsOf(tasks, stored.Id, state).Any(PortTargets.HasIngressPort),
             Certificates = hasDomain ? ServedCertificates.Of(state, effective) : [],
             IndexPrefixes = GatewayRoutes.IndexPrefixesOf(effective, service?.Http),
         };
@@ -76,7 +76,7 @@ internal sealed record ServiceRoutes
         {
             IsClusterWide = service?.Http is { IsAuthServer: true }
                 || SpecsOf(tasks, id, state)
-                    .Any(spec => TaskPorts.HasIngressPort(spec) || GatewayOptions.Domains.IsSet(spec)),
+                    .Any(spec => PortTargets.HasIngressPort(spec) || GatewayOptions.Domains.IsSet(spec)),
         };
     }
 

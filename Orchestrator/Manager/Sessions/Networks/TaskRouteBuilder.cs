@@ -39,7 +39,7 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
             if (task.NodeId is not { } nodeId || state.Node(nodeId) is not { } node || !HasRoute(task, node))
                 continue;
             var route = ToRoutedTask(task, node);
-            routes.Add(task.IsIsolated ? Isolated(route) : TaskPorts.RestrictToSlots(route, effective));
+            routes.Add(task.IsIsolated ? Isolated(route) : PortTargets.RestrictToSlots(route, effective));
         }
         return routes;
     }
@@ -69,7 +69,7 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
             Namespace = spec.Namespace,
             Node = node.Number,
             Addresses = WorkloadPorts.ReachableAddresses(
-                state, task, effective, TaskPorts.DefaultRouteFirst(state, task)),
+                state, task, effective, PortTargets.DefaultRouteFirst(state, task)),
             Aliases = TaskAliases.Of(task, spec, node),
             Subdomain = IdentityOptions.Subdomain.Of(spec),
             IsDesired = TaskRouting.ShouldRun(task), // DNS lists it if the service publishes unready addresses
@@ -79,7 +79,7 @@ internal sealed class TaskRouteBuilder(StateSnapshot state, Service? stored, Ser
             Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
             HasEngineNetwork = spec.Template.Networks.Any( // also on a network of another driver, such as a bridge
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-            Ports = effective is null ? [] : TaskPorts.TargetOverrides(state, task, effective),
+            Ports = effective is null ? [] : PortTargets.TargetOverrides(state, task, effective),
             IsReady = exposure == Exposure.All,
             AwaitsMinReady = exposure == Exposure.ProxiesOnly,
             IsFallback = _fallbacks.Contains(task.Id),

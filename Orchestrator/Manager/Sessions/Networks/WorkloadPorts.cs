@@ -19,7 +19,7 @@ internal static class WorkloadPorts
     /// <summary>Whether any revision published a port. Open connections need routes even if the port moves.</summary>
     public static bool MayHaveConnections(StateSnapshot state, Service service) =>
         IsKubernetesWorkload(service)
-        && state.RevisionsOf(service.Id).Any(revision => TaskPorts.HasIngressPort(revision.Spec));
+        && state.RevisionsOf(service.Id).Any(revision => PortTargets.HasIngressPort(revision.Spec));
 
     /// <summary>Omits the IPv6 addresses that the task lacks. On a network without the IPv6 option, only a task that
     /// starts with a published port gets one. A Kubernetes Service may publish the first port later.</summary>

@@ -87,7 +87,7 @@ internal sealed class CutoverPlan
             + "imported, because creating it would run it again; stack deploy creates it"));
 
     private static bool IsUnfinished(TaskDto task) => task is { DesiredState: "complete" or "running" or "ready" }
-        && !TaskStates.IsTerminal(task.Status.State);
+        && !TaskStateNames.IsTerminal(task.Status.State);
 
     /// <summary>A service has left Swarm once its Swarm containers have ended, even before it exists in swarmnet.
     /// <c>Current</c> is the service as Swarm reports it now, and <c>Original</c> is its pre-cutover spec.</summary>

@@ -4,7 +4,7 @@ namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>Decides at which address and target port the traffic of a published port reaches a task. The target 0 means
 /// that the task gets no traffic for that port, which nodes of every version understand. Pure.</summary>
-internal static class TaskPorts
+internal static class PortTargets
 {
     public static bool HasIngressPort(ServiceSpec spec) =>
         spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true;

@@ -4,9 +4,9 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>A stack deployment: a batch of API requests. A dry run on a copy of the state finds an order in which all
-/// are accepted. A submission also stores them in one transaction, and retries on conflict.</summary>
-internal sealed class DeploymentBatch(
+/// <summary>Runs the batch of API requests of a stack deployment. A dry run on a copy of the state finds an order in
+/// which all are accepted. A submission also stores them in one transaction, and retries on conflict.</summary>
+internal sealed class DeploymentWriter(
     HttpContext http, ManagerContext manager, DeploymentRoutes routes, DeploymentDto deployment)
 {
     public async Task<DeploymentPlanDto> PlanAsync(CancellationToken ct)
