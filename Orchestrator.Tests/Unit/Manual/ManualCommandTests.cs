@@ -88,7 +88,7 @@ public sealed class ManualCommandTests
             var parsed = new ArgumentNormalizer(command, found.Path, own?.StopsAtFirstArgument ?? false) { Globals = globals };
             var count = parsed.Read(rest).Arguments.Count;
             var isCounted = isComplete && !parsed.HelpRequested;
-            return isCounted && (count < own?.MinArguments || count > own?.MaxArguments) ? $"{count} arguments" : null;
+            return isCounted && (count < own?.Usage.Min || count > own?.Usage.Max) ? $"{count} arguments" : null;
         }
         catch (CliException e)
         {

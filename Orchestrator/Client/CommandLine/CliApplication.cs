@@ -160,9 +160,9 @@ public static class CliApplication
 
     private static void CheckArgumentCount(CliCommand command, int count)
     {
-        if (count >= command.MinArguments && count <= command.MaxArguments)
+        if (count >= command.Usage.Min && count <= command.Usage.Max)
             return;
-        var expected = (command.MinArguments, command.MaxArguments) switch
+        var expected = (command.Usage.Min, command.Usage.Max) switch
         {
             (_, 0) => "takes no arguments",
             var (min, max) when min == max => $"takes exactly {min} argument{(min == 1 ? "" : "s")}",
@@ -171,7 +171,7 @@ public static class CliApplication
         };
         throw CliException.Usage(
             $"\"swarmnet {command.Path}\" {expected}, not {count}",
-            $"Usage: swarmnet {command.Path} [OPTIONS] {command.Usage}".TrimEnd(),
+            $"Usage: swarmnet {command.Path} [OPTIONS] {command.Usage.Text}".TrimEnd(),
             command.Examples.Count > 0 ? $"Example: {command.Examples[0]}" : null);
     }
 }

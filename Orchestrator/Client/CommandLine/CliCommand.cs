@@ -52,23 +52,7 @@ internal sealed class CliCommand : Command
         }
     }
 
-    /// <summary>The argument syntax shown in help: <c>SERVICE [SERVICE...]</c>. It also sets the number of arguments:
-    /// the words before the first one in brackets are required, and an ellipsis allows any number.</summary>
-    public string Usage
-    {
-        get;
-        init
-        {
-            field = value;
-            var words = value.Split(' ');
-            MinArguments = words.TakeWhile(word => !word.StartsWith('[')).Count();
-            MaxArguments = value.Contains("...", StringComparison.Ordinal) ? Unlimited : words.Length;
-        }
-    } = "";
-
-    public int MinArguments { get; init; }
-
-    public int MaxArguments { get; init; }
+    public ArgumentSyntax Usage { get; init; } = ArgumentSyntax.Exactly(0, "");
 
     /// <summary>Flags end at the first argument. The remaining words are another program's command line.</summary>
     public bool StopsAtFirstArgument { get; init; }
@@ -88,7 +72,7 @@ internal sealed class CliCommand : Command
     /// <summary>Declares that the only argument is the name of this kind of object.</summary>
     public ArgumentKind NameArgument
     {
-        init => (Completes, Usage, MinArguments, MaxArguments) = (value, value.Name.ToUpperInvariant(), 1, 1);
+        init => (Completes, Usage) = (value, ArgumentSyntax.Exactly(1, value.Name.ToUpperInvariant()));
     }
 
     /// <summary>Declares that the arguments are one or more names of this kind of object.</summary>
@@ -97,10 +81,7 @@ internal sealed class CliCommand : Command
         init
         {
             var name = value.Name.ToUpperInvariant();
-            (Completes, Usage) = (value, $"{name} [{name}...]");
-            MinArguments = 1; // the name of a kind may have several words
+            (Completes, Usage) = (value, ArgumentSyntax.AtLeast(1, $"{name} [{name}...]"));
         }
     }
-
-    public const int Unlimited = int.MaxValue;
 }

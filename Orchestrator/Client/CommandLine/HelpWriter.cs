@@ -47,7 +47,7 @@ internal static class HelpWriter
 
     public static string UsageOf(Command command, string path)
     {
-        var arguments = command.Subcommands.Count > 0 ? "COMMAND" : (command as CliCommand)?.Usage;
+        var arguments = command.Subcommands.Count > 0 ? "COMMAND" : (command as CliCommand)?.Usage.Text;
         return $"swarmnet {path}{(command.Options.Count > 0 ? " [OPTIONS]" : "")} {arguments}".TrimEnd();
     }
 

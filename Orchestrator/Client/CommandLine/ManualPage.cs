@@ -39,7 +39,7 @@ internal static class ManualPage
     {
         var cliCommand = command as CliCommand;
         var options = command.Options.Count > 0 ? " [OPTION...]" : "";
-        output.WriteLine($".SS {Escape($"swarmnet {path}{options} {cliCommand?.Usage}".TrimEnd())}");
+        output.WriteLine($".SS {Escape($"swarmnet {path}{options} {cliCommand?.Usage.Text}".TrimEnd())}");
         output.WriteLine(Escape(command.Description ?? ""));
         if (cliCommand?.Examples is { Count: > 0 } examples)
         {

@@ -87,9 +87,9 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
     private async Task<IReadOnlyList<string>> ArgumentsAsync(CliCommand command, int before) => command.Completes switch
     {
         null => command.Choices,
-        _ when command.MaxArguments == 1 && before > 0 && command.Options.Count == 0 => [],
+        _ when command.Usage.Max == 1 && before > 0 && command.Options.Count == 0 => [],
         // The argument after the name is a file.
-        { Name: "secret" or "config" } when command.MaxArguments == 2 && before > 0 => [],
+        { Name: "secret" or "config" } when command.Usage.Max == 2 && before > 0 => [],
         _ when command.Path == "service scale" =>
             (await names(ServiceClient.Kind)).Select(name => name + "=").ToList(),
         var kind => await names(kind),

@@ -12,7 +12,7 @@ internal static class CompletionCommand
             "swarmnet completion bash > /etc/bash_completion.d/swarmnet",
             "swarmnet completion fish | source",
         ],
-        Usage = "bash|zsh|fish",
+        Usage = ArgumentSyntax.Exactly(1, "bash|zsh|fish"),
         Choices = CompletionScripts.Shells,
     };
 

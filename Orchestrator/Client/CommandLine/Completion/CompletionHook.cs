@@ -11,8 +11,7 @@ internal static class CompletionHook
 
     public static CliCommand Build() => new(CompletionScripts.Hook, "Print completion candidates.", RunAsync)
     {
-        Usage = "-- [WORD...]",
-        MinArguments = 0, // the separator is not an argument
+        Usage = ArgumentSyntax.AtLeast(0, "-- [WORD...]"), // the separator is not an argument
     };
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)

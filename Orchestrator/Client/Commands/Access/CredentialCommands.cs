@@ -30,7 +30,7 @@ internal static class CredentialCommands
             "swarmnet user create lead --role operator:shop --role 'viewer:*'",
             "swarmnet user create ci --role deployer:shop --token",
         ],
-        Usage = "NAME",
+        Usage = ArgumentSyntax.Exactly(1, "NAME"),
         Flags = [Flag.List("--role", $"Grant a role: {RoleSyntax}", "role"), .. IssueFlags],
     };
 
@@ -62,7 +62,7 @@ internal static class CredentialCommands
         })
     {
         Examples = ["swarmnet user revoke dev 3k2v9x0c8a7m5q1w4e6r8t0y2", "swarmnet user revoke --all dev"],
-        Usage = "USER [ID...]",
+        Usage = ArgumentSyntax.AtLeast(1, "USER [ID...]"),
         Completes = AccessClient.UserKind,
         Flags = [Flag.Switch("--all", "Revoke all credentials of the user")],
     };

@@ -38,7 +38,7 @@ internal static class IdentityCommands
     {
         Examples =
             ["swarmnet can-i update service", "swarmnet can-i --user dev use host-mount", "swarmnet can-i --list"],
-        Usage = "[VERB KIND]",
+        Usage = new("[VERB KIND]", Min: 0, Max: 2),
         Flags =
         [
             Flag.Switch("--list", "List all granted permissions"),

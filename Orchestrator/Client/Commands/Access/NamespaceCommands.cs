@@ -25,7 +25,7 @@ internal static class NamespaceCommands
     })
     {
         Examples = ["swarmnet namespace create shop", "swarmnet namespace create --quota-memory 16g staging"],
-        Usage = "NAME", Flags = SettingFlags,
+        Usage = ArgumentSyntax.Exactly(1, "NAME"), Flags = SettingFlags,
     };
 
     public static CliCommand BuildUpdate() => new(

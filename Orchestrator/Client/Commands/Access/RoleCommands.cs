@@ -23,7 +23,7 @@ internal static class RoleCommands
             "swarmnet role create releaser --from viewer --allow update,rollback:service",
             "swarmnet role create no-shell --from deployer --remove '*:exec,port-forward,task-archive'",
         ],
-        Usage = "NAME", Flags = RuleFlags,
+        Usage = ArgumentSyntax.Exactly(1, "NAME"), Flags = RuleFlags,
     };
 
     public static CliCommand BuildUpdate() => new(

@@ -14,7 +14,7 @@ internal static class SnapshotCommands
             "swarmnet volume snapshots shop_data",
             "swarmnet volume snapshots --repository /mnt/backups --password-secret restic shop_data",
         ],
-        Usage = "[VOLUME]",
+        Usage = ArgumentSyntax.Optional("[VOLUME]"),
         Completes = VolumeClient.Kind,
         Flags =
         [

@@ -20,7 +20,7 @@ internal static class VolumeBackupCommand
             "swarmnet volume backup shop_data",
             "swarmnet volume backup --cluster --like shop_data --passphrase-file /root/passphrase",
         ],
-        Usage = "[VOLUME]",
+        Usage = ArgumentSyntax.Optional("[VOLUME]"),
         Completes = VolumeClient.Kind,
         Flags =
         [

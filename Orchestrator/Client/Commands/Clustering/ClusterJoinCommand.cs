@@ -11,7 +11,7 @@ internal static class ClusterJoinCommand
     public static CliCommand Build() => new("join", "Join this host to a cluster.", RunAsync)
     {
         Examples = ["swarmnet join --token SWMTKN-1-… 192.168.1.10:2377"],
-        Usage = "HOST:PORT",
+        Usage = ArgumentSyntax.Exactly(1, "HOST:PORT"),
         Flags =
         [
             Flag.Text("--token", "Join token from \"swarmnet join-token\"; determines the node's role", "token"),

@@ -9,7 +9,7 @@ internal static class JoinTokenCommand
         new("join-token", "Show the command that joins a host to the cluster, or rotate the join token.", RunAsync)
     {
         Examples = ["swarmnet join-token worker", "swarmnet join-token --rotate manager"],
-        Usage = "worker|manager",
+        Usage = ArgumentSyntax.Exactly(1, "worker|manager"),
         Choices = [Worker, Manager],
         Flags =
         [

@@ -10,7 +10,7 @@ internal static class ContextChanges
         "context import", "Create a context from the file that \"swarmnet user create\" wrote.", ImportAsync)
     {
         Examples = ["swarmnet context import prod dev.context", "swarmnet context import --force prod - < dev.context"],
-        Usage = "NAME FILE|-",
+        Usage = ArgumentSyntax.Exactly(2, "NAME FILE|-"),
         Flags = [Flag.Switch("--force", "Replace an existing context of this name", "-f")],
     };
 
@@ -22,25 +22,25 @@ internal static class ContextChanges
             "swarmnet context create prod --host tcp://10.0.0.1:2376 --host tcp://10.0.0.2:2376 --ca-cert ca.pem",
             "swarmnet context create lab --host ssh://root@lab1",
         ],
-        Usage = "NAME", Flags = Settings(),
+        Usage = ArgumentSyntax.Exactly(1, "NAME"), Flags = Settings(),
     };
 
     public static CliCommand BuildUpdate() => new("context update", "Update a context.", UpdateAsync)
     {
         Examples = ["swarmnet context update prod --namespace blue", "swarmnet context update prod --ca-cert ca.pem"],
-        Usage = "NAME", Flags = Settings(),
+        Usage = ArgumentSyntax.Exactly(1, "NAME"), Flags = Settings(),
     };
 
     public static CliCommand BuildUse() => new(
         "context use", "Set the current context. The context \"default\" is this host's daemon.", UseAsync)
     {
-        Examples = ["swarmnet context use prod"], Usage = "NAME",
+        Examples = ["swarmnet context use prod"], Usage = ArgumentSyntax.Exactly(1, "NAME"),
     };
 
     public static CliCommand BuildRemove() => new("context rm", "Remove contexts and their credentials.", RemoveAsync)
     {
         Examples = ["swarmnet context rm prod"],
-        Usage = "NAME [NAME...]",
+        Usage = ArgumentSyntax.AtLeast(1, "NAME [NAME...]"),
         Flags = [Flag.Switch("--force", "Also remove the current context, and switch to default", "-f")],
     };
 

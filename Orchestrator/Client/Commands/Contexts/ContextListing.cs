@@ -27,7 +27,7 @@ internal static class ContextListing
         "context inspect", "Show the details of contexts, without their secrets.", (cli, _) => Inspect(cli))
     {
         Examples = ["swarmnet context inspect prod", "swarmnet context inspect --format '{{.CaCertificate}}'"],
-        Usage = "[NAME...]",
+        Usage = ArgumentSyntax.AtLeast(0, "[NAME...]"),
         Flags = [Flag.Format("json, or a template like '{{.Hosts}}'", "-f")],
     };
 

@@ -16,7 +16,7 @@ internal static class ContextLogin
         "context login", "Log in to a cluster with an OpenID Connect identity provider.", LoginAsync)
     {
         Examples = ["swarmnet context login prod", "swarmnet context login --device"],
-        Usage = "[NAME]",
+        Usage = ArgumentSyntax.Optional("[NAME]"),
         Flags =
         [
             Flag.Text("--provider", "Identity provider, if the cluster has several", "name"),
@@ -27,7 +27,7 @@ internal static class ContextLogin
 
     public static CliCommand BuildLogout() => new("context logout", "Delete the tokens of a login.", LogoutAsync)
     {
-        Examples = ["swarmnet context logout prod"], Usage = "[NAME]",
+        Examples = ["swarmnet context logout prod"], Usage = ArgumentSyntax.Optional("[NAME]"),
     };
 
     private static string NameOf(Invocation cli) => cli.Arguments is [var name] ? name : ContextListing.Current(cli);

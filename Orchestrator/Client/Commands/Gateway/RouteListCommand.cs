@@ -9,7 +9,7 @@ internal static class RouteListCommand
     public static CliCommand Build() => new("route ls", "List the domains and redirects of services.", RunAsync)
     {
         Examples = ["swarmnet route ls", "swarmnet route ls --format '{{.URL}} {{.Message}}' shop"],
-        Usage = "[SERVICE]",
+        Usage = ArgumentSyntax.Optional("[SERVICE]"),
         Completes = ServiceClient.Kind,
         Flags = [Flag.Format("table, json, or a template like '{{.Host}}'"), Flag.Quiet("Only print URLs")],
     };

@@ -27,7 +27,7 @@ internal static class ImageCommands
         "image push", "Send images from the local Docker engine or an archive to the nodes.", PushAsync)
     {
         Examples = ["swarmnet image push shop/web:2", "swarmnet image push --input images.tar.gz"],
-        Usage = "[IMAGE...]",
+        Usage = ArgumentSyntax.AtLeast(0, "[IMAGE...]"),
         Flags =
         [
             Flag.Text(Input, "Archive from docker save or an OCI tool, optionally gzipped; - for stdin", "file", "-i"),

@@ -17,7 +17,7 @@ internal static class RegistryLogin
             "swarmnet login --username dev registry.example.com",
             "swarmnet login --username ci --password-stdin registry.example.com <password",
         ],
-        Usage = "[REGISTRY]",
+        Usage = ArgumentSyntax.Optional("[REGISTRY]"),
         Flags =
         [
             Flag.Text("--username", "Registry username", alias: "-u"),
@@ -29,7 +29,7 @@ internal static class RegistryLogin
         "logout", "Remove the stored credentials for an image registry.", LogoutAsync)
     {
         Examples = ["swarmnet logout registry.example.com"],
-        Usage = "[REGISTRY]",
+        Usage = ArgumentSyntax.Optional("[REGISTRY]"),
     };
 
     private static async Task LoginAsync(Invocation cli, CancellationToken ct)

@@ -68,7 +68,8 @@ internal static class ImportCommands
         params string[] examples)
     {
         Option[] flags = [.. ImportRun.ConnectionFlags, .. ownFlags];
-        return new(path, summary, RunAsync) { Examples = examples, Usage = "[STACK...]", Flags = flags };
+        var usage = ArgumentSyntax.AtLeast(0, "[STACK...]");
+        return new(path, summary, RunAsync) { Examples = examples, Usage = usage, Flags = flags };
 
         async Task RunAsync(Invocation cli, CancellationToken ct)
         {

@@ -7,7 +7,7 @@ internal static class LogLevelCommand
         RunAsync)
     {
         Examples = ["swarmnet log-level", "swarmnet log-level debug", "swarmnet log-level info agents=debug"],
-        Usage = "[LEVEL] [AREA=LEVEL...]",
+        Usage = ArgumentSyntax.AtLeast(0, "[LEVEL] [AREA=LEVEL...]"),
     };
 
     private static async Task RunAsync(Invocation cli, CancellationToken ct)

@@ -10,7 +10,7 @@ internal static class DeleteCommand
         "delete", "Delete Kubernetes objects by name or from manifests. Volumes are kept.", RunAsync)
     {
         Examples = ["swarmnet delete deployment web", "swarmnet delete --ignore-not-found -f manifests/"],
-        Usage = "[KIND NAME... | KIND/NAME...]",
+        Usage = ArgumentSyntax.AtLeast(0, "[KIND NAME... | KIND/NAME...]"),
         Flags =
         [
             .. KubectlFlags.Create(),

@@ -24,7 +24,7 @@ internal static class GetCommand
             "swarmnet get deployments", "swarmnet get pods -n shop -l app=web -o wide",
             "swarmnet get deployment/web -o json",
         ],
-        Usage = "KIND[,KIND...] [NAME...] | KIND/NAME...",
+        Usage = ArgumentSyntax.AtLeast(1, "KIND[,KIND...] [NAME...] | KIND/NAME..."),
         Choices = [All, .. KubeKind.Listed.Select(kind => kind.Plural)],
         Flags =
         [

@@ -12,7 +12,7 @@ internal static class PodLogsCommand
         "logs", "Show the logs of a pod, or of all pods of a workload or service.", RunAsync)
     {
         Examples = ["swarmnet logs web.2", "swarmnet logs -n shop --follow --tail 100 deployment/web"],
-        Usage = "POD|KIND/NAME|SERVICE",
+        Usage = ArgumentSyntax.Exactly(1, "POD|KIND/NAME|SERVICE"),
         Completes = ServiceClient.Kind,
         Flags = [.. LogView.Flags().Select(AsKubectl)],
     };

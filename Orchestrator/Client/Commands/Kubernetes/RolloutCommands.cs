@@ -30,7 +30,7 @@ internal static class RolloutCommands
         (cli, ct) => ForEachWorkloadAsync(cli, workload => RestartAsync(cli, workload, ct), acceptsKind: true, ct))
     {
         Examples = ["swarmnet rollout restart deployment/web", "swarmnet rollout restart -n shop deployment"],
-        Usage = "KIND [NAME...] | KIND/NAME...",
+        Usage = ArgumentSyntax.AtLeast(1, "KIND [NAME...] | KIND/NAME..."),
     };
 
     public static CliCommand BuildHistory() => ForNamedWorkloads(
@@ -42,7 +42,7 @@ internal static class RolloutCommands
         string[] examples, params Option[] flags) => new(
         path, summary, (cli, ct) => ForEachWorkloadAsync(cli, item => act(cli, item, ct), acceptsKind: false, ct))
     {
-        Examples = examples, Usage = "KIND NAME... | KIND/NAME...", MinArguments = 1, Flags = flags,
+        Examples = examples, Usage = ArgumentSyntax.AtLeast(1, "KIND NAME... | KIND/NAME..."), Flags = flags,
     };
 
     /// <summary>Finds all workloads first, so that a misspelt name changes nothing.</summary>

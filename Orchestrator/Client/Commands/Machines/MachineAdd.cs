@@ -32,7 +32,7 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
             "swarmnet machine add --manager admin@host3 admin@host4:2222",
             "swarmnet machine add --new-cluster staging --advertise-addr 10.0.1.0/24 stage1 stage2",
         ],
-        Usage = "[USER@]HOST[:PORT]...", MinArguments = 1,
+        Usage = ArgumentSyntax.AtLeast(1, "[USER@]HOST[:PORT]..."),
         Flags =
         [
             Flag.Switch("--manager", "Add the hosts as managers, and promote those that are workers"),

@@ -19,7 +19,7 @@ internal sealed class MachineRemove(
         RunAsync)
     {
         Examples = ["swarmnet machine rm host3", "swarmnet machine rm --dry-run root@host3 root@host4"],
-        Usage = "NODE|[USER@]HOST[:PORT]...",
+        Usage = ArgumentSyntax.AtLeast(1, "NODE|[USER@]HOST[:PORT]..."),
         Completes = NodeClient.Kind,
         Flags =
         [

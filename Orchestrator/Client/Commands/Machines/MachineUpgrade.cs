@@ -33,7 +33,7 @@ internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, Machine
             "swarmnet machine upgrade", "swarmnet machine upgrade --release ./release host2",
             "swarmnet machine upgrade root@host1 root@host2   # hosts that were installed by hand",
         ],
-        Usage = "[NODE|[USER@]HOST[:PORT]...]", Completes = NodeClient.Kind,
+        Usage = ArgumentSyntax.AtLeast(0, "[NODE|[USER@]HOST[:PORT]...]"), Completes = NodeClient.Kind,
         Flags =
         [
             Flag.Text("--timeout", "Time for each host to become healthy after its restart (default 2m)", "duration"),

@@ -13,7 +13,7 @@ internal static class NetworkCreate
             "swarmnet network create --driver overlay --subnet 10.77.0.0/24 --attachable my_net",
             "swarmnet network create --opt encrypted --internal db_net",
         ],
-        Usage = "NETWORK",
+        Usage = ArgumentSyntax.Exactly(1, "NETWORK"),
         Flags =
         [
             Flag.Text("--driver", "Network driver: overlay (default), or a Docker driver with --scope swarm",

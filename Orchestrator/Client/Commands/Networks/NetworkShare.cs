@@ -16,7 +16,7 @@ internal static class NetworkShare
         })
         {
             Examples = [example],
-            Usage = "NETWORK NAMESPACE...",
+            Usage = ArgumentSyntax.AtLeast(2, "NETWORK NAMESPACE..."),
             Completes = NetworkClient.Kind,
         };
 }

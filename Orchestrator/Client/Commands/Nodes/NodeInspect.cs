@@ -6,7 +6,7 @@ internal static class NodeInspect
     {
         Examples = ["swarmnet node inspect self --pretty", "swarmnet node inspect node2 --format '{{.Status.State}}'"],
         Names = NodeClient.Kind,
-        Usage = "self|NODE [NODE...]",
+        Usage = ArgumentSyntax.AtLeast(1, "self|NODE [NODE...]"),
         Flags = InspectRun.Flags("{{.Status.State}}"),
     };
 

@@ -8,7 +8,7 @@ internal static class NodeTasksCommand
         new("node ps", "List the tasks of all namespaces on nodes (default: this host).", RunAsync)
     {
         Examples = ["swarmnet node ps", "swarmnet node ps node2 --filter desired-state=running"],
-        Usage = "[NODE...]",
+        Usage = ArgumentSyntax.AtLeast(0, "[NODE...]"),
         Completes = NodeClient.Kind,
         Flags = TaskRows.Flags("id, name, label, desired-state", "Only print task ids"),
     };

@@ -40,7 +40,7 @@ internal static class IdentityProviderCommands
             "swarmnet identity-provider create github --issuer https://token.actions.githubusercontent.com "
                 + "--audience swarmnet-prod --rule repository=acme/shop,ref=refs/heads/main,role=deployer:blue",
         ],
-        Usage = "NAME",
+        Usage = ArgumentSyntax.Exactly(1, "NAME"),
         Flags =
         [
             Flag.Text("--issuer", "URL of the issuer, exactly as in its tokens (required)", "url"),

@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Commands.Plugins;
 /// <summary><c>plugin enable</c> and <c>plugin set</c>. No message quotes the value of a setting.</summary>
 internal static class PluginUpdateCommands
 {
-    private const string Usage = "PLUGIN [KEY=VALUE...]";
+    private static readonly ArgumentSyntax Usage = ArgumentSyntax.AtLeast(1, "PLUGIN [KEY=VALUE...]");
     private const int MaxFileBytes = 128 * 1024;
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(25);

@@ -10,7 +10,7 @@ internal static class ClusterBackup
         "backup", "Write the cluster's state to an encrypted file: services, nodes, tokens and the CA.", RunAsync)
     {
         Examples = ["swarmnet backup cluster.bak", "swarmnet backup --passphrase-file /root/phrase - | ssh h 'cat >b'"],
-        Usage = "FILE|-",
+        Usage = ArgumentSyntax.Exactly(1, "FILE|-"),
         Flags =
         [
             Passphrase.Flag,

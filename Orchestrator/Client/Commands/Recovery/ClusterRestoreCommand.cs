@@ -12,7 +12,7 @@ internal static class ClusterRestoreCommand
         "restore", "Restore a cluster from a backup, with this host as its only manager.", RunAsync)
     {
         Examples = ["swarmnet restore cluster.bak", "swarmnet restore --advertise-addr 192.168.1.10 cluster.bak"],
-        Usage = "FILE|-",
+        Usage = ArgumentSyntax.Exactly(1, "FILE|-"),
         Flags =
         [
             Passphrase.Flag,

@@ -22,7 +22,7 @@ internal static class ExplainCommands
         Func<Invocation, CancellationToken, Task> run) => new($"explain {kind}", summary, run)
     {
         Examples = [$"swarmnet explain {kind} {example}", $"swarmnet explain {kind} {example} --format json"],
-        Usage = kind == "node" ? "self|NODE" : kind.ToUpperInvariant(),
+        Usage = ArgumentSyntax.Exactly(1, kind == "node" ? "self|NODE" : kind.ToUpperInvariant()),
         Completes = completes,
         Flags = [Flag.Format("table or json", "-f")],
     };

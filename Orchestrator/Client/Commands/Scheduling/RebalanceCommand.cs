@@ -12,7 +12,7 @@ internal static class RebalanceCommand
         + "are not rebalanced.", RunAsync)
     {
         Examples = ["swarmnet rebalance --dry-run", "swarmnet rebalance --max-moves 3 web api"],
-        Usage = "[SERVICE...]",
+        Usage = ArgumentSyntax.AtLeast(0, "[SERVICE...]"),
         Completes = ServiceClient.Kind,
         Flags =
         [

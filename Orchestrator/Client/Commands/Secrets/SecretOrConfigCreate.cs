@@ -12,7 +12,7 @@ internal static class SecretOrConfigCreate
                 $"swarmnet {noun} create my_{noun} ./file.txt",
                 $"printf '%s' \"$VALUE\" | swarmnet {noun} create --label team=a my_{noun} -",
             ],
-            Usage = kind == SecretOrConfigClient.Secret ? "SECRET [FILE|-]" : "CONFIG FILE|-",
+            Usage = UsageOf(kind),
             Flags =
             [
                 Flag.List("--label", "Label, key=value", alias: "-l"),
@@ -21,6 +21,10 @@ internal static class SecretOrConfigCreate
             ],
         };
     }
+
+    public static ArgumentSyntax UsageOf(ArgumentKind kind) => kind == SecretOrConfigClient.Secret
+        ? new("SECRET [FILE|-]", Min: 1, Max: 2)
+        : ArgumentSyntax.Exactly(2, "CONFIG FILE|-");
 
     private static async Task RunAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)
     {

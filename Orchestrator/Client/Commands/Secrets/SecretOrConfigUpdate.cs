@@ -22,7 +22,7 @@ internal static class SecretOrConfigUpdate
                 $"swarmnet {noun} update my_{noun} ./file.txt",
                 $"printf '%s' \"$VALUE\" | swarmnet {noun} update my_{noun} -",
             ],
-            Usage = isSecret ? "SECRET [FILE|-]" : "CONFIG FILE|-",
+            Usage = SecretOrConfigCreate.UsageOf(kind),
             Completes = kind,
             Flags =
             [

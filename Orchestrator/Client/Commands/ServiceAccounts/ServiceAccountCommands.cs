@@ -10,7 +10,7 @@ internal static class ServiceAccountCommands
         CreateAsync)
     {
         Examples = ["swarmnet service-account create monitor --role viewer"],
-        Usage = "NAME",
+        Usage = ArgumentSyntax.Exactly(1, "NAME"),
         Flags = [Flag.List("--role", "Role to grant: ROLE, ROLE:NAMESPACE or ROLE:* (required)", "role")],
     };
 

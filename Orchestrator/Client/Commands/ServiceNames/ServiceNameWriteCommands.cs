@@ -16,7 +16,7 @@ internal static class ServiceNameWriteCommands
             "swarmnet service-name create shop --network front --service blue --service green --port 80:8080",
             "swarmnet service-name create peers --network back --service etcd --headless --publish-not-ready",
         ],
-        Usage = "NAME",
+        Usage = ArgumentSyntax.Exactly(1, "NAME"),
         Flags =
         [
             .. CommonFlags(),
@@ -31,7 +31,7 @@ internal static class ServiceNameWriteCommands
     {
         Examples = ["swarmnet service-name update shop --service-add green --service-rm blue"],
         Completes = ServiceNameClient.Kind,
-        Usage = "NAME",
+        Usage = ArgumentSyntax.Exactly(1, "NAME"),
         Flags =
         [
             .. CommonFlags(),

@@ -14,7 +14,7 @@ internal static class ServiceCreate
             "swarmnet service create --dry-run --replicas 10 --reserve-memory 2g nginx",
             "swarmnet service create --name ping --limit-memory 64m alpine ping -c 100 10.0.0.1",
         ],
-        Usage = "IMAGE [COMMAND] [ARG...]",
+        Usage = ArgumentSyntax.AtLeast(1, "IMAGE [COMMAND] [ARG...]"),
         StopsAtFirstArgument = true,
         Flags =
         [

@@ -13,7 +13,7 @@ internal static class ServiceLogs
             "swarmnet service logs --follow web", "swarmnet service logs --tail 100 --since 10m --timestamps web",
             "swarmnet service logs --task 2 --grep timeout web", "swarmnet service logs --container migrate web",
         ],
-        Usage = "SERVICE|TASK",
+        Usage = ArgumentSyntax.Exactly(1, "SERVICE|TASK"),
         Completes = ServiceClient.Kind,
         Flags =
         [

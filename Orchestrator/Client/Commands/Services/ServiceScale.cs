@@ -10,7 +10,7 @@ internal static class ServiceScale
         new("service scale", "Set the number of replicas of services, and wait until they converge.", RunAsync)
     {
         Examples = ["swarmnet service scale web=5", "swarmnet service scale web=5 worker=0"],
-        Usage = "SERVICE=REPLICAS [SERVICE=REPLICAS...]",
+        Usage = ArgumentSyntax.AtLeast(1, "SERVICE=REPLICAS [SERVICE=REPLICAS...]"),
         Completes = ServiceClient.Kind,
         Flags = ConvergenceOptions.Flags(),
     };

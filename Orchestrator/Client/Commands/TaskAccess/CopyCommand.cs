@@ -17,7 +17,7 @@ internal static class CopyCommand
             "swarmnet cp web.2:/var/log/nginx ./logs", "swarmnet cp ./site/. web:/usr/share/nginx/html",
             "swarmnet cp db:/backup - | gzip > backup.tar.gz",
         ],
-        Usage = "SOURCE DESTINATION",
+        Usage = ArgumentSyntax.Exactly(2, "SOURCE DESTINATION"),
         Flags =
         [
             Flag.Switch("--archive", "Keep the user and group IDs of the source", "-a"),

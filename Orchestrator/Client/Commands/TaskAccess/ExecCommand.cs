@@ -22,7 +22,7 @@ internal static class ExecCommand
             "swarmnet exec -it web sh", "swarmnet exec web.2 cat /etc/hosts", "swarmnet exec -i db psql < schema.sql",
             "swarmnet exec --new web ./manage.py migrate",
         ],
-        Usage = "TASK COMMAND [ARG...]",
+        Usage = ArgumentSyntax.AtLeast(2, "TASK COMMAND [ARG...]"),
         StopsAtFirstArgument = true,
         HasTargetBeforeCommand = true,
         ForwardsSignals = true,

@@ -13,8 +13,7 @@ internal static class PortForwardCommand
         + "service, a slot such as web.2, or a task ID.", TaskAccessCommands.InOwnProcess(RunAsync))
     {
         Examples = ["swarmnet port-forward db 5432", "swarmnet port-forward web.2 8080:80 :9090"],
-        Usage = "TASK [LOCAL_PORT:]PORT [[LOCAL_PORT:]PORT...]",
-        MinArguments = 2,
+        Usage = ArgumentSyntax.AtLeast(2, "TASK [LOCAL_PORT:]PORT [[LOCAL_PORT:]PORT...]"),
         Completes = ServiceClient.Kind,
         Flags = [Flag.Text("--address", "Local IP address to listen on (default 127.0.0.1)", "ip")],
     };

@@ -17,7 +17,7 @@ internal static class RouteLogsCommand
             "swarmnet route logs --follow", "swarmnet route logs shop --status 5xx --since 1h --tail all",
             "swarmnet route logs --format json",
         ],
-        Usage = "[SERVICE]",
+        Usage = ArgumentSyntax.Optional("[SERVICE]"),
         Completes = ServiceClient.Kind,
         Flags =
         [

@@ -17,7 +17,7 @@ internal static class RecommendCommand
             "swarmnet service recommend", "swarmnet service recommend --period 7d web",
             "swarmnet service recommend --apply web",
         ],
-        Usage = "[SERVICE...]",
+        Usage = ArgumentSyntax.AtLeast(0, "[SERVICE...]"),
         Completes = ServiceClient.Kind,
         Flags =
         [

@@ -40,7 +40,7 @@ internal sealed class TopCommand(Invocation cli, string subject, ClusterUsage us
             "swarmnet top", "swarmnet top nodes", "swarmnet top traffic",
             "swarmnet top tasks --no-stream --format json",
         ],
-        Usage = "[nodes|services|tasks|containers|traffic]",
+        Usage = ArgumentSyntax.Optional("[nodes|services|tasks|containers|traffic]"),
         Flags =
         [
             Flag.Switch("--no-stream", "Print once and exit"), Flag.Format(),

@@ -9,7 +9,7 @@ internal static class VolumeMoveCommand
         RunAsync)
     {
         Examples = ["swarmnet volume move shop_data node3", "swarmnet volume move --cancel shop_data"],
-        Usage = "VOLUME [NODE]",
+        Usage = new("VOLUME [NODE]", Min: 1, Max: 2),
         Completes = VolumeClient.Kind,
         Flags =
         [

@@ -14,8 +14,7 @@ internal static class DeployWebhookCommand
             "swarmnet service webhook web", "swarmnet service webhook --ls", "swarmnet service webhook --rm 4k2j9x",
             "curl -X POST 'URL?tag=1.2'",
         ],
-        Usage = "SERVICE | --ls [SERVICE] | --rm ID [ID...]",
-        MinArguments = 0, // --ls needs none
+        Usage = ArgumentSyntax.AtLeast(0, "SERVICE | --ls [SERVICE] | --rm ID [ID...]"), // --ls needs none
         Completes = ServiceClient.Kind,
         Flags =
         [

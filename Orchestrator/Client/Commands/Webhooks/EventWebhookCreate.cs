@@ -16,7 +16,7 @@ internal static class EventWebhookCreate
             "swarmnet webhook create --url https://HOST/PATH --payload slack --event 'problem.*' chat",
             "swarmnet webhook create --url https://HOST/PATH --heartbeat 1m monitor",
         ],
-        Usage = "NAME",
+        Usage = ArgumentSyntax.Exactly(1, "NAME"),
         Flags =
         [
             Flag.Text(

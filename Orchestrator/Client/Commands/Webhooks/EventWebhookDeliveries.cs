@@ -20,7 +20,7 @@ internal static class EventWebhookDeliveries
         "webhook redeliver", "Resend one or more events from the last 24 hours.", RedeliverAsync)
     {
         Examples = ["swarmnet webhook redeliver alarm 41-0", "swarmnet webhook redeliver --from 41-0 alarm"],
-        Usage = "WEBHOOK [CURSOR]",
+        Usage = new("WEBHOOK [CURSOR]", Min: 1, Max: 2),
         Completes = EventWebhookClient.Kind,
         Flags = [Flag.Text("--from", "Resend the event at this cursor and all later events", "cursor")],
     };
