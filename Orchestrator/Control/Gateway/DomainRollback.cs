@@ -25,9 +25,8 @@ internal static class DomainRollback
     /// than the target, because an update that changes only labels adds a revision with the same template.</summary>
     private static ServiceSpec NewestSpecWithTemplateOf(StateSnapshot state, ServiceRevision target)
     {
-        var template = TemplateIdentity.Canonical(target.Spec);
-        return state.RevisionsOf(target.ServiceId)
-            .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
+        var hasTemplate = TemplateIdentity.Matches(target.Spec);
+        return state.RevisionsOf(target.ServiceId).Last(revision => hasTemplate(revision.Spec)).Spec;
     }
 
     /// <summary>Restores only the options that the old tasks rely on. If the result cannot work, restores all the

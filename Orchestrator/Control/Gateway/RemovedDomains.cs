@@ -26,11 +26,9 @@ internal static class RemovedDomains
     /// the images v1, v2, v1 and v1, this is revision 3, whereas <c>TemplateRevision</c> is 1.</summary>
     private static ServiceRevision LastTemplateChange(StateSnapshot state, Service service)
     {
-        var template = TemplateIdentity.Canonical(state.Revision(service.Id, service.TemplateRevision)!.Spec);
-        var newestFirst = state.RevisionsOf(service.Id).Reverse();
-        return newestFirst.SkipWhile(revision => !HasTemplate(revision)).TakeWhile(HasTemplate).Last();
-
-        bool HasTemplate(ServiceRevision revision) =>
-            TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template);
+        var hasTemplate = TemplateIdentity.Matches(state.Revision(service.Id, service.TemplateRevision)!.Spec);
+        return state.RevisionsOf(service.Id).Reverse()
+            .SkipWhile(revision => !hasTemplate(revision.Spec))
+            .TakeWhile(revision => hasTemplate(revision.Spec)).Last();
     }
 }

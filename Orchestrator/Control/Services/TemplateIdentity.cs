@@ -22,13 +22,21 @@ public static class TemplateIdentity
     /// <returns>the oldest revision with an equal <see cref="Canonical"/> form; null if there is none</returns>
     public static ServiceRevision? Find(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
-        var desired = Canonical(spec);
-        return CurrentIfOnlyDomainsRemoved(state, service, desired)
-            ?? state.RevisionsOf(service).FirstOrDefault(revision => Canonical(revision.Spec).SequenceEqual(desired));
+        var hasTemplate = Matches(spec);
+        return CurrentIfOnlyDomainsRemoved(state, service, hasTemplate)
+            ?? state.RevisionsOf(service).FirstOrDefault(revision => hasTemplate(revision.Spec));
+    }
+
+    /// <returns>a test for an equal <see cref="Canonical"/> form, which serializes the given spec only once</returns>
+    public static Predicate<ServiceSpec> Matches(ServiceSpec spec)
+    {
+        var canonical = Canonical(spec);
+        return other => Canonical(other).AsSpan().SequenceEqual(canonical);
     }
 
     /// <summary>Removing the last --domain does not replace the tasks. They stay on the ingress network.</summary>
-    private static ServiceRevision? CurrentIfOnlyDomainsRemoved(StateSnapshot state, ServiceId id, byte[] desired)
+    private static ServiceRevision? CurrentIfOnlyDomainsRemoved(
+        StateSnapshot state, ServiceId id, Predicate<ServiceSpec> isDesired)
     {
         var stored = state.Service(id);
         if (stored is null || stored.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused })
@@ -37,7 +45,7 @@ public static class TemplateIdentity
         if (current is null || !GatewayOptions.JoinsIngressOnlyForDomain(current.Spec))
             return null;
         var withoutDomains = current.Spec with { Labels = current.Spec.Labels.Remove(GatewayOptions.Domains.Label) };
-        return Canonical(withoutDomains).AsSpan().SequenceEqual(desired) ? current : null;
+        return isDesired(withoutDomains) ? current : null;
     }
 
     /// <summary>Whether the tasks of both specs behave the same. Ignores placement, restart policy and DNS aliases. For
