@@ -24,7 +24,6 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
         SendAsync(Path.Combine(directory, ProxyFiles.Socket(pid)), request, ct);
 
     /// <summary>Receives the services that need a task, until cancelled or until the proxy exits.</summary>
-    /// <returns>at once if the proxy cannot queue requests, as in builds before version 0.3</returns>
     public async Task WatchActivationsAsync(int pid, Action<ImmutableArray<ServiceId>> received, CancellationToken ct)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -34,8 +33,7 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
                 new UnixDomainSocketEndPoint(Path.Combine(directory, ProxyFiles.Socket(pid))), ct);
             await using var stream = new NetworkStream(socket);
             await FrameStream.WriteFrameAsync(stream, new ProxyRequest { WatchesActivations = true }, ct);
-            while (await FrameStream.ReadFrameAsync<ProxyReport>(stream, ProxyFiles.MaxFrameBytes, ct)
-                is { Activations.IsEmpty: false } report)
+            while (await FrameStream.ReadFrameAsync<ProxyReport>(stream, ProxyFiles.MaxFrameBytes, ct) is { } report)
                 received(report.Activations);
         }
         catch (Exception e) when (e is IOException or SocketException or InvalidDataException

@@ -25,9 +25,7 @@ internal static class PodClient
     /// <param name="format">the format that introduced the feature; at least Formats.Pods</param>
     public static async Task RequireFormatAsync(this ApiClient api, int format, string feature, CancellationToken ct)
     {
-        var features = await api.GetFeaturesAsync(ct);
-        var impliedFormat = features.Pods ? Formats.Pods : 0; // only builds before 0.3 report Pods and format 0
-        if (Math.Max(features.Format, impliedFormat) < format)
+        if ((await api.GetFeaturesAsync(ct)).Format < format)
             throw new CliException(
                 ExitCode.Failed, $"the daemon does not support {feature}", null, "Upgrade swarmnet on all managers.");
     }

@@ -192,7 +192,7 @@ public sealed record NetworkPolicy
 
     [Key(3)] public long EgressBandwidth { get; init; }
 
-    /// <summary>Ports that every caller may use. Only builds before 0.3 ignore this, and reject such calls.</summary>
+    /// <summary>Ports that every caller may use.</summary>
     [Key(4)] public ImmutableArray<int> OpenPorts { get; init; } = [];
 
     /// <param name="caller">null for a container that is not a task</param>
