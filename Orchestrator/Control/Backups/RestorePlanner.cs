@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
@@ -105,6 +106,10 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         // read that format, but can run only in a clone of the source's task.
         return taskToClone is null ? null : _catalog.PolicyOf(ns, source);
     }
+
+    /// <summary>Files are restored without a task, even if step 3 found one to clone.</summary>
+    public static bool NeedsTemporaryService(BackupRun run, [NotNullWhen(true)] ServiceTask? taskToClone) =>
+        taskToClone is not null && !run.Settings.Command.IsEmpty;
 
     /// <summary>Step 6, if a clone from step 3 loads a dump: chooses the node of its temporary service.</summary>
     public BackupRun InTemporaryService(BackupRun run, ServiceTask sourceTask)

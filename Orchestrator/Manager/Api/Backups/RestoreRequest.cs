@@ -29,7 +29,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         var (run, taskToClone) = ReadRequest(planner, source);
         if (run.Settings.Command.IsEmpty)
             run = WithDefaultCommand(planner, run, taskToClone);
-        if (taskToClone is null || run.Settings.Command.IsEmpty)
+        if (!RestorePlanner.NeedsTemporaryService(run, taskToClone))
             return planner.Place(run);
         manager.Require(new(Verb.Create, "service"), "a temporary service loads the dump");
         RequireAccessToTasksOf(source);

@@ -24,18 +24,19 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 
     /// <returns>the reason why each volume must not be deleted, by volume name</returns>
     public async Task<IReadOnlyDictionary<string, string>> KeptVolumesAsync(
-        IEnumerable<string> names, CancellationToken ct) => (await QueryUseAsync(RemovalOf(names), ct)).KeptVolumes;
+        IEnumerable<string> names, CancellationToken ct) =>
+        (await QueryUseAsync(EngineUses.ForRemoval(names), ct)).KeptVolumes;
 
     public async Task<UsedImageIndex> KeptImagesAsync(CancellationToken ct) =>
         new((await QueryUseAsync(new() { RemovesImages = true }, ct)).Images);
 
     /// <summary>Resolves each name to the engine volume with its current data, or to an error message.</summary>
     public async Task<ImmutableArray<ResolvedVolume>> ResolveAsync(IEnumerable<string> names, CancellationToken ct) =>
-        (await QueryUseAsync(new() { MountedVolumes = [.. WithoutAnonymous(names)] }, ct)).Mounts;
+        (await QueryUseAsync(EngineUses.ForMount(names), ct)).Mounts;
 
     public async Task RequireUnusedVolumeAsync(string name, bool force, CancellationToken ct)
     {
-        var use = await QueryUseAsync(RemovalOf([name]) with { IsForced = force }, ct);
+        var use = await QueryUseAsync(EngineUses.ForRemoval([name]) with { IsForced = force }, ct);
         if (use.KeptVolumes.TryGetValue(name, out var rejection))
             throw ApiException.Conflict(rejection, ErrorCodes.InUse);
     }
@@ -82,12 +83,6 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
                 // The node has removed it meanwhile.
             }
     }
-
-    private static EngineUseRequest RemovalOf(IEnumerable<string> volumes) =>
-        new() { RemovedVolumes = [.. WithoutAnonymous(volumes)] };
-
-    private static IEnumerable<string> WithoutAnonymous(IEnumerable<string> volumes) =>
-        volumes.Where(name => !VolumeInventory.IsAnonymous(name));
 
     private async Task<EngineUse> QueryUseAsync(EngineUseRequest request, CancellationToken ct)
     {

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Nodes;
-using Orchestrator.Control.Pods;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
@@ -48,22 +47,21 @@ internal static class NodeWrites
         }, ct);
     }
 
-    /// <summary>Also marks the node's unfinished tasks as orphaned, since their status will never arrive.</summary>
     /// <param name="force">removes a worker even if it is up; removes a manager only if it is down, but then even
     /// at the cost of the quorum</param>
     public static Task RemoveAsync(ManagerContext manager, string name, bool force, CancellationToken ct) =>
         manager.CommitAsync(state =>
         {
             var node = Lookups.Node(state, name);
-            var removal = RemovalChanges(state, node, manager.Time.GetUtcNow());
+            var removal = NodeDeletion.Changes(state, node, manager.Time.GetUtcNow());
             var group = manager.Group.Status;
             if (group.MemberOf(node.Id) is not null)
             {
                 RequireRemovable(node, group, force);
                 return ManagerLoss.Preconditions(state, group, node, force).Concat(removal);
             }
-            if (!force)
-                RequireStopped(state, node);
+            if (!force && NodeDeletion.Problem(state, node) is { } problem)
+                throw ApiException.Bad(problem);
             return removal;
         }, ct);
 
@@ -74,30 +72,12 @@ internal static class NodeWrites
             if (state.Node(id) is not { } node)
                 return [];
             DeadNode.RequireDown(node);
-            var (group, removal) = (manager.Group.Status, RemovalChanges(state, node, manager.Time.GetUtcNow()));
+            var removal = NodeDeletion.Changes(state, node, manager.Time.GetUtcNow());
+            var group = manager.Group.Status;
             return group.MemberOf(id) is null
                 ? removal
                 : ManagerLoss.Preconditions(state, group, node, force: false).Concat(removal);
         }, ct);
-
-    /// <summary>Removal replaces tasks at once, so exclusive ones (never to run twice) must have stopped.</summary>
-    private static void RequireStopped(StateSnapshot state, Node node)
-    {
-        if (node.IsReady)
-            throw ApiException.Bad($"node {node.Id} is not down and can't be removed");
-        var running = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources()).ToArray();
-        if (node.Status.State == NodeState.Unknown && running.Length > 0)
-            throw ApiException.Bad($"node {node.Id} is not down and can't be removed: its state is still unknown. "
-                + "Wait until it is down, or use --force if you are sure that the host is powered off");
-        if (running.FirstOrDefault(task => PodIdentity.AwaitsNode(state, task)) is { } pod)
-            throw ApiException.Bad($"node {node.Id} may still be running {state.NameOf(pod)}, a pod of a StatefulSet. "
-                + "Bring the node back, or use --force if you are sure that the host is powered off");
-        if (running.FirstOrDefault(task => NodeEviction.MayStillRun(state, task)) is { } exclusive)
-            throw ApiException.Bad(
-                $"node {node.Id} may still be running {state.NameOf(exclusive)}, which is exclusive. "
-                + (node.Status.HasNoDaemon ? "Start its daemon" : "Wait until the node has stopped the task")
-                + ", or use --force if you are sure that the host is powered off");
-    }
 
     private static void RequireRemovable(Node node, GroupStatus group, bool force)
     {
@@ -110,19 +90,6 @@ internal static class NodeWrites
                         + node.Description.Hostname
                     : ""));
     }
-
-    private static IEnumerable<Change> RemovalChanges(StateSnapshot state, Node node, DateTimeOffset now) => state
-        .TasksOn(node.Id).Values
-        .Where(task => !task.Status.State.IsTerminal())
-        .Select(task => Change.Update(task with
-        {
-            Meta = task.Meta.Touched(now),
-            Status = task.Status with
-            {
-                State = TaskState.Orphaned, Timestamp = now, Message = "the node was removed from the cluster",
-            },
-        }))
-        .Append(Change.Delete(node));
 }
 
 /// <summary>The node to change, as the caller last saw it.</summary>

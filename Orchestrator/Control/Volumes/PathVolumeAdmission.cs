@@ -1,12 +1,11 @@
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Stacks;
-using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Names;
 
-namespace Orchestrator.Manager.Api.Volumes.Paths;
+namespace Orchestrator.Control.Volumes;
 
 /// <summary>Rejects a bind mount that would hide a stack's data. swarmnet stores a relative path (<c>./data</c>) in a
 /// volume or an uploaded secret, but Docker's client and releases before 0.4 send it as a bind mount. Pure.</summary>
-internal static class PathVolumeAdmission
+public static class PathVolumeAdmission
 {
     private const int MaxDepth = 16;
 
@@ -40,8 +39,8 @@ internal static class PathVolumeAdmission
             var upload = old?.Template.AllSecrets().FirstOrDefault(secret => secret.Target == uploadTarget);
             var hidden = upload?.Name ?? CandidateNames(stack, bind.Source).FirstOrDefault(IsStored);
             if (hidden is not null)
-                throw ApiException.Conflict($"the bind mount of {bind.Source} would hide the files that stack {stack} "
-                    + $"keeps in {hidden}: deploy with swarmnet 0.4 or later");
+                throw StorageException.Conflict($"the bind mount of {bind.Source} would hide the files that stack "
+                    + $"{stack} keeps in {hidden}: deploy with swarmnet 0.4 or later");
         }
 
         // The name is referenced by a service, or is a volume that has data on some node.
@@ -71,8 +70,8 @@ internal static class PathVolumeAdmission
             if (volume.Volume?.Labels.GetValueOrDefault(UploadNames.PathLabel) is { } path
                 && !mounts.Any(mount => mount.Source == volume.Source)
                 && mounts.Any(mount => mount.Type == MountType.Bind && mount.Target.TrimEnd('/') == volume.Target))
-                throw ApiException.Conflict($"the data of {path} is in volume {volume.Source}, and a bind mount at "
-                    + $"{volume.Target} would hide it: deploy with swarmnet 0.4 or later. To use the bind mount "
+                throw StorageException.Conflict($"the data of {path} is in volume {volume.Source}, and a bind mount "
+                    + $"at {volume.Target} would hide it: deploy with swarmnet 0.4 or later. To use the bind mount "
                     + $"instead, first run: swarmnet service rm {old.Name}{Namespaces.Flag(old.Namespace)}");
     }
 }
