@@ -2,7 +2,6 @@ using Microsoft.CodeAnalysis;
 
 namespace Orchestrator.Generator;
 
-/// <summary>Reports an unsupported record as a compile error at the offending line.</summary>
 internal static class CompileError
 {
     public static string Of(ISymbol symbol, string reason)

@@ -24,7 +24,6 @@ public sealed record CliContext
 
     public Func<string, string?> Variable { get; init; } = _ => null;
 
-    /// <summary>The working directory.</summary>
     public string Folder { get; init; } = "/";
 
     public Func<string, byte[]> ReadFile { get; init; } = path =>

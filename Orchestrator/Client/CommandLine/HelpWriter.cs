@@ -104,7 +104,6 @@ internal static class HelpWriter
             index == 0 ? (row.Key.PadRight(width) + line).TrimEnd() : new string(' ', width) + line))]);
     }
 
-    /// <summary>Writes nothing for a section without lines.</summary>
     private static void WriteSection(TextWriter output, string title, IReadOnlyList<string> lines)
     {
         if (lines.Count == 0)

@@ -44,7 +44,6 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
         }
     }
 
-    /// <summary>The warnings from managers that this command has already printed.</summary>
     public HashSet<string> ShownWarnings { get; } = new(StringComparer.Ordinal);
 
     public DateTimeOffset Now => context.Clock.GetUtcNow();

@@ -1,6 +1,5 @@
 namespace Orchestrator.Client.Commands;
 
-/// <summary>Reads a file that the user named in a flag or an argument.</summary>
 internal static class UserFile
 {
     /// <summary>Turns a missing, unreadable or malformed file into a usage error.</summary>

@@ -49,7 +49,6 @@ internal sealed class CredentialStore(CliContext context)
         });
     }
 
-    /// <returns>whether any credentials were stored</returns>
     public async Task<bool> RemoveAsync(string registry, CancellationToken ct)
     {
         var server = ServerOf(registry);

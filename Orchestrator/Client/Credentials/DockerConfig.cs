@@ -78,7 +78,6 @@ internal sealed class DockerConfig(CliContext context, string path, JsonObject c
         logins[server] = entry;
     }
 
-    /// <returns>whether the server had an entry</returns>
     public bool Remove(string server)
     {
         if (content[Logins] is not JsonObject logins)

@@ -6,7 +6,6 @@ namespace Orchestrator.Client.Rendering;
 /// <summary>Parses and renders --format templates. Errors point at their position.</summary>
 internal static class FormatOption
 {
-    /// <returns>a function that renders one value</returns>
     public static Func<JsonNode?, string> Parse(string format, TemplateSchema schema)
     {
         // The shell passes \t and \n as two characters each.

@@ -3,7 +3,6 @@ using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>Creates or updates a service spec from flags.</summary>
 internal static class SpecBuilder
 {
     public static IEnumerable<Option> CreateOptions() =>

@@ -22,7 +22,6 @@ public sealed record ComposeInput
     /// <summary>Whether the stack runs an earlier build with this generated <c>name:tag</c>.</summary>
     public Func<string, bool> IsBuildDeployed { get; init; } = _ => false;
 
-    /// <summary>The working directory.</summary>
     public required string Folder { get; init; }
 
     public required string Home { get; init; }

@@ -24,7 +24,6 @@ public static class KeyValues
     public static string KeyOf(string text) =>
         text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var at ? text[..at] : text;
 
-    /// <summary>Appends the item, or replaces the one with the same key.</summary>
     public static void Put<T>(List<T> items, T item, Func<T, string?> keyOf)
     {
         var key = keyOf(item);

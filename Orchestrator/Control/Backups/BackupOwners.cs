@@ -17,7 +17,6 @@ public sealed class BackupOwners(Cluster cluster)
     /// <returns>the position of the snapshot's cluster in the ancestry, from 1; 0 for an unrelated cluster</returns>
     public int RankOf(ResticSnapshot snapshot) => Array.IndexOf(_ancestry, SnapshotNames.OwnerOf(snapshot)) + 1;
 
-    /// <summary>Whether this cluster or one of its ancestors took the snapshot.</summary>
     public bool IsInAncestry(ResticSnapshot snapshot) => RankOf(snapshot) > 0;
 
     /// <summary>The snapshot is from a restore outside this ancestry, which may be a real recovery or a test.</summary>

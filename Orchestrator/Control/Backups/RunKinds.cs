@@ -1,6 +1,5 @@
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Tells the kinds of backups and restores apart.</summary>
 internal static class RunKinds
 {
     /// <summary>A command in the task writes or loads a database dump. Otherwise restic copies files.</summary>

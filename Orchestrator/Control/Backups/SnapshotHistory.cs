@@ -99,7 +99,6 @@ public sealed class SnapshotHistory
                 && !runs.Any(run => SnapshotNames.BelongsTo(snapshot, run)));
     }
 
-    /// <summary>The snapshot of the last backup that the cluster has recorded.</summary>
     public ResticSnapshot? LastRecordedSnapshotOf(string volume) => SnapshotsOf(volume).LastOrDefault(
         snapshot => _finishedRuns[volume].Any(run => !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run)));
 

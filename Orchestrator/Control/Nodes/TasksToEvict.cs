@@ -6,7 +6,6 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Nodes;
 
-/// <summary>A task that its node may not run any more, and why.</summary>
 internal sealed record TaskToEvict(ServiceTask Task, StopCause Cause, string Reason);
 
 /// <summary>

@@ -79,7 +79,6 @@ internal sealed class FairShareTurns(
         return size;
     }
 
-    /// <summary>Schedules the first tasks of the group.</summary>
     /// <returns>how many tasks are done for this cycle: the batch, or the whole group if it cannot proceed</returns>
     private int ScheduleBatch(TaskGroup group, int size)
     {

@@ -7,7 +7,6 @@ namespace Orchestrator.Control.Safety;
 /// <remarks>This is a heuristic, so callers may use it only to delay a stop or to rank nodes.</remarks>
 public static class DatabasePeers
 {
-    /// <returns>the service's peers, without the service itself; empty if it has none</returns>
     public static ImmutableArray<Service> OthersOf(StateSnapshot state, Service service)
     {
         if (!IsCandidate(state, service))

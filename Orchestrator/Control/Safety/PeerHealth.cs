@@ -8,7 +8,6 @@ internal sealed class PeerHealth(StateSnapshot state, Service peer)
 {
     private readonly ServiceTask[] _history = [.. state.TasksOf(peer.Id).Values];
 
-    /// <summary>The tasks that are not being shut down.</summary>
     public IEnumerable<ServiceTask> CurrentTasks => _history.Where(task => task.IsDesiredToRun());
 
     public NodeId? LastHealthyNode => OnceHealthyTasks.MaxBy(task => task.Meta.CreatedAt)?.NodeId;

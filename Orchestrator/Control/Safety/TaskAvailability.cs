@@ -7,7 +7,6 @@ internal sealed class TaskAvailability(StateSnapshot state)
     private readonly Dictionary<ServiceId, ReadyReplicas> _replicas = [];
     private readonly HashSet<TaskId> _stopped = [];
 
-    /// <summary>Whether the checks so far have depended on the replicas of more than one service.</summary>
     public bool HasCountedSeveralServices => _replicas.Count > 1;
 
     public static bool HasDependencies(ServiceTask task) => task.Allocation is { Shared.IsEmpty: false };

@@ -2,7 +2,6 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>An image's names, as a Docker engine lists them.</summary>
 public sealed record ListedImage(string Id, ImmutableArray<string> RepoTags, ImmutableArray<string> RepoDigests)
 {
     /// <summary>Omits untagged entries, and the digests that the containerd image store lists as tags.</summary>

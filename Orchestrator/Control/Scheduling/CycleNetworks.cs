@@ -13,7 +13,6 @@ internal sealed class CycleNetworks(StateSnapshot state, TaskAddresses addresses
 
     public ImmutableArray<Node> UnencryptedNodes => _unencrypted ??= NoEncryption.Of(state);
 
-    /// <summary>The first of the networks that has no address left.</summary>
     public SwarmNetwork? FirstFull(ImmutableArray<SwarmNetwork> networks)
     {
         foreach (var network in networks)

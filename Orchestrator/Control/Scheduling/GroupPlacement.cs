@@ -40,7 +40,6 @@ internal sealed class GroupPlacement(SchedulingCycle cycle, TaskGroup group, Lis
         return RequeueOn;
     }
 
-    /// <summary>Places the task on the node that the strategy picks.</summary>
     public bool TryPlaceAnywhere(int index)
     {
         _placeOnNextNode ??= group.Request.Strategy == SchedulingStrategy.Random

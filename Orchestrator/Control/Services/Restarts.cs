@@ -1,6 +1,5 @@
 namespace Orchestrator.Control.Services;
 
-/// <summary>Applies the restart policy to finished tasks.</summary>
 public static class Restarts
 {
     /// <summary>From this many consecutive failures on, a slot is in a crash loop.</summary>

@@ -9,7 +9,6 @@ namespace Orchestrator.Control.Services;
 /// replacements are created at once, and each stop must respect the disruption budgets.</summary>
 internal sealed class RollingUpdate(TaskPlan plan, Service service, UpdateProgress progress)
 {
-    /// <summary>The slots that have got a replacement in this reconciliation.</summary>
     private readonly HashSet<TaskSlot> _replacedSlots = [];
 
     private DisruptionCheck? _budgetsAfterStops;

@@ -78,7 +78,6 @@ public static class OneShots
 
     // Finding tasks
 
-    /// <summary>Whether the task is a retry that has not started yet.</summary>
     public static bool IsPendingRetry(ServiceTask task) =>
         task is { Desired: TaskState.Ready, MayStart: false, Restart.Failures: > 0 } && !task.Status.State.IsTerminal();
 
@@ -88,7 +87,6 @@ public static class OneShots
         KeysOfDependents(state, service).Select(key => state.Services.GetValueOrDefault(key)).OfType<Service>()
             .Append(service).SelectMany(user => state.TasksOf(user.Id).Values).Where(task => IsMigrating(state, task));
 
-    /// <summary>The tasks in progress of the stack's one-shots.</summary>
     /// <param name="state">the view of the stack's namespace</param>
     public static List<ServiceTask> RunningIn(StateSnapshot state, string stack) =>
     [

@@ -65,7 +65,6 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         return state.Format < Formats.Version05 ? snapshot : DeployedImages.Record(snapshot, last, All);
     }
 
-    /// <summary>A new external revision with the stack's current objects.</summary>
     internal StackRevision ExternalSnapshot(DateTimeOffset now) => Snapshot(new()
     {
         Stack = stack, Namespace = state.Scope!, Meta = ObjectMeta.New(now), Number = NumberAfter(All),

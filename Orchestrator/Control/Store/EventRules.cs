@@ -78,7 +78,6 @@ internal static class EventRules
             batch.Add(Table.Volumes, "warning", name, attributes.Add("message", next.Warning));
     }
 
-    /// <summary>The attributes that name a task, its service, its namespace and a node.</summary>
     public static Attributes IdentityOf(ServiceTask task, StateSnapshot state, NodeId? node)
     {
         var spec = state.SpecOf(task);

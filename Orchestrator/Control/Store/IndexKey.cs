@@ -54,7 +54,6 @@ public static class IndexKey
         _ => null,
     };
 
-    /// <summary>All keys that the object owns.</summary>
     internal static IEnumerable<string> Of(IStoreObject value) =>
         value is INamespaced { Namespace.Length: > 0 } or IRoleHolder or SwarmNetwork { SharedWith.IsEmpty: false }
             ? OfResources(value).Concat(OfNamespacesAndRoles(value))

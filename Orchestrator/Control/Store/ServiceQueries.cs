@@ -1,6 +1,5 @@
 namespace Orchestrator.Control.Store;
 
-/// <summary>Common questions about a service's tasks, its spec and its update.</summary>
 public static class ServiceQueries
 {
     /// <summary>The desired state is Ready, Running or Complete. The higher ones tell the task to stop.</summary>

@@ -39,7 +39,6 @@ public sealed class TaskTable(StateSnapshot state)
 
     public ServiceTask? Find(string key) => _all.GetValueOrDefault(key);
 
-    /// <summary>Stores the task in the table, in each index that lists it, and in the totals.</summary>
     /// <param name="old">the stored task; null if it is new</param>
     internal void Put(ServiceTask? old, ServiceTask task, ServiceObjectsBuilder objects)
     {

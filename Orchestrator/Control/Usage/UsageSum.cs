@@ -1,6 +1,5 @@
 namespace Orchestrator.Control.Usage;
 
-/// <summary>Adds up the usage of tasks.</summary>
 internal struct UsageSum
 {
     public int Count { get; private set; }

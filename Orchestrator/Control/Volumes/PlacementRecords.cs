@@ -14,7 +14,6 @@ public static class PlacementRecords
     /// <summary>Eviction is least recently used first, so even an unchanged record is touched this often.</summary>
     private static readonly TimeSpan RefreshAfter = TimeSpan.FromHours(1);
 
-    /// <summary>Computes the record changes for tasks that have just reported a new status.</summary>
     public static IEnumerable<Change> AfterStatuses(
         StateSnapshot state, IEnumerable<ServiceTask> tasks, DateTimeOffset now)
     {

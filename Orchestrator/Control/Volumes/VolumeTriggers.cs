@@ -7,7 +7,6 @@ internal static class VolumeTriggers
     public static IEnumerable<string> NodesOf(StateChange change, StateSnapshot before) =>
         NodesWithVolumeRecords(change).Concat(NodesToRecover(change, before)).Concat(RejoinedNodes(change)).Distinct();
 
-    /// <summary>The nodes whose volume records the change may affect.</summary>
     private static IEnumerable<string> NodesWithVolumeRecords(StateChange change)
     {
         var state = change.Snapshot;

@@ -21,7 +21,6 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
 
     /// <summary>Requests the deletion of the data. Each record is removed once its node has confirmed that.</summary>
     /// <param name="node">null: on all nodes</param>
-    /// <param name="onlyStale">deletes only stale copies</param>
     /// <param name="incomplete">if set, deletes only the incomplete copy whose Docker volume has this name</param>
     /// <param name="force">also deletes the volume of a service that a user has scaled to 0</param>
     public IEnumerable<Change> Remove(Node? node, bool onlyStale, string? incomplete = null, bool force = false)

@@ -22,7 +22,6 @@ public enum Verb
 
     Rollback,
 
-    /// <summary>Delete all unused objects of a kind.</summary>
     Prune,
 
     /// <summary>Create, update or exec into a service that has some kind of access to its host.</summary>

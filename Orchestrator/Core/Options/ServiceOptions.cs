@@ -330,7 +330,6 @@ public static class ServiceOptions
             ByLabel.Add(option.Label, option);
     }
 
-    /// <summary>The option that a label belongs to, or null.</summary>
     public static ServiceOption? Find(string label) =>
         ByLabel.TryGetValue(label, out var option)
             ? option

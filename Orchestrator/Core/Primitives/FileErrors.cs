@@ -15,7 +15,6 @@ public static class FileErrors
         }
     }
 
-    /// <returns>whether the operation succeeded</returns>
     public static bool Try(Action operation, Action<Exception>? onError = null)
     {
         try

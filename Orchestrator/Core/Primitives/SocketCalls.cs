@@ -5,7 +5,6 @@ namespace Orchestrator.Core.Primitives;
 
 public static class SocketCalls
 {
-    /// <summary><c>0.0.0.0</c> or <c>::</c>, with which a socket listens on all addresses.</summary>
     public static bool IsWildcard(this IPAddress address) =>
         address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 

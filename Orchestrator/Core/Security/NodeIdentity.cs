@@ -70,12 +70,10 @@ public sealed class NodeIdentity : IDisposable
         return Of(certificatePem, key, caPem);
     }
 
-    /// <summary>An identity with the same key.</summary>
     /// <exception cref="InvalidDataException">a part is malformed, or does not match the others</exception>
     public NodeIdentity With(string certificatePem, IEnumerable<string> roots) =>
         FromPem(certificatePem, KeyPem, string.Join('\n', roots.Distinct(StringComparer.Ordinal)));
 
-    /// <summary>Whether a trusted CA has issued that node certificate.</summary>
     public bool Trusts(X509Certificate2 peer) => CertificateCheck.OfNode(
         peer, CertificateCheck.IssuerAmong(peer, Roots), ClusterId, CertificateCheck.ClientAuthentication) is null;
 

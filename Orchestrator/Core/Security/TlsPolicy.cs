@@ -44,7 +44,6 @@ public static class TlsPolicy
         return options;
     }
 
-    /// <summary>For a node that connects to a manager.</summary>
     /// <param name="onRejected">receives the reason when the server is rejected; the handshake error omits it</param>
     public static SslClientAuthenticationOptions ForClient(
         NodeIdentity identity, TimeProvider clock, Action<PeerException> onRejected)

@@ -2,7 +2,6 @@ using System.Text;
 
 namespace Orchestrator.Core.Transport;
 
-/// <summary>Reads the error message from a manager's response.</summary>
 public static class ErrorBody
 {
     private const int MaxBytes = 4096;

@@ -7,7 +7,6 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Determines the addresses, runtime and identity that this host needs to become a node.</summary>
 internal static class NodeSetup
 {
     /// <exception cref="ApiException">an address is malformed, or the user must specify one</exception>

@@ -10,14 +10,12 @@ internal static class OptionValues
     private const string UnixScheme = "unix://";
     private const int MaxUnixPath = 107;
 
-    /// <summary>The value that disables a listener.</summary>
     public const string Disabled = "none";
 
     private const int MaxHostname = 253;
     private const int MinSnapshotEntries = 100;
     private const int MaxSnapshotEntries = 1_000_000;
 
-    /// <summary>Turns a <see cref="FormatException"/> into an <see cref="OptionException"/> with a source.</summary>
     public static T Checked<T>(string source, Func<T> parse)
     {
         try

@@ -36,7 +36,6 @@ public sealed record StoredNode
 [JsonSerializable(typeof(StoredNode))]
 internal sealed partial class StoredNodeJson : JsonSerializerContext;
 
-/// <summary>Persists <see cref="StoredNode"/> in the data directory, durably and atomically.</summary>
 public sealed class StoredNodeFile(string dataDirectory)
 {
     private readonly string _path = Path.Combine(dataDirectory, "node.json");

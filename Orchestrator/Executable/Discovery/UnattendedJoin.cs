@@ -6,7 +6,6 @@ using Orchestrator.NodeAgent.Discovery;
 
 namespace Orchestrator.Executable.Discovery;
 
-/// <summary>Joins a cluster with the token in a file, through a discovered manager.</summary>
 internal sealed class UnattendedJoin(LocalNode node, string tokenFile, ManagerSearch search, TimeProvider time)
 {
     private readonly ManagerProbe _probe = new(time);

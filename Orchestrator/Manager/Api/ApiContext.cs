@@ -14,7 +14,6 @@ using Orchestrator.Manager.Api.WebUi;
 
 namespace Orchestrator.Manager.Api;
 
-/// <summary>The dependencies of the API endpoints: this node and, while it is one, its manager.</summary>
 public sealed class ApiContext : IDisposable
 {
     private volatile ManagerContext? _manager;

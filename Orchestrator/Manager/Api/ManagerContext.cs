@@ -45,7 +45,6 @@ public sealed record ManagerContext(
     /// <summary>The state as the caller's namespace sees it; the whole state for cluster-level work.</summary>
     public StateSnapshot State => IsScoped ? Store.Current.In(Namespace) : Store.Current;
 
-    /// <summary>The stored name of the request's namespace.</summary>
     internal string Namespace => Namespaces.ToStored(Caller.Namespace);
 
     /// <summary>Limits the state to one namespace. False for the daemon's loops and cluster-wide routes.</summary>

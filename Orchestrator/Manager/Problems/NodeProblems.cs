@@ -3,7 +3,6 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>The problems of hosts and managers. Pure.</summary>
 internal static class NodeProblems
 {
     private const int MaxPorts = 10;

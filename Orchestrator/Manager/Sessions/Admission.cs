@@ -170,7 +170,6 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     private NodeRole? RoleOf(NodeId id) =>
         context.IsMember(id) ? NodeRole.Manager : context.Store.Current.Node(id)?.Spec.Role;
 
-    /// <returns>the role that the token grants</returns>
     private static NodeRole AuthenticateToken(string text, Cluster cluster, CertificateAuthority ca)
     {
         if (cluster.Rotation is not null)

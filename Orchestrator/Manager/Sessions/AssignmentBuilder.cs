@@ -12,7 +12,6 @@ namespace Orchestrator.Manager.Sessions;
 /// <summary>Builds a task's assignment: everything that the agent on its node needs to run it. Pure.</summary>
 internal static class AssignmentBuilder
 {
-    /// <param name="lacking">the capabilities that the agent does not have</param>
     public static Assignment Of(ServiceTask task, TaskState desired, StateSnapshot state, AgentCapabilities lacking)
     {
         var assignment = AssignedVolumes.AddTo(WithoutVolumes(task, state), task, state);

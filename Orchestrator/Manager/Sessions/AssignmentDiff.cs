@@ -38,7 +38,6 @@ internal sealed record AssignmentDelta(
 internal static class AssignmentDiff
 {
     /// <param name="isStopDelayed">whether a task must keep running, such as while other nodes route to it</param>
-    /// <param name="lacking">the capabilities that the agent does not have</param>
     public static AssignmentDelta Between(
         AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isStopDelayed,
         AgentCapabilities lacking = AgentCapabilities.None)

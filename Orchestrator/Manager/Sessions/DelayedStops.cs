@@ -165,7 +165,6 @@ internal sealed class DelayedStops(SessionTable sessions, TimeProvider clock)
 
         public required ImmutableArray<ServiceTask> Tasks { get; init; }
 
-        /// <returns>true if it was the last pending node</returns>
         public bool RemovePending(NodeId node) => PendingNodes.Remove(node) && PendingNodes.Count == 0;
     }
 }

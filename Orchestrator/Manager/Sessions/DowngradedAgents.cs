@@ -6,7 +6,6 @@ namespace Orchestrator.Manager.Sessions;
 /// down, so that it is rescheduled. Pure.</summary>
 internal static class DowngradedAgents
 {
-    /// <param name="lacking">the capabilities that the agent does not have</param>
     public static bool CannotRun(
         ServiceTask task, HostRestrictions restrictions, AgentCapabilities lacking, StateSnapshot state) =>
         (lacking.HasFlag(AgentCapabilities.MultiTenancy) && NeedsMultiTenancy(task, state.SpecOf(task), restrictions))

@@ -138,7 +138,6 @@ internal sealed partial class LivenessLoop(
 
     private HeartbeatTimeouts Timeouts => context.Store.Current.HeartbeatTimeouts;
 
-    /// <returns>whether a change was written</returns>
     private async Task<bool> TryChangeAsync(NodeId id, Func<Node, Node?> change, CancellationToken ct)
     {
         try

@@ -1,6 +1,5 @@
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Decides when a session sends its <see cref="PluginSet"/>.</summary>
 internal sealed class SessionPlugins
 {
     private ImmutableArray<PluginRecord>? _sent;

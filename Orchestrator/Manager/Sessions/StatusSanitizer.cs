@@ -2,7 +2,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Makes a task status that an agent has reported safe to store. Pure.</summary>
 internal static class StatusSanitizer
 {
     private const int MaxTextLength = 2048;

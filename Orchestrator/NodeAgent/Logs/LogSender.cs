@@ -54,7 +54,6 @@ internal static class LogSender
         {
             while (true)
             {
-                // Write the batch when it is full, when no further line is ready, or after the last line.
                 if (batch.Length > 0 && (batch.Length >= BatchBytes || !next.IsCompleted || !await next))
                 {
                     await stream.WriteAsync(batch.GetBuffer().AsMemory(0, (int)batch.Length), stop.Token);

@@ -8,7 +8,6 @@ internal static class IpAddresses
 {
     internal static IPAddress? ParseOrNull(string? text) => IPAddress.TryParse(text, out var address) ? address : null;
 
-    /// <summary>The IPv4 and IPv6 addresses, without the missing ones.</summary>
     internal static IEnumerable<IPAddress> Ips(this NetworkAddress address) =>
         new[] { ParseOrNull(address.Address), ParseOrNull(address.Address6) }.OfType<IPAddress>();
 

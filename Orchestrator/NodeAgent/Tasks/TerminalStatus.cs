@@ -3,7 +3,6 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Builds the terminal status for each way in which a task can end.</summary>
 internal static class TerminalStatus
 {
     /// <summary>Why a running task is to be replaced.</summary>

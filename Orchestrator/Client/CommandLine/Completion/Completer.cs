@@ -7,7 +7,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.CommandLine.Completion;
 
-/// <summary>Computes the candidates for shell completion of a command line.</summary>
 /// <param name="names">lists the existing objects of a kind; empty if the daemon cannot be queried</param>
 internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IReadOnlyList<string>>> names)
 {

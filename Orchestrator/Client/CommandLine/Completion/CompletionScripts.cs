@@ -1,6 +1,5 @@
 namespace Orchestrator.Client.CommandLine.Completion;
 
-/// <summary>Shell scripts that get their completion candidates from swarmnet.</summary>
 internal static class CompletionScripts
 {
     /// <summary>The hidden command that the scripts call.</summary>

@@ -4,7 +4,6 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Client.Commands.Gateway;
 
-/// <summary>The flags of <c>gateway update</c> for nodes and ports.</summary>
 internal sealed record PlacementEdit(uint? HttpPort, uint? HttpsPort, string[] Added, string[] Removed)
 {
     public bool IsEmpty => this is { HttpPort: null, HttpsPort: null, Added: [], Removed: [] };

@@ -11,7 +11,6 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm swarmAtPlanning, 
 {
     private OldSwarmClient SwarmApi => import.SwarmApi;
 
-    /// <summary>On failure, advises the user how to recover the affected stacks and services (the units).</summary>
     public Task RunAsync(CancellationToken ct) => import.RunWithRecoveryAdviceAsync(plan.Units, async () =>
     {
         // Writing the record into its label locks a Swarm service against other imports. It also saves the service IDs

@@ -24,7 +24,6 @@ internal sealed class AppliedNamespace(
     public static IReadOnlySet<string> OriginsIn(StackState state) => DeployedOrigins(state)
         .Concat(StoredObject.In(state).Select(obj => obj.Origin)).ToHashSet(StringComparer.Ordinal);
 
-    /// <summary>The labels of each service, Kubernetes Service, secret and config.</summary>
     public static IEnumerable<IReadOnlyDictionary<string, string>?> LabelsIn(StackState state) =>
         state.Services.Select(service => service.Spec.Labels).Concat(state.Names.Select(name => name.Spec.Labels))
             .Concat(state.Secrets.Concat(state.Configs).Select(file => file.Spec.Labels));

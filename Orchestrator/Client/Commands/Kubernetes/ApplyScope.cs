@@ -13,7 +13,6 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 internal sealed class ApplyScope(
     StackState live, StackPlan before, IEnumerable<Manifest> given, IReadOnlyCollection<string> deletedOrigins)
 {
-    /// <summary>The origins of the objects that the command applies or deletes.</summary>
     public HashSet<string> Origins { get; } = [.. given.Select(obj => KubeName.Of(obj).Origin), .. deletedOrigins];
 
     public bool InCommand(IReadOnlyDictionary<string, string>? labels) =>

@@ -17,7 +17,6 @@ internal static class PodRows
     public static bool IsReady(TaskDto task) =>
         IsActive(task) && task.Status is { State: "running", Err: null or "" };
 
-    /// <summary>The containers' names and images, as in a pod's spec.</summary>
     public static IEnumerable<(string Name, string Image)> ContainersOf(ServiceSpecDto service, TaskSpecDto? task) =>
         (task?.Pod?.Containers ?? []).Where(item => item.Kind == PodContainerDto.Sidecar)
             .Select(item => (item.Name ?? "", TextFormat.Image(item.ContainerSpec?.Image, inFull: false)))

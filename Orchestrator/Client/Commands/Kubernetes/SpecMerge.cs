@@ -15,7 +15,6 @@ internal static class SpecMerge
         ServiceClient.SpecFrom(
             Merge("", ServiceClient.ToJson(live), ServiceClient.ToJson(before), ServiceClient.ToJson(after))!);
 
-    /// <summary>Replaces the selected labels of <paramref name="spec"/> with those of the source.</summary>
     public static ServiceSpecDto WithLabelsOf(ServiceSpecDto source, ServiceSpecDto spec, Func<string, bool> isSelected)
     {
         var kept = spec.Labels?.Where(label => !isSelected(label.Key)) ?? [];

@@ -4,7 +4,6 @@ using System.Text;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>An executable to install on hosts.</summary>
 /// <param name="Glibc">the oldest version that runs it; null if it names none</param>
 internal sealed record MachineBinary(ReadOnlyMemory<byte> Content, string Digest, string Architecture, Version? Glibc)
 {

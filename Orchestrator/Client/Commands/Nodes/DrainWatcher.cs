@@ -5,7 +5,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>Watches a draining node until no task runs on it.</summary>
 internal static class DrainWatcher
 {
     private const int MaxListed = 5;

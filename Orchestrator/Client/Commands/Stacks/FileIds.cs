@@ -3,7 +3,6 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Services refer to secrets and configs by ID, which is known only once they exist.</summary>
 internal static class FileIds
 {
-    /// <summary>The IDs of the existing secrets or configs, by name.</summary>
     public static IReadOnlyDictionary<string, string> Existing(ImmutableArray<FileChange> changes) =>
         changes.Where(change => change.Current is not null)
             .ToDictionary(change => change.Name, change => change.Current!.Id, StringComparer.Ordinal);

@@ -5,7 +5,6 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Reads the Kubernetes objects in the files and folders that a command names.</summary>
 internal static partial class ManifestFiles
 {
     /// <summary>Guards against loops of symbolic links.</summary>

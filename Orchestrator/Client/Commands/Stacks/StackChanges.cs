@@ -27,10 +27,8 @@ internal sealed record StackChanges
 
     public ImmutableArray<BackupPolicyDto> RemovedBackups { get; init; } = [];
 
-    /// <summary>The services to remove.</summary>
     public ImmutableArray<ServiceDto> Removed { get; init; } = [];
 
-    /// <summary>The service names to remove.</summary>
     public ImmutableArray<ServiceNameDto> RemovedNames { get; init; } = [];
 
     /// <summary>Only secrets and configs that came from Kubernetes manifests are removed.</summary>

@@ -88,7 +88,6 @@ internal sealed class StackDeployment
         return _stepwise?.FinishAsync(ct) ?? Task.CompletedTask;
     }
 
-    /// <summary>Prepends the requests that create or update namespaces, and appends the final requests.</summary>
     private List<StackRequest> WithSetupAndFinish(IEnumerable<StackRequest> requests) =>
         [.. _requestSets.Select(set => set.Namespace).OfType<StackRequest>(), .. requests, .. _finalRequests];
 

@@ -40,7 +40,6 @@ internal static class StackNames
         return [.. services.GroupBy(service => Of(service) ?? "").OrderBy(stack => stack.Key, NaturalOrder.Instance)];
     }
 
-    /// <returns>the error for a stack without objects</returns>
     public static async Task<CliException> NoStackAsync(Invocation cli, string stack, CancellationToken ct) => new(
         ExitCode.NotFound, $"nothing found in stack: {stack}", null,
         Suggestions.DidYouMean(stack, (await ListAsync(cli, ct)).Select(known => known.Key))

@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.WebUi;
 
-/// <summary>API calls for web UI tokens.</summary>
 internal static class TokenClient
 {
     private const string Collection = "swarmnet/v1/page/tokens";

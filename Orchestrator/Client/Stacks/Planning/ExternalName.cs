@@ -2,7 +2,6 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Reads the name of an external network, volume, secret or config.</summary>
 internal static class ExternalName
 {
     /// <returns>null if the object is not external</returns>

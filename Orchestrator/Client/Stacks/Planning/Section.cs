@@ -144,7 +144,6 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     public IEnumerable<Section> Sections(string key) =>
         Items(key).Select(item => Of(item, PathOf(key))).OfType<Section>();
 
-    /// <summary>Calls <paramref name="read"/>, and then reports the keys that it has not read as unknown.</summary>
     public T ReadAll<T>(Func<Section, T> read)
     {
         var result = read(this);

@@ -39,7 +39,6 @@ internal sealed class ServiceSelection
     /// <inheritdoc cref="ServiceOrder.OneShots"/>
     public IReadOnlySet<string> OneShots { get; }
 
-    /// <summary>The services that are the init containers and sidecars of this one.</summary>
     public IReadOnlyList<ComposePodContainer> PodContainersOf(string key) =>
         _podContainers.FindAll(container => container.Owner == key);
 

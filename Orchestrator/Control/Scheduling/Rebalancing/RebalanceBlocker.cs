@@ -4,7 +4,6 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>Why a service cannot be rebalanced, temporarily or permanently.</summary>
 public static class RebalanceBlocker
 {
     /// <param name="withLocalData">allows moves that leave local data behind, unless the data pins the task</param>

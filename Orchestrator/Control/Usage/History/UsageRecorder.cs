@@ -84,7 +84,6 @@ public sealed class UsageRecorder(DateTimeOffset since)
         sums.Add(UsageMetric.NetworkOut, host.NetworkOut);
     }
 
-    /// <summary>Updates the set of recorded services when the service table has changed.</summary>
     private void SelectServices(StateSnapshot state)
     {
         var services = state.Services;

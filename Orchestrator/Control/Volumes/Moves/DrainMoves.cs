@@ -36,7 +36,6 @@ public static class DrainMoves
         if (MayRecover(node, SourceWaitLimit, now)
             || MoveRecords.AllIn(state).Any(move => !move.IsFinished && move.Source == node.Id))
             return [];
-        // Skip volumes that another backup, restore or move has locked.
         var group = Remaining(state, node).Where(copy => copy.Lock is null)
             .Select(copy => new MoveGroup(state, [copy], now))
             .FirstOrDefault(next => next.Copies.All(copy => copy.Lock is null) && !AwaitsStandbys(state, next));

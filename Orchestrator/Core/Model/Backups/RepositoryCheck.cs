@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>The last check of a backup repository.</summary>
 [MessagePackObject]
 public sealed record RepositoryCheck
 {

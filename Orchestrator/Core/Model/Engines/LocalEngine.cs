@@ -44,7 +44,6 @@ public sealed record LocalEngine
 
     public string CgroupVersion { get; init; } = "";
 
-    /// <summary>Where the daemon keeps its data.</summary>
     public string RootDirectory { get; init; } = "";
 
     /// <summary><c>name=value</c>.</summary>

@@ -35,7 +35,6 @@ public sealed record Node : StoreObject
     /// <summary>The node's tasks count as lost.</summary>
     public bool IsDown => Status.State == NodeState.Down;
 
-    /// <summary>The node may get new tasks.</summary>
     public bool IsSchedulable => IsAvailable && !IsDiskFull;
 
     public bool IsDiskFull => Description.EngineLabels.ContainsKey(LabelNames.DiskFull);

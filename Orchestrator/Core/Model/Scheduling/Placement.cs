@@ -25,7 +25,6 @@ public sealed record Platform
     [Key(1)] public string Os { get; init; } = "";
 }
 
-/// <summary>How the scheduler ranks the nodes that fit.</summary>
 public enum SchedulingStrategy
 {
     Spread = 0,

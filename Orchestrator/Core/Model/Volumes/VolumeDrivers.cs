@@ -38,7 +38,6 @@ public static class VolumeDrivers
             : (uint)StableHash.Of(string.Join(
                 '\0', driver.Options.Select(option => $"{option.Key}={option.Value}").Prepend(NameOf(driver))));
 
-    /// <summary>The warning that Docker ignores new driver options for a volume that already exists.</summary>
     public static string OptionsIgnored(string volume, string where) =>
         $"volume {volume} keeps its previous driver options {where}: Docker does not change an existing volume. To "
         + "apply the new options, give the volume a new name";

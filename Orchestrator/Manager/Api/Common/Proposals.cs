@@ -62,7 +62,6 @@ internal static class Proposals
         }
     }
 
-    /// <summary>Commits a request's changes, and then responds without a body.</summary>
     public static async Task CommitAndRespondAsync(
         this ManagerContext manager, HttpContext http, Func<StateSnapshot, IEnumerable<Change>> decide,
         int status = StatusCodes.Status200OK)

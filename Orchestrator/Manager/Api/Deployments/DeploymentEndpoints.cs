@@ -5,7 +5,6 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>The routes that plan and submit a <see cref="DeploymentWriter"/>.</summary>
 internal sealed class DeploymentEndpoints(ApiContext context)
 {
     private const int MaxRequests = 50_000;

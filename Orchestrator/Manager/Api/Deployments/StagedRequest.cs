@@ -26,7 +26,6 @@ internal sealed class StagedRequest(
 
     public string Name { get; } = request.Name ?? "";
 
-    /// <summary>The namespace in its stored form.</summary>
     public string Namespace => Namespaces.ToStored(_caller.Namespace);
 
     public bool WritesService => request.Action is DeploymentRoutes.CreateService or DeploymentRoutes.UpdateService;

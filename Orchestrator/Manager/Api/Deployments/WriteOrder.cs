@@ -55,7 +55,6 @@ internal sealed class WriteOrder(DryRunCluster dryRun, IReadOnlyList<DeploymentW
             .FirstOrDefault(pruned => blockers.Contains(pruned.Spec.Name) && GatewayOptions.Domains.IsSet(pruned.Spec));
     }
 
-    /// <summary>The names of the objects that the write has conflicted with.</summary>
     private IReadOnlyList<string> BlockersOf(int write) => Rejections.GetValueOrDefault(write)?.ConflictsWith ?? [];
 
     /// <summary>Stages each blocked write after the removals that it needs.</summary>

@@ -89,7 +89,6 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         return unneeded.Length == selected.Length ? null : await DeleteImagesAsync(unneeded, filter);
     }
 
-    /// <summary>Deletes those images that match the filter and that no container uses.</summary>
     private async Task<JsonNode> DeleteImagesAsync(JsonNode[] images, PruneFilter filter)
     {
         var inContainers = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()

@@ -48,7 +48,6 @@ internal static class ImageCopies
 {
     private const string LoadedId = "Loaded image ID: ";
 
-    /// <summary>Escapes an image name for a URL path, keeping its slashes.</summary>
     public static string PathOf(string name) =>
         "/images/" + string.Join('/', name.Split('/').Select(Uri.EscapeDataString));
 

@@ -103,5 +103,4 @@ internal sealed partial class RequestMiddleware(
     private partial void LogCutOff(Exception error, string method, PathString path);
 }
 
-/// <summary>The minor number of the request's API version.</summary>
 internal sealed record RequestVersion(int Minor);

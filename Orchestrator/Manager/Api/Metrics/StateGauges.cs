@@ -53,7 +53,6 @@ internal static class StateGauges
             meter.AddStateGauge(context, name, help, read);
     }
 
-    /// <summary>Declares a gauge that is read from the current state. A worker reports no series.</summary>
     public static void AddStateGauge(
         this Meter meter, ApiContext context, string name, string help,
         Func<StateSnapshot, IEnumerable<Measurement<long>>> read) => meter.CreateObservableGauge(

@@ -4,7 +4,6 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>Lists and filters networks for <c>docker network ls</c>.</summary>
 internal static class NetworkList
 {
     /// <param name="state">null unless this node is a manager</param>

@@ -3,7 +3,6 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>Maps the Raft group's status for the node and info endpoints.</summary>
 internal static class GroupMapper
 {
     public static ManagerStatusDto Status(GroupStatus group, GroupMember member) => new()

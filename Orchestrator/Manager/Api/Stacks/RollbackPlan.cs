@@ -150,7 +150,6 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
     }
 }
 
-/// <summary>Collects the changes and warnings of a <see cref="RollbackPlan"/>.</summary>
 internal sealed class RollbackDraft
 {
     public List<StackChangeDto> Changes { get; } = [];

@@ -240,7 +240,6 @@ internal sealed partial class AcmeWork(
         ], ct);
 
     /// <param name="change">returns null if the change no longer applies</param>
-    /// <returns>whether the change was stored</returns>
     private async Task<bool> UpdateAsync(
         string host, Func<DomainCertificate, DomainCertificate?> change, CancellationToken ct)
     {

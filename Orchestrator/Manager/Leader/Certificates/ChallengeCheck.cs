@@ -35,7 +35,6 @@ internal sealed class ChallengeCheck(
 
     public static ChallengeCheck OverNetwork(TimeProvider time) => new(Dns.GetHostAddressesAsync, ConnectAsync, time);
 
-    /// <param name="nodes">the addresses of the cluster's nodes</param>
     /// <returns>what is wrong, or null if the gateway responds at the host's addresses</returns>
     public async Task<string?> RunAsync(
         string host, string thumbprint, IReadOnlyCollection<IPAddress> nodes, CancellationToken ct)

@@ -2,7 +2,6 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Leader.Volumes;
 
-/// <summary>Asks a node about paths on its host.</summary>
 internal static class NodePaths
 {
     /// <returns>null if the node does not respond in time, or runs version 0.4 or earlier</returns>

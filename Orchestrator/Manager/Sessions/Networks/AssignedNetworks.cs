@@ -1,6 +1,5 @@
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Builds the network attachments of a task's assignment. Pure.</summary>
 internal static class AssignedNetworks
 {
     /// <returns>in template order, with internal networks last: the first network provides external access</returns>

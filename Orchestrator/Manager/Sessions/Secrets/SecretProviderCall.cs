@@ -5,7 +5,6 @@ using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Sessions.Secrets;
 
-/// <summary>The request to a secret provider plugin, and its response. Pure.</summary>
 internal static class SecretProviderCall
 {
     public const string Route = "/v1/secrets/get";

@@ -131,7 +131,6 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
             else
                 await socket.SendAsync(message, ct);
 
-            // Ignore stray packets that do not match this query.
             byte[]? reply;
             do
                 reply = isStream ? await DnsStream.ReadAsync(socket, ct) : await ReceiveAsync(socket, ct);

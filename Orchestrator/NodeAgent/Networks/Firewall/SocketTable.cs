@@ -4,7 +4,6 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
-/// <summary>A program of the host that listens on a port.</summary>
 internal sealed record PortHolder(LocalPortKey Port, string Program);
 
 /// <summary>The sockets of the calling thread's network namespace, read from <c>/proc</c>.</summary>

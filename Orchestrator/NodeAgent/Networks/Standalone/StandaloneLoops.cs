@@ -2,7 +2,6 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Networks.Standalone;
 
-/// <summary>The agent's loops for standalone containers that are attached to cluster networks.</summary>
 internal sealed class StandaloneLoops
 {
     private readonly AgentContext _agent;

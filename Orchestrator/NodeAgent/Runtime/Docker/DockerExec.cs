@@ -18,7 +18,6 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
 
     private string _id = "";
 
-    /// <returns>the command's exit code</returns>
     public async Task<int> RunAsync(ExecStreamRequest request, CancellationToken ct)
     {
         var parameters = new Engine.ContainerExecCreateParameters

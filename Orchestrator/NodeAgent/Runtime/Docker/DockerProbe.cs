@@ -1,6 +1,5 @@
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Whether a Docker engine is usable, with a reason for the user.</summary>
 public readonly record struct DockerProbe(bool Usable, string Reason)
 {
     /// <summary>Generous, because the runtime is chosen only once, and a starting engine responds slowly.</summary>

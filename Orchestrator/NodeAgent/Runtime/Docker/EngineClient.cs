@@ -70,7 +70,6 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
             timeout,
             ct);
 
-    /// <summary>Containers of the cluster, whatever their state.</summary>
     internal Task<IList<Engine.ContainerListResponse>> ListContainersAsync(ClusterId cluster, CancellationToken ct) =>
         QueryContainersAsync(new() { All = true, Filters = Filters.Of(("label", [Filters.Label(cluster)])) }, ct);
 

@@ -5,7 +5,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>The Docker engine's calls for images.</summary>
 internal sealed class EngineImages(EngineClient client, TimeProvider time)
 {
     private const int SaveBufferBytes = 80 * 1024;

@@ -3,7 +3,6 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Applies a task's privileges and security profiles to its Docker container.</summary>
 internal static class EngineSecurity
 {
     public static Engine.CreateContainerParameters AddTo(Engine.CreateContainerParameters body, RuntimeTask task)

@@ -4,7 +4,6 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Manages named volumes through the Docker Engine API, as <see cref="IVolumeRuntime"/> specifies.</summary>
 internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
 {
     private const int MaxIdLength = 16;
@@ -59,7 +58,6 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
             + $"swarmnet volume reset --node {node} {arguments}; or {VolumeAdvice.StartEmpty(arguments)}";
     }
 
-    /// <summary>Adds a notice to the task if the engine ignores the options of one of its volumes.</summary>
     public async Task ReportIgnoredOptionsAsync(RuntimeTask task, CancellationToken ct)
     {
         foreach (var mount in task.Container.Mounts)

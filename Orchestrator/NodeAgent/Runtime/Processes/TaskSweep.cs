@@ -8,7 +8,6 @@ internal sealed class TaskSweep(ProcessInspector inspector, Func<ProcessPlan, Co
 {
     private Dictionary<string, ContainerObservation> _last = new(StringComparer.Ordinal);
 
-    /// <returns>the tasks that changed since the previous sweep</returns>
     internal IEnumerable<string> FindChanged()
     {
         var now = new Dictionary<string, ContainerObservation>(StringComparer.Ordinal);

@@ -22,7 +22,6 @@ internal sealed class PathLayout(Invocation cli, StackPlan plan, DeployedPaths d
         Mounts.AddRange(binds.SelectMany(MountsFor));
     }
 
-    /// <summary>The volumes below the path, each with its location relative to the path.</summary>
     public IEnumerable<(PathStorage Volume, string Relative)> VolumesInside(string path) =>
         from storage in Storages.OrderBy(storage => storage.ProjectPath, StringComparer.Ordinal)
         let relative = PathNames.RelativePath(path, storage.ProjectPath)

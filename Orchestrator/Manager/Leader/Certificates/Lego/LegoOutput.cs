@@ -5,7 +5,6 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Manager.Leader.Certificates.Lego;
 
-/// <summary>Reads what lego prints. Pure.</summary>
 internal static partial class LegoOutput
 {
     private const int MaxLength = 800;
