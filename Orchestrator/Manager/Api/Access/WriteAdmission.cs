@@ -6,7 +6,6 @@ using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Quotas;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Services.Specs;
-using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Access;
 

@@ -14,7 +14,6 @@ using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Volumes;
-using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Services;
 
