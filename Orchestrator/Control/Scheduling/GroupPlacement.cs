@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Places one group of identical tasks. A task of a global service goes to its own node, a task with local
 /// data to the node that has it, and any other task to the node that the strategy picks.</summary>
-/// <param name="blocked">see <see cref="SchedulingCycle.Place"/></param>
+/// <param name="blocked">collects the tasks that do not fit, for their queue; if null, they preempt by priority</param>
 internal sealed class GroupPlacement(SchedulingCycle cycle, TaskGroup group, List<BlockedTasks>? blocked)
 {
     private const int MaxTasksForExactSpread = 64;

@@ -36,7 +36,7 @@ internal static class StackImages
         return change with { RegistryAuth = login.Auth, KeepsDigest = keepsDigest };
     }
 
-    /// <summary>A tag that was pushed to the nodes, as by another stack's build, hides that of its registry.</summary>
+    /// <summary>A tag that was pushed to the nodes, such as by a build, shadows the same tag in the registry.</summary>
     public static void WarnOfHiddenTags(Invocation cli, StackPlan plan, StackChanges changes)
     {
         var pushed = changes.Services.Select(change => change.Desired.Container().Image ?? "")
