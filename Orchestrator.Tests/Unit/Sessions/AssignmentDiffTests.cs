@@ -45,28 +45,6 @@ public sealed class AssignmentDiffTests
         Assert.That(delta.Removed, Is.Empty);
     }
 
-    [TestCase("redis:8", "redis-server --appendonly yes", 30)]
-    [TestCase("valkey/valkey", "/usr/local/bin/valkey-server /etc/valkey.conf", 30)]
-    [TestCase("redis/redis-stack-server", "redis-stack-server", 30)]
-    [TestCase("redis:8", "redis-cli monitor", 0)]
-    public void A_Redis_server_gets_a_long_start_period(string image, string command, int minutes)
-    {
-        service = plane.AddService("cache", 0, spec => spec with
-        {
-            Template = spec.Template with
-            {
-                Container = new ContainerSpec
-                {
-                    Image = image, Args = [.. command.Split(' ')], Health = new() { Test = ["CMD", "ping"] },
-                    Mounts = [new Mount { Type = MountType.Volume, Source = "data", Target = "/data" }],
-                },
-            },
-        });
-        Add("a", TaskState.Assigned);
-        var health = Diff(AssignmentView.Empty).Put.Single().Template.Container.Health!;
-        Assert.That(health.StartPeriod, Is.EqualTo(TimeSpan.FromMinutes(minutes)));
-    }
-
     [Test]
     public void Only_host_ports_are_bound_by_the_agent()
     {

@@ -24,8 +24,7 @@ public static class DatabaseImages
     /// <summary>A database that is killed during its first import, or its crash recovery, may start again with part of
     /// the data. Without a stated start period, its health check therefore gets a long one.</summary>
     public static HealthCheck? WithStartPeriod(ContainerSpec container) =>
-        container is { Health: { StartPeriod.Ticks: 0 } check, Mounts.IsEmpty: false }
-        && (RunsServer(container) || RunsRedisServer(container))
+        container is { Health: { StartPeriod.Ticks: 0 } check, Mounts.IsEmpty: false } && RunsServer(container)
             ? check with
             {
                 StartPeriod = TimeSpan.FromMinutes(30),
@@ -50,20 +49,12 @@ public static class DatabaseImages
     public static bool StartsServer(IReadOnlyList<string> command)
     {
         var printsAndExits = command is [.., "--version" or "-V" or "--help"] or [.., "postgres", "-C", _];
-        // Without arguments, or with only flags, the image's entrypoint runs the server.
-        return !printsAndExits
-            && ProgramOf(command) is null or ['-', ..] or "postgres" or "mysqld" or "mariadbd" or "mongod";
-    }
-
-    /// <summary>Not part of <see cref="StartsServer"/>: Redis does not write to another database's files.</summary>
-    private static bool RunsRedisServer(ContainerSpec container) => IsDatabase(container)
-        && ProgramOf([.. container.Command, .. container.Args])
-            is "redis-server" or "valkey-server" or "redis-stack-server";
-
-    private static string? ProgramOf(IReadOnlyList<string> command)
-    {
+        if (printsAndExits)
+            return false;
         var first = command.FirstOrDefault(word => !word.EndsWith("docker-entrypoint.sh", StringComparison.Ordinal));
-        return first is ['/', ..] ? Path.GetFileName(first) : first;
+        var program = first is ['/', ..] ? Path.GetFileName(first) : first;
+        // Without arguments, or with only flags, the image's entrypoint runs the server.
+        return program is null or ['-', ..] or "postgres" or "mysqld" or "mariadbd" or "mongod";
     }
 
     /// <summary>Whether a mount's names suggest a write-ahead log, its archive or a tablespace.</summary>
