@@ -80,6 +80,8 @@ internal sealed class TwoNodesTests
     [Test]
     public async Task A_worker_that_restarts_keeps_its_tasks_and_logs_of_both_nodes_merge()
     {
+        // However long the restart takes, the worker must not be marked as down.
+        (await _manager.SwarmnetAsync("update", "--dispatcher-heartbeat", "1m")).Succeeded();
         var before = await CreateWebAsync(4, serves: true);
         await _worker.Kill9Async();
         Assert.That(_worker.TaskProcesses(), Has.Length.EqualTo(2));

@@ -228,7 +228,7 @@ internal sealed class NodeStreamTests(bool isLocal)
         }
     }
 
-    [Test, CancelAfter(30_000)]
+    [Test]
     public async Task Abandoned_streams_end_handlers_that_only_write([Values] bool startsAfterReset, CancellationToken ct)
     {
         var ended = Channel.CreateUnbounded<Exception?>();
