@@ -4,10 +4,11 @@ namespace Orchestrator.Control.Store;
 /// the oldest one can read, so a version above <see cref="StateSnapshot.Format"/> is rejected. Pure.</summary>
 public static class FormatRules
 {
-    // The format versions, by their numbers. V17 belongs to release 0.4, and V18 to release 0.5.
+    // The format versions, by their numbers. V17 belongs to release 0.4, V18 to 0.5, and V19 to 0.6.
     private const int V5 = Formats.Networks, V7 = Formats.Images, V8 = Formats.Lifecycle, V9 = Formats.Secrets;
     private const int V10 = Formats.Volumes, V12 = Formats.Teams, V13 = Formats.Gateway, V14 = Formats.Pods;
     private const int V15 = Formats.Usage, V16 = Formats.Plugins, V17 = Formats.DataSafety, V18 = Formats.Version05;
+    private const int V19 = Formats.Version06;
 
     public static int Of(Transaction transaction)
     {

@@ -6,7 +6,7 @@ public static class StoredKinds
     /// <summary>The newest log format. Raise it for every new kind or field: an older manager would skip an unknown
     /// field, and its state would diverge. Lower formats stay readable. Each format is named after a release or a
     /// feature: Teams added namespaces and RBAC, and DataSafety added the records of release 0.4.</summary>
-    public const int CurrentFormat = Formats.Version05;
+    public const int CurrentFormat = Formats.Version06;
 
     public static readonly StoredKind<Cluster> Clusters =
         new(Table.Clusters, "cluster", Formats.Lowest) { FieldFormat = FormatRules.OfCluster };

@@ -58,4 +58,7 @@ public static class Formats
 
     /// <summary>The records and fields that version 0.5 added.</summary>
     public const int Version05 = 18;
+
+    /// <summary>The records and fields that version 0.6 added.</summary>
+    public const int Version06 = 19;
 }
