@@ -71,20 +71,26 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool s
             return;
         var wasAbortedBeforeWrite = result == AuditEntry.Aborted && target is { Name: null, HasProposed: false };
         var isFailure = result is AuditEntry.Denied or AuditEntry.Failed || wasAbortedBeforeWrite;
-        if (isFailure && !FailureBucketOf(caller).TryTake())
-        {
-            log.CountDropped();
-            return;
-        }
         var entry = EntryOf(http, target, result, status);
-        foreach (var part in target.Parts) // a request that commits several writes also gets an entry for each
-            log.Append(entry with
+        foreach (var part in target.Parts) // a request with several writes also gets an entry for each
+        {
+            var isDenied = part.Status == StatusCodes.Status403Forbidden;
+            Append(entry with
             {
-                Namespace = PermissionCatalog.IsNamespaced(part.Permission) ? part.Namespace : "",
+                Namespace = IsInCallersNamespace(caller.In(part.Namespace), part.Permission) ? part.Namespace : "",
                 Action = part.Permission.ToString(), Target = Sanitize(part.Name), Request = Sanitize(part.Request),
-                Result = AuditEntry.Ok, Status = StatusCodes.Status200OK,
-            });
-        log.Append(entry);
+                Result = isDenied ? AuditEntry.Denied : AuditEntry.Ok, Status = part.Status,
+            }, isRateLimited: isDenied);
+        }
+        Append(entry, isRateLimited: isFailure);
+
+        void Append(AuditEntry next, bool isRateLimited)
+        {
+            if (isRateLimited && !FailureBucketOf(caller).TryTake())
+                log.CountDropped();
+            else
+                log.Append(next);
+        }
     }
 
     private AuditEntry EntryOf(HttpContext http, AuditTarget target, string result, int status)

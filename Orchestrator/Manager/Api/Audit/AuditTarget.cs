@@ -2,9 +2,10 @@ using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Audit;
 
-/// <summary>One of several writes that a single request has committed.</summary>
+/// <summary>One of several writes in a single request, which was either committed or denied.</summary>
 /// <param name="Request">the method and path that would make this write alone</param>
-internal sealed record AuditPart(Permission Permission, string Namespace, string Name, string Request);
+internal sealed record AuditPart(
+    Permission Permission, string Namespace, string Name, string Request, int Status = StatusCodes.Status200OK);
 
 /// <summary>Collects a request's outcome and target name for the audit log. The path may contain only an ID.</summary>
 internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> record)

@@ -53,6 +53,8 @@ internal sealed class DeploymentCommit
         {
             var before = DryRun.Start.In(ns);
             RequireNoRunningJob(before);
+            if (!MayUpdateServicesIn(ns)) // the steps below change and describe services that no request names
+                continue;
             // A route moves to another service only once that service is ready. Updates wait for running one-shot jobs.
             DryRun.Apply(new CutoverPlanner(before, DryRun.State.In(ns), _stack).Plan([.. services[ns]]));
             DryRun.Apply(OneShotWaits.ForDeployment(before, DryRun.State.In(ns), _stack));
@@ -67,8 +69,10 @@ internal sealed class DeploymentCommit
 
     /// <summary><c>swarmnet apply</c> records no stack revision. Neither does a caller who cannot update services,
     /// because a new revision would supersede the deployments of other users.</summary>
-    private bool RecordsRevisionIn(string ns) => _stack != StackLabels.Applied
-        && _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
+    private bool RecordsRevisionIn(string ns) => _stack != StackLabels.Applied && MayUpdateServicesIn(ns);
+
+    private bool MayUpdateServicesIn(string ns) =>
+        _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
 
     /// <summary>Takes the prune writes out of the transaction, so that old objects stay until the rollout ends. An
     /// object is still removed at once if its namespace has no rollout to wait for.</summary>
@@ -81,13 +85,15 @@ internal sealed class DeploymentCommit
         List<int> undoneWrites = deferringNamespaces.Count == 0 ? [] : order.UndoPruning();
         foreach (var index in undoneWrites)
         {
-            var write = writes[index];
+            var (write, rejection) = (writes[index], order.Rejections.GetValueOrDefault(index));
+            if (rejection is { Code: not ErrorCodes.InUse }) // the leader repeats only the check for users
+                continue;
             if (deferringNamespaces.Contains(write.Namespace) && DeferrableRemovalOf(write) is { } removal)
             {
                 Deferred.Add(index);
                 removals.Add((write.Namespace, removal));
             }
-            else if (!order.Rejections.ContainsKey(index))
+            else if (rejection is null)
                 await write.RunAsync(DryRun.Manager); // the write is not deferred, so stage it again
         }
         return removals.ToLookup(entry => entry.Namespace, entry => entry.Removal);

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.Quotas;
@@ -24,7 +25,7 @@ internal sealed class DeploymentRoutes : IEndpointRouteBuilder
     public const string BindPaths = "bind paths";
     public const string SetBackupPolicy = "update backup-policy";
 
-    private static readonly FrozenDictionary<string, string> Actions = new Dictionary<string, string>
+    internal static readonly FrozenDictionary<string, string> Actions = new Dictionary<string, string>
     {
         ["create namespace"] = "POST /swarmnet/v1/namespaces",
         ["update namespace"] = "POST /swarmnet/v1/namespaces/{name}/update",
@@ -83,6 +84,15 @@ internal sealed class DeploymentRoutes : IEndpointRouteBuilder
 
     public RouteEndpoint Find(string action) => _endpoints.GetValueOrDefault(action) ?? throw ApiException.Bad(
         $"Action must be one of: {string.Join(", ", Actions.Keys.Order(StringComparer.Ordinal))}");
+
+    /// <returns>null if the caller may use the action's route, or if the action is unknown</returns>
+    public ApiException? DenialOf(Caller caller, string action)
+    {
+        var permission = _endpoints.GetValueOrDefault(action)?.Metadata.GetRequiredMetadata<Permission>();
+        return permission is null || caller.Has(permission)
+            ? null
+            : ApiException.Forbidden(caller.DenialMessage(permission));
+    }
 
     public IApplicationBuilder CreateApplicationBuilder() => _application.CreateApplicationBuilder();
 }

@@ -16,7 +16,8 @@ internal sealed record DeploymentWrite(string Name, Func<ManagerContext, Task> R
     /// <inheritdoc cref="DeploymentRequestDto.Optional"/>
     public bool IsOptional { get; init; }
 
-    /// <summary>A kind of <see cref="StackChangeDto"/>; null unless the write is a removal.</summary>
+    /// <summary>A kind of <see cref="StackChangeDto"/>; null unless the write is a removal. It lets the commit act
+    /// on the object without <see cref="RunAsync"/>, so it must be null for a denied optional removal.</summary>
     public string? RemovedKind { get; init; }
 
     /// <returns>null unless the write removes an object of this state</returns>

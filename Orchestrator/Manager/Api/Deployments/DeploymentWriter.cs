@@ -14,7 +14,10 @@ internal sealed class DeploymentWriter(
         var (requests, dryRun) = (NewRequests(), new DryRunCluster(manager));
         RequireUpToDate(requests, dryRun);
         var search = new WriteOrder(dryRun, requests.ConvertAll(request => request.ToWrite(ct)));
-        return PlanOf(requests, dryRun, search, await search.FindAsync(ct));
+        var order = await search.FindAsync(ct);
+        if (order is null)
+            AuditDenials(requests, search, isRefused: true);
+        return PlanOf(requests, dryRun, search, order);
     }
 
     public async Task<DeploymentPlanDto> SubmitAsync(CancellationToken ct)
@@ -41,17 +44,21 @@ internal sealed class DeploymentWriter(
         if (order is null)
         {
             manager.Audit?.Fail();
+            AuditDenials(requests, search, isRefused: true);
             return plan;
         }
-        var services = requests.Where(r => r.WritesService).ToLookup(r => r.Namespace, r => r.Name);
+        var services = requests
+            .Where((request, index) => request.WritesService && !search.Rejections.ContainsKey(index))
+            .ToLookup(request => request.Namespace, request => request.Name);
         var revision = new StackRevision { Stack = stack, BuiltImages = [.. deployment.BuiltImages ?? []] };
         if (!await commit.TryStoreAsync(search, writes, services, revision, ct))
             return null;
         foreach (var index in commit.Deferred)
             plan.Results[index].Deferred = true;
-        // A rejected optional request has no effect, unless it is a removal that the leader performs after the rollout.
+        // A rejected optional request has no effect, unless it removes an object that the rollout will release.
         foreach (var index in order.Where(i => !search.Rejections.ContainsKey(i) || commit.Deferred.Contains(i)))
             await requests[index].CompleteAsync(manager, ct);
+        AuditDenials(requests, search, isRefused: false);
         plan.Revisions = commit.Revisions.ToDictionary(pair => Namespaces.FromStored(pair.Key), pair => pair.Value);
         plan.Warnings = commit.Warnings;
         return plan;
@@ -61,23 +68,23 @@ internal sealed class DeploymentWriter(
     private List<StagedRequest> NewRequests() =>
         [.. (deployment.Requests ?? []).Select(dto => new StagedRequest(http, routes, dto, deployment.Placement))];
 
-    private static IEnumerable<string> NamespacesOf(List<StagedRequest> requests) =>
-        requests.Where(request => request.IsInNamespace).Select(request => request.Namespace).Distinct();
+    private static IEnumerable<string> NamespacesOf(List<StagedRequest> requests) => requests
+        .Where(request => request is { Denial: null, IsInNamespace: true })
+        .Select(request => request.Namespace).Distinct();
 
     /// <summary>Optimistic concurrency: <c>Basis</c> is the Raft index at which the client read the stack. Fails if the
     /// stack was deployed after that index, or if a service that the client omitted as unchanged was written.</summary>
     private void RequireUpToDate(List<StagedRequest> requests, DryRunCluster dryRun)
     {
-        if (deployment is { Stack: { } stack, Basis: { } baseIndex } && NamespacesOf(requests)
+        if (deployment is { Stack: { } stack, Basis: { } baseIndex } && NamespacesOf(requests).Where(MayReadHistoryIn)
             .SelectMany(ns => new StackRevisions(dryRun.Start.In(ns), stack).All)
             .Any(revision => revision.Meta.Version > baseIndex && !revision.IsExternal)) // external: not a deployment
             throw ApiException.Conflict(
                 $"another deployment has changed stack {stack} meanwhile", ErrorCodes.DeploymentOutdated);
-        foreach (var request in requests.Where(request => request.IsUnchanged))
+        foreach (var request in requests.Where(request => request is { Denial: null, IsUnchanged: true }))
         {
             var state = dryRun.Start.In(request.Namespace);
-            var maySee = dryRun.Manager.Caller.Has(new(Verb.Plan, "service"), Namespaces.FromStored(request.Namespace));
-            var service = maySee ? state.ServiceNamed(request.Name) : null;
+            var service = state.ServiceNamed(request.Name);
             if (service is null || deployment.Basis is null
                 || state.Revision(service.Id, service.Revision)!.Meta.Version > deployment.Basis)
                 throw ApiException.Conflict(
@@ -85,12 +92,23 @@ internal sealed class DeploymentWriter(
         }
     }
 
-    private DeploymentPlanDto PlanOf(
+    /// <summary>A caller who may update services learns the revision number from each deployment.</summary>
+    private bool MayReadHistoryIn(string ns) => Array.Exists(
+        [Verb.Read, Verb.Update], verb => manager.Caller.Has(new(verb, "service"), Namespaces.FromStored(ns)));
+
+    /// <param name="isRefused">the whole deployment was refused</param>
+    private void AuditDenials(List<StagedRequest> requests, WriteOrder search, bool isRefused)
+    {
+        var denied = search.Rejections.Where(pair => pair.Value.Status == StatusCodes.Status403Forbidden)
+            .Select(pair => requests[pair.Key]).ToList();
+        manager.Audit?.Parts.AddRange(denied.Select(request => request.ToAuditPart(StatusCodes.Status403Forbidden)));
+        if (isRefused && denied.Count > 0)
+            manager.Audit?.Deny(string.Join(", ", denied.Select(request => request.Name)));
+    }
+
+    private static DeploymentPlanDto PlanOf(
         List<StagedRequest> requests, DryRunCluster dryRun, WriteOrder search, IReadOnlyList<int>? order)
     {
-        var denied = search.Rejections.Where(pair => pair.Value.Status == StatusCodes.Status403Forbidden).ToList();
-        if (order is null && denied.Count > 0)
-            manager.Audit?.Deny(string.Join(", ", denied.Select(pair => requests[pair.Key].Name)));
         return new DeploymentPlanDto { Order = order ?? [], Results = [.. requests.Select(ResultOf)] };
 
         DeploymentResultDto ResultOf(StagedRequest request, int index)

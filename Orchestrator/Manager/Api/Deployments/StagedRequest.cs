@@ -6,6 +6,7 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
@@ -26,6 +27,12 @@ internal sealed class StagedRequest(
 
     public string Name { get; } = request.Name ?? "";
 
+    /// <summary>Decided from the caller's roles alone. A denied request must neither read nor change the state. The
+    /// update of a service begins with a comparison, and needs its own permission only if there is a change.</summary>
+    public ApiException? Denial { get; } = routes.DenialOf(
+        Caller.Of(outer).In(request.Namespace),
+        request.Action == DeploymentRoutes.UpdateService ? DeploymentRoutes.CompareService : request.Action ?? "");
+
     public string Namespace => Namespaces.ToStored(_caller.Namespace);
 
     public bool WritesService => request.Action is DeploymentRoutes.CreateService or DeploymentRoutes.UpdateService;
@@ -42,19 +49,24 @@ internal sealed class StagedRequest(
     {
         Namespace = Namespace, Phase = request.Phase ?? DeploymentPhases.Change, After = request.After ?? [],
         IsOptional = request.Optional,
-        RemovedKind = request.Action?.Split(' ') is ["remove", var kind] ? kind : null,
+        RemovedKind = Denial is null && request.Action?.Split(' ') is ["remove", var kind] ? kind : null,
     };
+
+    /// <summary>The audit entry that the request would get on its own route.</summary>
+    public AuditPart ToAuditPart(int status)
+    {
+        var endpoint = routes.Find(request.Action!);
+        var path = endpoint.RoutePattern.RawText!.Replace("{id}", Name, StringComparison.Ordinal)
+            .Replace("{name}", Name, StringComparison.Ordinal);
+        return new(Permission, _caller.Namespace, Name, $"{DeploymentRoutes.MethodOf(endpoint)} {path}", status);
+    }
 
     /// <summary>Runs after the commit: adds the request to the audit log, and checks a new backup policy.</summary>
     public async Task CompleteAsync(ManagerContext manager, CancellationToken ct)
     {
-        if (_result.Skipped)
+        if (_result.Skipped || Permission.Verb == Verb.Plan)
             return;
-        var endpoint = routes.Find(request.Action!);
-        var path = endpoint.RoutePattern.RawText!.Replace("{id}", Name, StringComparison.Ordinal)
-            .Replace("{name}", Name, StringComparison.Ordinal);
-        var line = $"{DeploymentRoutes.MethodOf(endpoint)} {path}";
-        manager.Audit?.Parts.Add(new(Permission, _caller.Namespace, Name, line));
+        manager.Audit?.Parts.Add(ToAuditPart(StatusCodes.Status200OK));
         if (request.Action != DeploymentRoutes.SetBackupPolicy)
             return;
         var scoped = manager with { Caller = _caller };
@@ -65,6 +77,8 @@ internal sealed class StagedRequest(
 
     private async Task RunAsync(ManagerContext dryRun, CancellationToken ct)
     {
+        if (Denial is not null)
+            throw Denial;
         if (request.Action == DeploymentRoutes.UpdateService)
             _result.Skipped = await CanSkipUpdateAsync(dryRun, ct);
         if (_result.Skipped)
@@ -79,10 +93,7 @@ internal sealed class StagedRequest(
     private async Task<bool> CanSkipUpdateAsync(ManagerContext dryRun, CancellationToken ct)
     {
         if (IsUnchanged)
-        {
-            RequirePermission(routes.Find(DeploymentRoutes.CompareService));
             return true;
-        }
         var comparison = await CallAsync(dryRun, DeploymentRoutes.CompareService, ct);
         return !request.Force
             && JsonSerializer.Deserialize(comparison, WireJson.Default.ServiceChangeDto)!.Changes.Count == 0;
@@ -111,7 +122,8 @@ internal sealed class StagedRequest(
     private async Task<byte[]> CallAsync(ManagerContext dryRun, string action, CancellationToken ct)
     {
         var endpoint = routes.Find(action);
-        RequirePermission(endpoint);
+        if (routes.DenialOf(_caller, action) is { } denial)
+            throw denial;
         var http = NewHttpContext(dryRun, endpoint, ct);
         using var response = new MemoryStream();
         http.Response.Body = response;
@@ -143,13 +155,6 @@ internal sealed class StagedRequest(
         foreach (var (key, value) in Wire.Strings(request.Query))
             http.Request.QueryString = http.Request.QueryString.Add(key, value);
         return http;
-    }
-
-    private void RequirePermission(Endpoint endpoint)
-    {
-        var permission = endpoint.Metadata.GetRequiredMetadata<Permission>();
-        if (!_caller.Has(permission))
-            throw ApiException.Forbidden(_caller.DenialMessage(permission));
     }
 
     private ulong VersionIn(StateSnapshot state) => request.Action switch

@@ -1,0 +1,182 @@
+using System.Text.Json.Nodes;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Deployments;
+using Orchestrator.Tests.Unit.Builders;
+using static Orchestrator.Tests.Support.Builders.TestUsers;
+using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
+
+namespace Orchestrator.Tests.Unit.Deployments;
+
+/// <summary>A deployment lets a caller do and learn only what the routes of its requests would.</summary>
+public sealed class DeploymentAccessTests
+{
+    private const string Route = "/swarmnet/v1/deployments";
+    private const string Policy =
+        """{"Repository":{"Location":"s3:https://s3.test/b","PasswordSecret":"restic","AccessKeySecret":"restic","SecretKeySecret":"restic"},"Schedule":"@daily"}""";
+
+    /// <summary>Requests that succeed for an administrator in the namespace blue.</summary>
+    private static readonly Request[] Requests =
+    [
+        new("create namespace", "red", "POST /swarmnet/v1/namespaces", """{"Name":"red"}"""),
+        new("update namespace", "blue", "POST /swarmnet/v1/namespaces/blue/update", """{"Name":"blue","Quota":{"Tasks":50}}"""),
+        new("create network", "back", "POST /networks/create", """{"Name":"back","Driver":"overlay"}"""),
+        .. FileRequests("secret"),
+        .. FileRequests("config"),
+        new("create service-name", "new", "POST /swarmnet/v1/service-names", NameSpec("new", "a.test")),
+        new("update service-name", "old", "POST /swarmnet/v1/service-names/old/update", NameSpec("old", "b.test")),
+        new("remove service-name", "old", "DELETE /swarmnet/v1/service-names/old"),
+        new("update backup-policy", "shop_data", "POST /swarmnet/v1/volume-backups/shop_data", Policy.Replace("daily", "weekly", StringComparison.Ordinal)),
+        new("remove backup-policy", "shop_data", "DELETE /swarmnet/v1/volume-backups/shop_data"),
+        new("bind paths", "shop", "POST /swarmnet/v1/paths/bind", """{"Services":[]}"""),
+        new("create service", "new", "POST /services/create", Spec("new")),
+        new("update service", "shop_old", "POST /services/shop_old/update", Spec("shop_old")),
+        new("remove service", "shop_old", "DELETE /services/shop_old"),
+        new("compare service", "shop_old", "POST /swarmnet/v1/services/shop_old/changes", Spec("shop_old")),
+        new("place service", "new", "POST /swarmnet/v1/explain/services", Spec("new")),
+    ];
+
+    /// <summary>Starts a rollout, so that the leader performs the deployment's removals.</summary>
+    private static readonly Request Release = new("update service", "shop_web", "POST /services/shop_web/update", Spec("shop_web"));
+
+    private DeploymentRig _rig = null!;
+
+    private ApiHost Host => _rig.Host;
+
+    [SetUp]
+    public async Task CreateObjectsAsync()
+    {
+        _rig = await StartAsync();
+        await Host.CreateRoleAsync("releaser", "update:service", "plan:service");
+        await Host.CreateRoleAsync("reviewer", "plan:service");
+        await _rig.OkAsync(
+            Deploy, Compose("web:", "db: volumes: ['data:/data']", "old: deploy: { labels: { swarmnet.domain: a.test } }") + "volumes: { data: {} }");
+        await Host.CompleteDeploymentsAsync();
+        foreach (var command in (string[])["secret create restic -", "secret create old -", "config create old -"])
+            await _rig.OkAsync(command, "a");
+        Expect(201, await Host.PostAsync(InBlue("/swarmnet/v1/service-names"), NameSpec("old", "a.test")));
+        Expect(200, await Host.PostAsync(InBlue("/swarmnet/v1/volume-backups/shop_data"), Policy));
+    }
+
+    [TearDown]
+    public async Task StopAsync() => await _rig.DisposeAsync();
+
+    [Test]
+    public void Every_action_has_a_request() =>
+        Assert.That(Requests.Select(request => request.Action), Is.EquivalentTo(DeploymentRoutes.Actions.Keys));
+
+    [Test]
+    public async Task A_request_has_the_status_effect_and_audit_entry_of_its_own_route(
+        [Values("admin", "operator", "deployer:blue", "releaser:blue", "reviewer:blue", "viewer:blue", "viewer:default")] string role)
+    {
+        // The second role admits the enclosing request.
+        var user = await Host.CreateUserAsync("ann", role, "releaser:default");
+        foreach (var request in Requests)
+        {
+            var direct = await ObserveAsync(async () =>
+            {
+                await SendAsync(user, Release);
+                return await SendAsync(user, request);
+            });
+            Assert.That(direct.Status, role == "admin" ? Is.EqualTo(200) : Is.AnyOf(200, 403), request.Action);
+            var optional = await ObserveAsync(() => SubmitAsync(user, Release.ToJson(isOptional: true), request.ToJson(isOptional: true)));
+            Assert.That(optional, Is.EqualTo(direct), $"optional {request.Action}");
+            var required = await ObserveAsync(() => SubmitAsync(user, request.ToJson()));
+            Assert.That(required, Is.EqualTo(await ObserveAsync(() => SendAsync(user, request))), request.Action);
+        }
+    }
+
+    [Test]
+    public async Task A_denied_removal_does_not_release_a_domain()
+    {
+        var user = await Host.CreateUserAsync("ann", "releaser:blue", "releaser:default");
+        var update = Release.ToJson();
+        update["Body"]!["Labels"]!["swarmnet.domain"] = "a.test";
+        var before = Host.State.Index;
+        await SubmitAsync(user, update, Requests.Single(request => request.Action == "remove service").ToJson(isOptional: true));
+        Assert.That(Host.State.Index, Is.EqualTo(before));
+    }
+
+    [Test]
+    public async Task A_response_does_not_depend_on_the_content_of_another_namespace([Values("", "/plan")] string suffix)
+    {
+        var user = await Host.CreateUserAsync("ann", "deployer:default");
+        var before = Host.State.Index;
+        foreach (var request in Requests)
+            foreach (var isUnchanged in (bool[])[false, true])
+            {
+                var json = request.ToJson(isOptional: true);
+                json["Unchanged"] = isUnchanged;
+                var body = $$"""{"Stack":"shop","Basis":1,"Placement":true,"Requests":[{{json}}]}""";
+                var absent = await user.PostAsync(Route + suffix, body.Replace("blue", "void", StringComparison.Ordinal));
+                var present = await user.PostAsync(Route + suffix, body);
+                Assert.That(present.Body.Replace("blue", "void", StringComparison.Ordinal), Is.EqualTo(absent.Body), request.Action);
+            }
+        Assert.That(Host.State.Index, Is.EqualTo(before));
+    }
+
+    private static Request[] FileRequests(string kind) =>
+    [
+        new($"create {kind}", "new", $"POST /{kind}s/create", """{"Name":"new","Data":"Yg=="}"""),
+        new($"update {kind}", "old", $"POST /{kind}s/old/update", """{"Name":"old","Labels":{"a":"b"}}"""),
+        new($"rotate {kind}", "old", $"POST /{kind}s/old/versions", """{"Data":"Yg=="}"""),
+        new($"remove {kind}", "old", $"DELETE /{kind}s/old"),
+    ];
+
+    private static string Spec(string name) =>
+        $$"""{"Name":"{{name}}","Labels":{"com.docker.stack.namespace":"shop"},"TaskTemplate":{"ContainerSpec":{"Image":"app:2"} } }""";
+
+    private static string NameSpec(string name, string target) => $$"""{"Name":"{{name}}","Network":"shop_default","ExternalName":"{{target}}"}""";
+
+    private static string InBlue(string path) => $"/ns/blue{path}";
+
+    /// <returns>the status of the last request</returns>
+    private static async Task<int> SubmitAsync(TestUser user, params JsonObject[] requests)
+    {
+        var response = await user.PostAsync($"/ns/default{Route}", $$"""{"Stack":"shop","Requests":{{new JsonArray(requests)}}}""");
+        return (int?)Expect(200, response).Json["Results"]![requests.Length - 1]!["Status"] ?? 200;
+    }
+
+    private async Task<int> SendAsync(TestUser user, Request request)
+    {
+        var (method, path) = (request.Line.Split(' ')[0], InBlue(request.Line.Split(' ')[1]));
+        if (path.EndsWith("/update", StringComparison.Ordinal))
+            path += $"?version={(await Host.GetAsync(path[..^"/update".Length])).Json["Version"]?["Index"]}";
+        var response = await user.SendAsync(method, path, request.Body);
+        return response.Status < 300 ? 200 : response.Status;
+    }
+
+    /// <summary>Lets the leader finish, and then undoes all changes.</summary>
+    private async Task<Outcome> ObserveAsync(Func<Task<int>> send)
+    {
+        var before = Host.State;
+        using var audit = new TemporaryAuditLog(Host);
+        var status = await send();
+        await Host.CompleteDeploymentsAsync();
+        var entries = Expect(200, await Host.GetAsync("/swarmnet/v1/audit")).Json["Entries"]!.AsArray()
+            .Where(entry => !((string)entry!["Request"]!).EndsWith(Route, StringComparison.Ordinal))
+            .Select(entry => $"{entry!["User"]} {entry["Namespace"]} {entry["Action"]} {entry["Result"]}");
+        var state = Host.State;
+        string[] objects =
+        [
+            .. _rig.Objects(),
+            .. state.Secrets.Values.Concat<SecretOrConfig>(state.Configs.Values).Select(file => $"labels {file.Name} {file.Labels.Count}"),
+            .. state.All(StoredKinds.ServiceNames).Values.Select(name => $"target {name.Spec.ExternalName}"),
+            .. state.All(StoredKinds.BackupPolicies).Values.Select(policy => $"policy {policy.Volume} {policy.Meta.Version > before.Index}"),
+            .. state.All(StoredKinds.Namespaces).Values.Select(ns => $"namespace {ns.Key} {ns.Quota}"),
+        ];
+        Host.Store.Reset(before);
+        Host.Context.Audit = null;
+        return new(status, string.Join('\n', objects.Order(StringComparer.Ordinal)), string.Join('\n', entries.Order(StringComparer.Ordinal)));
+    }
+
+    private sealed record Outcome(int Status, string State, string Audit);
+
+    private sealed record Request(string Action, string Name, string Line, string? Body = null)
+    {
+        public JsonObject ToJson(bool isOptional = false) => new()
+        {
+            ["Action"] = Action, ["Namespace"] = "blue", ["Name"] = Name, ["Body"] = JsonNode.Parse(Body ?? "null"),
+            ["Phase"] = Body is null ? "prune" : "change", ["Optional"] = isOptional,
+        };
+    }
+}
