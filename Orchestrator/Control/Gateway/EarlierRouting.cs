@@ -18,6 +18,7 @@ internal static class EarlierRouting
         var history = state.RevisionsOf(target.ServiceId).Select(revision => revision.Spec)
             .SkipWhile(other => !ReferenceEquals(other, earlier)).ToList();
 
+        var earlierRules = RenamedRoutes.ExtendRules(earlier, spec);
         // 1. Undo the next update's changes to headers and redirects, and give back routes taken from other services.
         if (service is not null && history.Count > 1)
             spec = new RoutingRevert(before: earlier, after: history[1]).ForRollback(state, service, spec);
@@ -30,7 +31,7 @@ internal static class EarlierRouting
             spec = EarlierPaths.WithStripPrefixOf(spec, earlier);
         }
         // 4. Restore the allow-lists and logins.
-        return AccessRules.Restore(spec, earlier, history);
+        return AccessRules.Restore(spec, earlierRules, history);
     }
 
     /// <summary>Adds back the removed paths and hosts. If the hosts would be rejected, for example because another

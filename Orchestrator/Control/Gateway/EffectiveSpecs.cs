@@ -32,7 +32,7 @@ public static class EffectiveSpecs
         if (isRevisionBeforeUpdate && !HasServingNewTask(state, service))
             return KeepAllRouting(state, service, spec, specOfOldTasks);
         spec = EarlierPaths.WithRoutes(state, service, spec, specOfOldTasks);
-        return AccessRules.KeepRemoved(spec, specOfOldTasks);
+        return AccessRules.KeepRemoved(spec, RenamedRoutes.ExtendRules(specOfOldTasks, service.Spec));
     }
 
     /// <summary>While only old tasks serve, their hosts, headers, redirects and strip-prefix stay as well.</summary>
@@ -48,7 +48,7 @@ public static class EffectiveSpecs
         if (CertificateSources.HostsOf(spec).Except(hostsBefore).Any())
             spec = RouteLabels.WithCertificatesOf(state, spec, specOfOldTasks);
         // 3. Add back the options of the routes: access rules and strip-prefix.
-        spec = AccessRules.KeepRemoved(spec, specOfOldTasks);
+        spec = AccessRules.KeepRemoved(spec, RenamedRoutes.ExtendRules(specOfOldTasks, service.Spec));
         return EarlierPaths.WithStripPrefixOf(spec, specOfOldTasks);
     }
 

@@ -13,8 +13,16 @@ internal sealed record ScopedOption(string Host, string Path, ServiceOption Opti
     public string[] ItemsIn(ServiceSpec spec) =>
         ValueIn(spec) is { } text ? OptionTypes.SplitItems(text, allowsCommas: false) : [];
 
-    public bool HasOverrideIn(ServiceSpec spec) =>
-        RouteOptions.Overrides.Of(spec).Any(item => item.Host == Host && item.Path == Path && item.Option == Option);
+    public bool HasOverrideIn(ServiceSpec spec) => RouteOptions.Overrides.Of(spec).Any(IsSetBy);
+
+    /// <summary>Sets the value for this host or path, unless it is in effect already. Null removes it.</summary>
+    public ServiceSpec Override(ServiceSpec spec, string? value)
+    {
+        if (value == ValueIn(spec))
+            return spec;
+        var singleLine = new RouteOverride(Host, Path, Option, value?.Replace('\n', ','));
+        return RouteOverrides.WithItems(spec, RouteOptions.Overrides.Of(spec).RemoveAll(IsSetBy).Add(singleLine));
+    }
 
     /// <summary>The option in each combination of the overrides' hosts and paths. Wider scopes come first, so the first
     /// one is the whole service.</summary>
@@ -36,13 +44,9 @@ internal sealed record ScopedOption(string Host, string Path, ServiceOption Opti
         var otherOverrides = RouteOptions.Overrides.Of(spec).Where(item => item.Option != option);
         spec = RouteOverrides.WithItems(RouteLabels.WithOption(spec, option, valueOf(scopes[0])), otherOverrides);
         foreach (var scope in scopes.Skip(1))
-        {
-            var value = valueOf(scope);
-            if (value == scope.ValueIn(spec))
-                continue; // the scope inherits the right value
-            var singleLine = new RouteOverride(scope.Host, scope.Path, option, value?.Replace('\n', ','));
-            spec = RouteOverrides.WithItems(spec, RouteOptions.Overrides.Of(spec).Add(singleLine));
-        }
+            spec = scope.Override(spec, valueOf(scope));
         return spec;
     }
+
+    private bool IsSetBy(RouteOverride item) => item.Host == Host && item.Path == Path && item.Option == Option;
 }

@@ -1,0 +1,69 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Tests.Unit.Builders;
+
+namespace Orchestrator.Tests.Unit.Gateway;
+
+/// <summary>An update replaces the tasks, changes the domains and drops all access rules.</summary>
+public sealed class RenamedRouteTests
+{
+    private const string Login = "old.test basic-auth=users";
+
+    [TestCase("old.test", Login, "new.test", "new.test", "users")]
+    [TestCase("old.test", Login, "*.new.test", "*.new.test", "users")]
+    [TestCase("old.test", Login, "old.test,new.test", "new.test", "users")]
+    [TestCase("old.test,www.test", Login, "new.test,www.test", "new.test", "users")]
+    [TestCase("www.test,old.test", Login, "web.test,new.test", "new.test", "users")]
+    [TestCase("old.test=81,www.test=80", Login, "old.test=81,www.test=80,new.test=81", "new.test", "users")]
+    [TestCase("old.test,www.test/shop", Login, "www.test", "www.test", "users")]
+    [TestCase("*.a.test,www.test", "*.a.test basic-auth=users", "*.a.test,www.test,x.a.test", "x.a.test", "users")]
+    [TestCase("old.test", "old.test/admin basic-auth=users", "new.test", "new.test/admin", "users")]
+    [TestCase("a.test/v1", "/v1/admin basic-auth=users", "a.test/v2", "a.test/v2/admin", "users")]
+    [TestCase("old.test", "old.test allow-ip=192.0.2.0/24", "new.test", "new.test", "192.0.2.0/24")]
+    [TestCase("old.test", "old.test forward-auth=http://sso:80/check", "new.test", "new.test", "http://sso:80/check")]
+    // Pages that were public stay public.
+    [TestCase("old.test", "old.test/admin basic-auth=users", "new.test", "new.test", "")]
+    [TestCase("old.test", $"{Login}\nold.test/ping no-basic-auth", "new.test", "new.test/ping", "")]
+    [TestCase("old.test,www.test", Login, "new.test,www.test", "www.test", "")]
+    [TestCase("old.test,www.test", Login, "old.test,web.test", "web.test", "")]
+    [TestCase("old.test,www.test", Login, "old.test,www.test,web.test", "web.test", "")]
+    [TestCase("old.test,www.test/shop", Login, "www.test", "www.test/shop", "")]
+    public void Old_tasks_keep_their_rule_under_a_new_name(string before, string options, string after, string url, string rule)
+    {
+        var plane = NetworkedPlane.Create();
+        plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
+        plane.AddNetworkedNode("one", 1);
+        plane.ChangeNode("one", node => node with { Description = node.Description with { Capabilities = OptionRules.SupportedCapabilities } });
+        plane.Apply(Change.Create(new Secret { Id = new FileId("users"), Name = "users", Data = "ann:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g="u8.ToArray() }));
+        var id = plane.AddService("web", 2, spec => spec with { Labels = LabelsOf(before).Add(RouteOptions.Overrides.Label, options) });
+        plane.Converge();
+        var old = plane.Running(id);
+        Assert.That(old, Has.Length.EqualTo(2));
+
+        plane.UpdateService(id, spec => spec with { Labels = LabelsOf(after), Template = new() { Container = new() { Image = "web:2" } } });
+        var rolledBack = EarlierRouting.Restore(plane.State, plane.State.Revision(id, 1)!, plane.State.Service(id)!.Spec);
+        Assert.That(RuleIn(rolledBack), Is.EqualTo(rule), "after a rollback");
+        for (var step = 0; step < 30; step++)
+        {
+            if (plane.Running(id).Any(task => task.Revision == old[0].Revision))
+                Assert.That(RuleIn(Effective()), Is.EqualTo(rule), $"at step {step}");
+            plane.Settle();
+            plane.RunAgents();
+            plane.Advance(TimeSpan.FromSeconds(2));
+        }
+        Assert.That(RuleIn(Effective()), Is.Empty, "after the update");
+
+        ServiceSpec Effective() => EffectiveSpecs.Of(plane.State, plane.State.Service(id)!).Spec;
+
+        string RuleIn(ServiceSpec spec)
+        {
+            var host = url.Split('/')[0];
+            var labels = RouteOverrides.LabelsAt(spec, host, url[host.Length..]);
+            return string.Concat(AccessRules.AccessOptions.Select(option => labels.GetValueOrDefault(option.Label)));
+        }
+    }
+
+    private static ImmutableSortedDictionary<string, string> LabelsOf(string domains) =>
+        StringMap.Empty.Add(GatewayOptions.Domains.Label, domains).Add(GatewayOptions.Port.Label, "80");
+}
