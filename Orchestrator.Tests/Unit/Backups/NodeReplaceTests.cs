@@ -1,6 +1,9 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Api.Nodes;
+using Orchestrator.Manager.Sessions;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Volumes;
@@ -59,6 +62,25 @@ internal sealed class NodeReplaceTests
         await FailAsync(command, error);
         Assert.That(_rig.State.Nodes.Keys, Does.Contain("a"));
         Assert.That(Cluster.Copies, Is.EqualTo(["data a"]));
+    }
+
+    [Test]
+    public async Task The_removal_waits_for_the_fence_of_an_exclusive_task([Values] bool returns)
+    {
+        await LoseExclusiveTaskAsync(hasClosed: false);
+        await FailAsync("node replace a", "the removal waits");
+        var removal = NodeWrites.RemoveDeadAsync(_shop.Host.Context.Manager!, new NodeId("a"), CancellationToken.None);
+        Assert.That(removal.IsCompleted, Is.False);
+        Cluster.Plane.ChangeNode("a", node => node with { Status = returns ? new() { State = NodeState.Ready } : node.Status.AsFenced() });
+        Assert.That(() => removal.WaitAsync(ApiHost.Patience), returns ? Throws.Exception.Message.Contains("not down") : Throws.Nothing);
+        Assert.That(_rig.State.Nodes.ContainsKey("a"), Is.EqualTo(returns));
+    }
+
+    [Test]
+    public async Task A_node_whose_daemon_has_exited_has_no_fence_and_is_replaced_with_a_warning()
+    {
+        await LoseExclusiveTaskAsync(hasClosed: true);
+        Assert.That(await _shop.SucceedAsync(Replace), Does.Contain("will run twice unless a is powered off"));
     }
 
     [Test]
@@ -226,6 +248,14 @@ internal sealed class NodeReplaceTests
         _shop = await CommandCluster.StartAsync(Cluster);
         _shop.Host.Context.Manager = _shop.Host.Context.Manager! with { Streams = new ScriptedNodes(ListAsync) };
         _shop.AfterWrite = Advance;
+    }
+
+    private async Task LoseExclusiveTaskAsync(bool hasClosed)
+    {
+        await StartAsync("Stop");
+        Cluster.Plane.AddService("writer", 1, spec => VolumeCluster.Only(spec, "a") with { Labels = spec.Labels.Add(ServiceOptions.Exclusive.Label, "true") });
+        Cluster.Run();
+        Cluster.Plane.ChangeNode("a", node => NodeChanges.Lost(node, hasClosed, Cluster.Plane.Now)!);
     }
 
     private Task ListAsync(NodeId node, StreamRequest request, NodeStream stream)

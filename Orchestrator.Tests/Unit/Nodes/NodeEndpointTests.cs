@@ -226,7 +226,7 @@ public sealed class NodeEndpointTests
         await host.ApplyAsync(Change.Update(node with { Status = node.Status with { State = NodeState.Down } }));
         var refused = await host.SendAsync("DELETE", "/nodes/worker1");
         Assert.That((refused.Status, refused.Message), Is.EqualTo((400, $"node {Worker} may still be running db.1, which is exclusive. "
-            + "Wait until the node has stopped the task, or use --force if you are sure that the host is powered off")));
+            + "Wait until the node has stopped the task, or use node rm --force if you are sure that the host is powered off")));
         Assert.That((await host.SendAsync("DELETE", "/nodes/worker1?force=1")).Status, Is.EqualTo(200));
     }
 

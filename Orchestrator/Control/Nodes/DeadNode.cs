@@ -31,6 +31,10 @@ public sealed record DeadNode(NodeId Id, string Hostname)
             .MaxBy(row => row.Meta.CreatedAt);
     }
 
+    /// <summary>Whether the node is down, and its lease still lets it run an exclusive task.</summary>
+    public static bool AwaitsFence(StateSnapshot state, NodeId id) =>
+        state.Node(id) is { IsDown: true } node && NodeDeletion.Problem(state, node, isHostOff: true) is not null;
+
     /// <summary>Rejects a node that is not down, because it may be writing data that the backups lack.</summary>
     public static void RequireDown(Node node)
     {

@@ -6,15 +6,18 @@ namespace Orchestrator.Control.Nodes;
 public static class NodeDeletion
 {
     /// <summary>Removal replaces tasks at once, so exclusive ones (never to run twice) must have stopped.</summary>
-    public static string? Problem(StateSnapshot state, Node node)
+    /// <param name="isHostOff">the user has said so, which releases only the tasks that no fence would stop</param>
+    public static string? Problem(StateSnapshot state, Node node, bool isHostOff = false)
     {
-        const string OrForce = ", or use --force if you are sure that the host is powered off";
+        const string OrForce = ", or use node rm --force if you are sure that the host is powered off";
         if (node.IsReady)
             return $"node {node.Id} is not down and can't be removed";
         var running = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources()).ToArray();
         if (node.Status.State == NodeState.Unknown && running.Length > 0)
             return $"node {node.Id} is not down and can't be removed: its state is still unknown. "
                 + $"Wait until it is down{OrForce}";
+        if (isHostOff)
+            running = node.Status.HasNoDaemon ? [] : [.. running.Where(task => !PodIdentity.AwaitsNode(state, task))];
         if (running.FirstOrDefault(task => PodIdentity.AwaitsNode(state, task)) is { } pod)
             return $"node {node.Id} may still be running {state.NameOf(pod)}, a pod of a StatefulSet. "
                 + $"Bring the node back{OrForce}";

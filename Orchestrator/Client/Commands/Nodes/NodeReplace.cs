@@ -12,8 +12,8 @@ internal sealed class NodeReplace(Invocation cli)
     /// <summary>Groups of volumes that share a task, per batch. A namespace allows 16 concurrent restores.</summary>
     private const int BatchSize = 4;
 
-    /// <summary>Planning is slow, because the manager lists the snapshots of every volume.</summary>
-    private static readonly TimeSpan PlanTimeout = TimeSpan.FromMinutes(15);
+    /// <summary>The plan lists the snapshots of every volume, and the removal waits for a fence.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(15);
 
     private readonly List<LostVolume> _volumes = [];
     private readonly List<LostVolume> _failed = [];
@@ -38,8 +38,9 @@ internal sealed class NodeReplace(Invocation cli)
         var restores = _volumes.FindAll(lost => lost.Volume is { Reason: null, Included: false });
         if (!cli.IsOn("--force") && (!node.Removed || restores.Count > 0))
             await Confirmation.PromptAsync(cli, QuestionFor(node, restores.Count > 0), ct);
+        using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = RequestTimeout };
         if (!node.Removed)
-            await cli.Api.RemoveDeadNodeAsync(node.NodeId, ct);
+            await api.RemoveDeadNodeAsync(node.NodeId, ct);
         cli.Error.WriteLine($"Node {node.Hostname} is removed from the cluster."
             + (node.Manager ? " It was a manager. To add another one: swarmnet node promote NODE" : ""));
         foreach (var batch in restores.GroupBy(lost => (lost.View.Name, lost.Volume.Group)).Chunk(BatchSize))
@@ -61,7 +62,7 @@ internal sealed class NodeReplace(Invocation cli)
         NodeReplacementDto? plan = null;
         foreach (var view in await NamespaceView.AllAsync(cli, ct))
         {
-            using var api = new ApiClient(view.Cli.Address, cli.Context.Clock) { Timeout = PlanTimeout };
+            using var api = new ApiClient(view.Cli.Address, cli.Context.Clock) { Timeout = RequestTimeout };
             var node = plan?.NodeId ?? cli.Arguments[0];
             plan = await OptionalCall.TryAsync(() => api.PlanReplacementAsync(node, ct), LegacyErrors.IsUnknownRoute)
                 ?? throw new CliException(

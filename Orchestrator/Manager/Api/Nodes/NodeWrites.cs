@@ -10,6 +10,9 @@ namespace Orchestrator.Manager.Api.Nodes;
 
 internal static class NodeWrites
 {
+    /// <summary>A fence takes 15 s plus the stop grace period.</summary>
+    private static readonly TimeSpan MaxFenceWait = TimeSpan.FromMinutes(10);
+
     /// <summary>A role change sets the desired role. Raft membership follows, one member at a time.</summary>
     /// <param name="force">a manager is demoted even if that costs the quorum or the gateway's last node</param>
     public static Task UpdateAsync(
@@ -65,19 +68,24 @@ internal static class NodeWrites
             return removal;
         }, ct);
 
-    /// <summary>The caller confirms that the host is off, so even tasks that must not run twice are replaced.</summary>
-    public static Task RemoveDeadAsync(ManagerContext manager, NodeId id, CancellationToken ct) =>
-        manager.CommitAsync(state =>
+    /// <summary>Waits for the fence of the node's exclusive tasks, because the host may only be cut off.</summary>
+    public static async Task RemoveDeadAsync(ManagerContext manager, NodeId id, CancellationToken ct)
+    {
+        await manager.WaitUntilAsync(state => !DeadNode.AwaitsFence(state, id), MaxFenceWait, ct);
+        await manager.CommitAsync(state =>
         {
             if (state.Node(id) is not { } node)
                 return [];
             DeadNode.RequireDown(node);
+            if (NodeDeletion.Problem(state, node, isHostOff: true) is { } problem)
+                throw ApiException.Conflict(problem);
             var removal = NodeDeletion.Changes(state, node, manager.Time.GetUtcNow());
             var group = manager.Group.Status;
             return group.MemberOf(id) is null
                 ? removal
                 : ManagerLoss.Preconditions(state, group, node, force: false).Concat(removal);
         }, ct);
+    }
 
     private static void RequireRemovable(Node node, GroupStatus group, bool force)
     {

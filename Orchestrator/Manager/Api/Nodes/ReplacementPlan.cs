@@ -25,6 +25,12 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         foreach (var group in _lost.RestoreGroups(manager.Time.GetUtcNow()))
             _planned.AddRange(await PlanAsync(group, ct));
         var node = state.Node(dead.Id);
+        var running = state.TasksOn(dead.Id).Values.FirstOrDefault(task => NodeEviction.MayStillRun(state, task));
+        if (DeadNode.AwaitsFence(state, dead.Id))
+            _warnings.Add($"the removal waits until the exclusive tasks of {dead.Hostname} must have stopped: 15 s "
+                + "plus their stop grace period after its last heartbeat");
+        else if (running is not null)
+            _warnings.Add($"{state.NameOf(running)} will run twice unless {dead.Hostname} is powered off");
         return new()
         {
             NodeId = dead.Id.Value, Hostname = dead.Hostname, Removed = node is null, Volumes = _planned,
