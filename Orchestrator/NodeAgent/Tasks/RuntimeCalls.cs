@@ -320,6 +320,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             new TaskNetworks(task.TaskId, task.Networks, runtimeTask.Container.Dns) { Service = task.ServiceId }, ct);
         return runtimeTask with
         {
+            Container = HealthCheckHosts.AddTo(runtimeTask.Container, task.ServiceName, task.Networks),
             Networks = [.. task.Networks.Zip(ready.Attachments, ToRuntimeNetwork)],
             ResolverFile = ready.ResolverFile,
         };

@@ -66,9 +66,9 @@ internal static class SpecWarnings
         warnings.AddRange(HealthCheckWarnings.Of(spec.Template));
         var isSingleStackTask = spec.Mode is { Kind: ModeKind.Replicated, Replicas: <= 1 }
             && spec.Labels.ContainsKey(StackLabels.Namespace);
-        if (!isSingleStackTask && spec.Template.Container.Health is not null && ChecksHealthByName(spec))
-            warnings.Add("the health check calls the service by its name, so another task may pass it for a broken "
-                + "task: call localhost instead");
+        if (!isSingleStackTask && OwnNameInHealthCheck(spec) is { } name)
+            warnings.Add($"the health check calls {name}, so in each task that name leads to the task itself: to "
+                + "balance it over all replicas, let the check call localhost");
     }
 
     /// <returns>empty if every setting takes effect at once</returns>
@@ -105,12 +105,9 @@ internal static class SpecWarnings
             .Select(range => $"{GatewayOptions.AllowedClients.Flag} {range} also admits the containers on Docker's "
                 + $"default bridge ({DefaultBridge}), such as tasks without networks: list narrower ranges");
 
-    private static bool ChecksHealthByName(ServiceSpec spec)
-    {
-        var hosts = string.Join(' ', spec.Template.Container.Health?.Test ?? []).Split("://").Skip(1)
-            .Select(url => url.Split(':', '/', ' ', '\'', '"')[0]);
-        return hosts.Intersect(spec.Template.Networks.SelectMany(joined => joined.Aliases).Append(spec.Name)).Any();
-    }
+    private static string? OwnNameInHealthCheck(ServiceSpec spec) => spec.Template.Networks
+        .SelectMany(joined => joined.Aliases.Prepend(spec.Name))
+        .FirstOrDefault(HealthCheckHosts.CalledBy(spec.Template.Container).Contains);
 
     private static bool HasGoTemplate(string text) =>
         text.Split("{{").Skip(1).Any(rest => rest.TrimStart().Split('.') is ["", "Task" or "Node" or "Service", _, ..]);
