@@ -1,4 +1,5 @@
 using System.Text;
+using Orchestrator.Core.Security;
 using Orchestrator.Core.Templating;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Secrets;
@@ -105,7 +106,7 @@ internal sealed class ContainerSetupTests
                 new() { Id = new FileId("c"), Data = "db://{{secret \"b\"}}@host"u8.ToArray(), IsTemplate = true },
             ],
         });
-        Assert.That(OutputRedaction.Redact(line, files.ValuesToRedact(spec, new TemplateContext())), Is.EqualTo(expected));
+        Assert.That(OutputRedaction.Redact(line, files.ValuesToRedact(spec, new TemplateContext()), mayBeTruncated: false), Is.EqualTo(expected));
     }
 
     private static FileReference Variable(string id, string name) => new() { Id = new FileId(id), Name = id, Target = $"swarmnet.env:{name}" };

@@ -16,7 +16,9 @@ internal sealed record ProbeChange(ProbeOptions Kind, string Reason)
 
 /// <summary>Runs the probes from the service's labels periodically, while a task is running.</summary>
 /// <param name="report">called from any thread when a probe's status changes</param>
-internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report) : IAsyncDisposable
+/// <param name="pod">for the probes of a sidecar, the whole task</param>
+internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report, Assignment? pod = null)
+    : IAsyncDisposable
 {
     /// <summary>The minimum interval of network probes, which are cheap, while a task is starting.</summary>
     private static readonly TimeSpan FastInterval = TimeSpan.FromMilliseconds(200);
@@ -82,7 +84,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
         var runner = new ProbeRunner(agent.Runtime, agent.Clock)
         {
             Expand = (args, token) => ProbedCommand.ExpandAsync(agent, task.Assignment, args, token),
-            Redact = (output, token) => OutputRedaction.RedactAsync(agent, task.Assignment, output, token),
+            Redact = (output, token) => QuotedOutput.RedactAsync(agent, pod ?? task.Assignment, output, token),
         };
         var (labels, address) = (task.Assignment.ServiceLabels, AddressOf(task));
         var activationWindow =

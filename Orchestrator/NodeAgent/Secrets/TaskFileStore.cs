@@ -188,12 +188,12 @@ internal sealed class TaskFileStore(string root)
                 IsSecret: kind == "secret" || file.Content.IsTemplate)); // a template can include a secret
     }
 
-    /// <summary>Values to redact from the output of a container with variables from secrets or configs.</summary>
+    /// <summary>The container's secrets, as files or as variables. Uploaded project files do not count.</summary>
     /// <inheritdoc cref="VariablesOf"/>
     public IEnumerable<string> ValuesToRedact(ContainerSpec container, TemplateContext task) =>
         VariablesOf(container, task).Where(variable => variable.IsSecret).Select(variable => variable.Data)
-            // A template may have included any of these.
-            .Concat(SecretContents(container, task.TaskId).Select(file => file.Content.Data))
+            .Concat(SecretContents(container, task.TaskId)
+                .Where(file => !file.Reference.IsUpload()).Select(file => file.Content.Data))
             .Select(data => Encoding.UTF8.GetString(data.Span));
 
     public bool HasTemplateWith(ContainerSpec container, ReadOnlySpan<byte> text)

@@ -31,7 +31,7 @@ internal static class Interruptions
         if (task.Unhealthy && container is { State: ContainerState.Exited, HealthOutput: { Length: > 0 } output })
             container = container with
             {
-                LastLine = SanitizedText.Of(await OutputRedaction.RedactAsync(agent, task.Assignment, output, ct)),
+                LastLine = SanitizedText.Of(await QuotedOutput.RedactAsync(agent, task.Assignment, output, ct)),
             };
         return container.Interruption is null && NeedsCheck(task, container)
             ? container with { Interruption = await FindInterruptionAsync(agent, task, container, ct) }

@@ -65,7 +65,8 @@ internal sealed class BackupStep(
 
     /// <summary>The database's dump or load command, in a task that mounts the node's copy of the volume.</summary>
     private DumpCommand CommandOf(BackupSettings settings) => new(
-        context.Streams, CommandTargets.Find(state, run with { Settings = settings }, _plan.Copy), settings.Command);
+        context.Streams, state, CommandTargets.Find(state, run with { Settings = settings }, _plan.Copy),
+        settings.Command);
 
     private async Task WriteClusterAsync(ResticExchange.Sink output, CancellationToken ct)
     {

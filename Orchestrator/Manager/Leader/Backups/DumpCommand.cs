@@ -1,11 +1,14 @@
+using System.Text;
 using Orchestrator.Control.Backups;
 using Orchestrator.Core.Primitives.Tunnels;
+using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Leader.Backups;
 
 /// <summary>Runs a dump or restore command in a task. Its failures are <see cref="StorageException"/>s.</summary>
-internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, ImmutableArray<string> command)
+internal sealed class DumpCommand(
+    INodeStreams streams, StateSnapshot state, ServiceTask task, ImmutableArray<string> command)
 {
     private const int MaxErrorLength = 400;
 
@@ -15,7 +18,7 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
     private string _errors = "";
     private long _exported;
 
-    private string ErrorOutput => _errors.Trim() is { Length: > 0 } errors
+    private string ErrorOutput => RedactedErrors() is { Length: > 0 } errors
         ? BackupWorker.Sanitize($"the command's standard error ends with: {errors}")
         : "";
 
@@ -92,8 +95,21 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
                     break;
                 case { Kind: TaskFrameKind.Exit } frame:
                     return frame.Number == 0 ? bytes : throw StorageException.Conflict(
-                        $"the command exited with code {frame.Number}: {_errors.Trim()}".TrimEnd(':', ' '));
+                        $"the command exited with code {frame.Number}: {RedactedErrors()}".TrimEnd(':', ' '));
             }
+    }
+
+    /// <returns>empty if a secret's value is unknown: only the task's node keeps a value from a plugin</returns>
+    private string RedactedErrors()
+    {
+        var secrets = new List<string>();
+        foreach (var reference in state.SpecOf(task).Template.AllSecrets().Where(file => !file.IsUpload()))
+        {
+            if (state.Secrets.GetValueOrDefault(reference.Id.Value) is not { Driver: null } secret)
+                return "";
+            secrets.Add(Encoding.UTF8.GetString(secret.Data.Span));
+        }
+        return OutputRedaction.Redact(_errors.Trim(), secrets, mayBeTruncated: _errors.Length == MaxErrorLength);
     }
 
     private static async Task<TaskFrame> ReceiveAsync(TaskChannel channel, CancellationToken ct)
