@@ -91,8 +91,7 @@ public sealed class UploadedPathTests
     public async Task A_volume_that_started_empty_gets_no_files_from_another_laptop()
     {
         await DeployAsync("./data:/etc/d", "");
-        var refused = await RunAsync("./data:/etc/d", "data/a=1");
-        Assert.That(refused, Has.Property("ExitCode").Not.Zero.And.Property("Error").Contain("started without files"));
+        Assert.That(await DeployAsync("./data:/etc/d", "data/app.db=1"), Does.Contain("the local files in ./data are not sent"));
         Assert.That(await DeployAsync("./data:/etc/d", $"data/a={Oversized}"), Does.Contain("keeps its data"));
         Assert.That(App.Revision, Is.EqualTo(1));
     }

@@ -43,7 +43,7 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
         {
             Secrets = plan.Secrets.AddRange(_secrets.Values),
             PopulatedVolumes =
-                [.. _layout.Storages.Where(item => item.Tree.HasFiles).Select(item => item.Volume).OfType<string>()],
+                [.. _secrets.Keys.Where(item => item.Tree.HasFiles).Select(item => item.Volume).OfType<string>()],
             ProjectPaths = plan.ProjectPaths.RemoveRange(sources),
             LocalFolders = plan.LocalFolders.RemoveAll(sources.Contains),
         };

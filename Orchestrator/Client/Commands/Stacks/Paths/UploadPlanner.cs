@@ -98,11 +98,9 @@ internal sealed class UploadPlanner(
     /// <summary>Tasks may have written data to a volume that started empty, so it is never populated later.</summary>
     private void ReportStartWithoutFiles()
     {
-        var problem = $"the local files in {_path} cannot be uploaded: volume {storage.Volume} started without files";
-        if (_tree.Pack() is null) // a folder that is too large or unreadable is usually a developer's own database
-            messages.Warnings.Add($"{problem}, and keeps its data. To add files, use swarmnet cp.");
-        else if (_tree.HasFiles)
-            messages.Errors.Add(Error($"{problem}, and may have data. {PopulateHint}"));
+        if (_tree.HasFiles)
+            messages.Warnings.Add($"the local files in {_path} are not sent: volume {storage.Volume} started without "
+                + "files, and keeps its data. To add files, use swarmnet cp. If tasks only read them, add :ro.");
     }
 
     /// <returns>null if the local files are too large or unreadable</returns>
