@@ -128,6 +128,21 @@ public sealed class ComposeRedeploymentTests
         Assert.That((await _cluster.RunAsync("stack diff -c - shop", File)).Out, Does.Not.Contain("Image"));
     }
 
+    [TestCase("", ExitCode.Ok)]
+    [TestCase("--resolve-image always", ExitCode.Failed)]
+    public async Task An_unchanged_deployment_keeps_its_digest_while_the_registry_is_down(string flag, int exitCode)
+    {
+        await using var registry = await RegistryServer.StartAsync();
+        var digest = registry.Push("app", "1", "linux/amd64");
+        var file = Compose($"app: image: '{registry.Host}/app:1'");
+        await _cluster.OkAsync("stack deploy -d -c - shop", file);
+        registry.Instead = http => Task.FromResult(http.Response.StatusCode = 503);
+        var outcome = await _cluster.RunAsync($"stack deploy -d {flag} -c - shop", file);
+        Assert.That(outcome.ExitCode, Is.EqualTo(exitCode));
+        Assert.That(outcome.Error, Does.Contain("keeps its previous digest").And.Not.Contain("up to date"));
+        Assert.That(_cluster.Service("shop_app").Spec.Template.Container.Image, Does.EndWith(digest));
+    }
+
     [TestCase(TaskState.Starting, 1)]
     [TestCase(TaskState.Running, 2)]
     public async Task A_rollback_skips_a_deployment_that_never_ran(TaskState state, int target)

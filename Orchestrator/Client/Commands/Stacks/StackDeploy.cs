@@ -108,16 +108,16 @@ internal static class StackDeploy
     }
 
     /// <summary>For a deployment without changes, which may exist only to roll out a tag that has moved.</summary>
-    /// <exception cref="CliException">a registry did not say what a tag refers to now</exception>
+    /// <exception cref="CliException">a lookup failed that <c>--resolve-image always</c> demands</exception>
     public static void ReportNoChanges(Invocation cli, IEnumerable<StackChanges> namespaces)
     {
         var services = namespaces.SelectMany(changes => changes.Services).ToList();
-        if (services.Find(change => change.KeepsDigest) is { } service)
+        if (ImageFlags.IsAlwaysStated(cli) && services.Find(change => change.KeepsDigest) is { } service)
             throw new CliException(
                 ExitCode.Failed, $"nothing was deployed, and service {service.Name} may have a newer image", null,
-                $"Try again when its registry responds. To skip this check: {ImageFlags.Resolve} {ImageFlags.Changed}");
+                $"Try again when its registry responds. To keep the image, omit {ImageFlags.Resolve}");
         // A service without changes is still applied if it has registry credentials, which cannot be compared.
-        if (!services.Exists(change => change.NeedsApply))
+        if (!services.Exists(change => change.NeedsApply || change.KeepsDigest))
             cli.Error.WriteLine("The stack is up to date.");
     }
 
