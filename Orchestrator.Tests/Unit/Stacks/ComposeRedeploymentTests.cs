@@ -143,6 +143,29 @@ public sealed class ComposeRedeploymentTests
         Assert.That(_cluster.Service("shop_app").Spec.Template.Container.Image, Does.EndWith(digest));
     }
 
+    [TestCase("image: 'db:2'", true)]
+    [TestCase("image: 'db:2', deploy: {update_config: {parallelism: 0}}", false)]
+    [TestCase("image: 'db:1', deploy: {labels: [a=b]}", false)]
+    public async Task A_deployment_names_the_members_that_it_updates_one_at_a_time(string change, bool isReported)
+    {
+        const string Report = "shop_a, shop_b are updated one at a time";
+        Assert.That((await _cluster.RunAsync(Deploy, File("image: 'db:1'"))).Error, Does.Not.Contain(Report));
+        var outcome = await _cluster.RunAsync(Deploy, File(change));
+        Assert.That((outcome.ExitCode, outcome.Error.Contains(Report, StringComparison.Ordinal)), Is.EqualTo((0, isReported)));
+
+        static string File(string keys) =>
+            Compose($"a: {keys}, volumes: ['a:/d']", $"b: {keys}, volumes: ['b:/d']") + "volumes: {a: , b: }";
+    }
+
+    [Test]
+    public async Task A_detached_deployment_says_that_it_prunes_later()
+    {
+        await _cluster.OkAsync(Deploy, Compose("app:", "old:"));
+        var outcome = await _cluster.RunAsync(Deploy, Compose("app: image: 'app:2'"));
+        Assert.That(outcome.Error, Does.Contain("Pruned once the stack's services are ready: shop_old"));
+        Assert.That(_cluster.State.ServiceNamed("shop_old"), Is.Not.Null);
+    }
+
     [TestCase(TaskState.Starting, 1)]
     [TestCase(TaskState.Running, 2)]
     public async Task A_rollback_skips_a_deployment_that_never_ran(TaskState state, int target)

@@ -25,6 +25,25 @@ public static class DatabasePeers
             .Any(source => writers[source].All(other => other.Id == candidate.Id || ArePinnedApart(candidate, other)));
     }
 
+    /// <summary>The names in each group of peers whose updates wait for each other after a deployment.</summary>
+    public static IEnumerable<string[]> UpdatedOneAtATime(
+        StateSnapshot before, StateSnapshot after, IEnumerable<Service> changed)
+    {
+        var replaced = changed
+            .Where(service => before.Service(service.Id) is { } old && old.TemplateRevision != service.TemplateRevision)
+            .ToList();
+        var remaining = replaced.Select(service => service.Id).ToHashSet();
+        foreach (var service in replaced)
+        {
+            if (!remaining.Contains(service.Id))
+                continue;
+            var group = OthersOf(after, service).Add(service).Where(peer => remaining.Contains(peer.Id)).ToList();
+            remaining.ExceptWith(group.Select(peer => peer.Id));
+            if (group.Count > 1 && group.Exists(peer => StopLimits.ParallelismOf(peer) > 0))
+                yield return [.. group.Select(peer => peer.Spec.Name).Order(StringComparer.Ordinal)];
+        }
+    }
+
     /// <summary>Autoscaled services do not count, nor do those whose disruption budget defines their peers.</summary>
     public static bool IsCandidate(StateSnapshot state, Service service) =>
         service.Spec is { Mode: { Kind: ModeKind.Replicated, Replicas: 1 } } spec && spec.Template.HasMounts()

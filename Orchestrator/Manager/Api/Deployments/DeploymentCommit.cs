@@ -1,4 +1,5 @@
 using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
@@ -129,6 +130,9 @@ internal sealed class DeploymentCommit
         Warnings.AddRange(changed.SelectMany(service => MaintenanceWarnings.OfMovedRoutes(service, before)));
         Warnings.AddRange(changed.Select(service => OneShotWaits.DescribeAwaited(after, service)).OfType<string>()
             .Distinct().Select(running => $"the update waits for {running}"));
+        Warnings.AddRange(DatabasePeers.UpdatedOneAtATime(before, after, changed).Select(names =>
+            $"services {string.Join(", ", names)} are updated one at a time, because they have the same image and "
+            + "their own volumes. To update them together, set their deploy.update_config.parallelism to 0"));
     }
 
     private void Record(string ns, StackRevision revision, Deployment deployment)
