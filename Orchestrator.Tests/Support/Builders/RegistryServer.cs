@@ -101,9 +101,15 @@ internal sealed class RegistryServer : IAsyncDisposable
             ? only
             : Put($"{repository}/manifests/", ListType, Encoding.UTF8.GetBytes(
                 $$"""{"schemaVersion":2,"manifests":[{{string.Join(',', entries)}}]}"""));
-        _content[$"{repository}/manifests/{tag}"] = _content[$"{repository}/manifests/{digest}"];
+        Retag(repository, tag, digest);
         return digest;
     }
+
+    public void Retag(string repository, string tag, string digest) =>
+        _content[$"{repository}/manifests/{tag}"] = _content[$"{repository}/manifests/{digest}"];
+
+    /// <summary>The creation time of the images that are pushed next.</summary>
+    public string Created { get; set; } = "2001-01-01T00:00:00Z";
 
     /// <summary>JSON members, each after a comma, for the configuration of the images that are pushed next.</summary>
     public string MoreConfig { get; set; } = "";
@@ -113,7 +119,7 @@ internal sealed class RegistryServer : IAsyncDisposable
     private (string Digest, int Size) Image(string repository, string platform, string files, (string Digest, int Size) layer)
     {
         var config = Put($"{repository}/blobs/", "application/octet-stream", Encoding.UTF8.GetBytes(
-            $$$"""{ {{{Parts(platform)}}},"config":{"Cmd":["/x"]{{{MoreConfig}}} },"rootfs":{"type":"layers","diff_ids":["{{{files}}}"]}}"""));
+            $$$"""{ {{{Parts(platform)}}},"created":"{{{Created}}}","config":{"Cmd":["/x"]{{{MoreConfig}}} },"rootfs":{"type":"layers","diff_ids":["{{{files}}}"]}}"""));
         return Put($"{repository}/manifests/", ImageType, Encoding.UTF8.GetBytes($$"""
             {"schemaVersion":2,"mediaType":"{{ImageType}}",
              "config":{"mediaType":"application/vnd.docker.container.image.v1+json","size":{{config.Size}},"digest":"{{config.Digest}}"},

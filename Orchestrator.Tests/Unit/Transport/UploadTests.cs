@@ -15,7 +15,7 @@ internal sealed class UploadTests
         using var api = new ApiClient(ApiAddress.Parse(daemon.Endpoint), TimeProvider.System);
         var layers = Enumerable.Repeat<ReadOnlyMemory<byte>>(new byte[1 << 20], 64);
 
-        var error = await Assert.ThrowsAsync<CliException>(() => api.PushImageAsync("app", "a", 1, layers, default));
+        var error = await Assert.ThrowsAsync<CliException>(() => api.PushImageAsync("app", "a", 1, false, layers, default));
         Assert.That(error!.Message, Does.Contain("leader"));
     }
 }

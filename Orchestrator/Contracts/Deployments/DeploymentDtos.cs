@@ -123,6 +123,15 @@ public sealed record DeployedImageDto
 
     public bool Built { get; set; }
 
+    /// <summary>The stack has built this tag, even if <see cref="Image"/> is from a later push.</summary>
+    public bool TagBuilt { get; set; }
+
+    /// <summary>The tag has changed since the last build or rollback; <see cref="Image"/> is its new image.</summary>
+    public bool TagChanged { get; set; }
+
+    /// <summary>Why the tag could not be resolved in its registry.</summary>
+    public string? LookupError { get; set; }
+
     /// <summary>The last successful stack revision, if the service now has another image; otherwise null.</summary>
     public ulong? Revision { get; set; }
 }

@@ -82,13 +82,15 @@ public static class ImageCatalog
         .FirstOrDefault(copy => TagSignature.IsValid(state.Cluster, copy.Image));
 
     /// <param name="taggedAt">0 for a version that does not have the tag</param>
-    public static ImageStreamRequest ImportRequest(StateSnapshot state, ImageName name, long taggedAt)
+    /// <param name="origin">see <see cref="PushedImage.Origin"/></param>
+    public static ImageStreamRequest ImportRequest(
+        StateSnapshot state, ImageName name, long taggedAt, string origin = "")
     {
         var reference = $"{PushedReference.TagOf(name)}@{name.Digest}";
         return new ImageStreamRequest
         {
             Operation = ImageOperation.Import, Image = reference, TaggedAt = taggedAt,
-            Signature = TagSignature.Sign(state.Cluster, reference, taggedAt),
+            Signature = $"{TagSignature.Sign(state.Cluster, reference, taggedAt)} {origin}".TrimEnd(),
         };
     }
 

@@ -9,6 +9,8 @@ public static class DeployedImages
     public static string Of(RecordedService service) =>
         service.RolledBackImage ?? service.Spec.Template.Container.Image;
 
+    public static string DigestOf(string image) => image.Split('@')[^1];
+
     /// <summary>Sets each service's RolledBackImage, and the list of images that a deployment has built.</summary>
     /// <param name="current">the new revision, with the images that its own deployment has built</param>
     public static StackRevision Record(StackRevision current, StackRevision? last, IReadOnlyList<StackRevision> history)
@@ -28,8 +30,6 @@ public static class DeployedImages
             Services = services,
             BuiltImages = [.. services.Select(Of).Distinct().Where(image => built.Contains(DigestOf(image)))],
         };
-
-        static string DigestOf(string image) => image.Split('@')[^1];
 
         string? RolledBackImageOf(RecordedService service)
         {

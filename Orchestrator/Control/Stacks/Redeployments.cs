@@ -38,6 +38,7 @@ internal static class Redeployments
         return newest with
         {
             HasFailed = false, Deployment = deployment, BuiltImages = incoming.BuiltImages,
+            TagBaselines = incoming.TagBaselines,
             Services = incoming.Services.RemoveAll(item => !keptNames.Contains(item.Spec.Name)),
         };
     }
@@ -48,6 +49,7 @@ internal static class Redeployments
         // After a success, there must be nothing to prune, no new image, and no service to wait for.
         if (newest.Deployment is { State: DeploymentState.Succeeded, Warnings.IsEmpty: true })
             return merged.Deployment!.Removals.IsEmpty && newest.BuiltImages.SequenceEqual(merged.BuiltImages)
+                && newest.TagBaselines.SequenceEqual(merged.TagBaselines)
                 && DeploymentProgress.Of(context, merged).Stage == RolloutStage.Ready;
         // Otherwise both revisions must be equal. IsRedeployment has already compared the specs of their services.
         return Canonical.Same(newest with { Services = [] }, merged with { Services = [] })

@@ -62,7 +62,11 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     {
         var snapshot = WithCurrentObjects(revision);
         var last = Finished.LastOrDefault();
-        return state.Format < Formats.Version05 ? snapshot : DeployedImages.Record(snapshot, last, All);
+        if (state.Format >= Formats.Version05)
+            snapshot = DeployedImages.Record(snapshot, last, All);
+        if (state.Format >= Formats.Version06)
+            snapshot = snapshot with { TagBaselines = TagBaselines.OfNewest([.. All, snapshot]) };
+        return snapshot;
     }
 
     internal StackRevision ExternalSnapshot(DateTimeOffset now) => Snapshot(new()

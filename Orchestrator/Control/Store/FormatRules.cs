@@ -146,9 +146,13 @@ public static class FormatRules
         _ => Formats.Lowest,
     });
 
-    internal static int OfStackRevision(StackRevision revision) =>
-        revision.Deployment is null && revision.BuiltImages.IsEmpty
-        && revision.Services.All(service => service.RolledBackImage is null) ? V17 : V18;
+    internal static int OfStackRevision(StackRevision revision) => revision switch
+    {
+        { TagBaselines.IsEmpty: false } => V19,
+        { Deployment: not null } or { BuiltImages.IsEmpty: false } => V18,
+        _ when revision.Services.Any(service => service.RolledBackImage is not null) => V18,
+        _ => V17,
+    };
 
     internal static int OfTask(ServiceTask task) => task switch
     {

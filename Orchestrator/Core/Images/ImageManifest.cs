@@ -56,6 +56,13 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
                 : [];
     }
 
+    public static DateTimeOffset? ReadCreationTime(ReadOnlyMemory<byte> json)
+    {
+        using var document = JsonDocument.Parse(json);
+        return AsObject(document.RootElement).TryGetProperty("created", out var created)
+            && created.ValueKind == JsonValueKind.String && created.TryGetDateTimeOffset(out var time) ? time : null;
+    }
+
     private static ImagePlatform PlatformOf(JsonElement entry) =>
         AsObject(entry).TryGetProperty("platform", out var platform) ? Platform(AsObject(platform)) : default;
 

@@ -60,22 +60,13 @@ public sealed class RegistryClient(
     /// <exception cref="RegistryException">the registry does not respond, or refuses</exception>
     public Task<ImmutableArray<string>> FindVolumesAsync(
         ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
-        WithTimeoutAndErrorsAsync(image.Registry, async token =>
-        {
-            if (_cache.GetValueOrDefault(KeyOf(image, image.Digest))?.Manifest is not { } manifest)
-                return [];
-            var client = new RegistrySession(_http.Value, insecure, image.Registry, credentials);
-            if (manifest.FirstImage is { Length: > 0 } digest)
-            {
-                var response = await client.GetAsync(
-                    $"{image.Path}/manifests/{digest}", ImageManifest.ManifestMediaTypes, token);
-                manifest = ImageManifest.Read(response.Body, response.Type);
-            }
-            if (manifest.Config.Length == 0)
-                return [];
-            var config = await client.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], token);
-            return ImageManifest.ReadVolumes(config.Body);
-        }, ct);
+        ReadConfigAsync(image, credentials, ImageManifest.ReadVolumes, fallback: [], ct);
+
+    /// <summary>Null unless <see cref="FindAsync"/> has resolved the digest, and the image states the time.</summary>
+    /// <exception cref="RegistryException">the registry does not respond, or refuses</exception>
+    public Task<DateTimeOffset?> FindCreationTimeAsync(
+        ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
+        ReadConfigAsync(image, credentials, ImageManifest.ReadCreationTime, fallback: null, ct);
 
     /// <exception cref="RegistryException">the registry rejects them or does not respond</exception>
     public Task LoginAsync(string registry, RegistryCredentials credentials, CancellationToken ct) =>
@@ -88,6 +79,26 @@ public sealed class RegistryClient(
         if (_http.IsValueCreated)
             _http.Value.Dispose();
     }
+
+    private Task<T> ReadConfigAsync<T>(
+        ImageName image, RegistryCredentials? credentials, Func<ReadOnlyMemory<byte>, T> read, T fallback,
+        CancellationToken ct) =>
+        WithTimeoutAndErrorsAsync(image.Registry, async token =>
+        {
+            if (_cache.GetValueOrDefault(KeyOf(image, image.Digest))?.Manifest is not { } manifest)
+                return fallback;
+            var client = new RegistrySession(_http.Value, insecure, image.Registry, credentials);
+            if (manifest.FirstImage is { Length: > 0 } digest)
+            {
+                var response = await client.GetAsync(
+                    $"{image.Path}/manifests/{digest}", ImageManifest.ManifestMediaTypes, token);
+                manifest = ImageManifest.Read(response.Body, response.Type);
+            }
+            if (manifest.Config.Length == 0)
+                return fallback;
+            var config = await client.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], token);
+            return read(config.Body);
+        }, ct);
 
     private async Task<RegistryImage> DownloadAsync(RegistrySession client, ImageName image, CancellationToken ct)
     {

@@ -49,6 +49,7 @@ internal static class ImageRoutes
                 new("image", "Reference of the image, `NAME:TAG@DIGEST`.", Required: true),
                 new("node", "Name or ID of the node.", Required: true),
                 new("tagged-at", "`TaggedAt` of the plan.", "integer", Required: true),
+                new("origin", "`build` for an image that a stack's deployment has built, otherwise `push`."),
             ],
             Request = new("application/octet-stream"),
             Response = RouteBody.Of(ClusterImageJson.Wire.NodeImageResultDto),

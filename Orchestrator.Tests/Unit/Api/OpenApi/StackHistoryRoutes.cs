@@ -31,7 +31,13 @@ internal static class StackHistoryRoutes
         },
         new($"GET {Path}/images", "listStackImages", "List the images that a deployment without a build keeps")
         {
-            Parameters = [Stack], Response = RouteBody.Of(DeploymentJson.Wire.IReadOnlyListDeployedImageDto),
+            Parameters =
+            [
+                Stack,
+                new("resolve", "A built tag to check for changes, with the credentials in `X-Registry-Auth`."),
+                new("always", "A service that runs a registry's image takes that tag even if it is unchanged.", "boolean"),
+            ],
+            Response = RouteBody.Of(DeploymentJson.Wire.IReadOnlyListDeployedImageDto),
         },
         new($"POST {Path}/rollback", "rollBackStack", "Store a rollback of a stack as one change")
         {

@@ -93,13 +93,14 @@ internal sealed class ImagePush(Invocation cli, Stream archive, string tag, Arch
     {
         var omitted = node.PresentLayers;
         var bytes = ImageTransfer.LengthOf(image, omitted);
-        var result = await api.PushImageAsync(_reference, node.NodeId, taggedAt, Transfer(omitted), ct);
+        var result = await api.PushImageAsync(_reference, node.NodeId, taggedAt, IsBuild, Transfer(omitted), ct);
         if (!result.NeedsAllLayers)
             return (result with { PresentLayers = omitted }, bytes);
         var fullLength = ImageTransfer.LengthOf(image, 0);
         lock (_lock)
             _total += fullLength;
-        return (await api.PushImageAsync(_reference, node.NodeId, taggedAt, Transfer(0), ct), bytes + fullLength);
+        result = await api.PushImageAsync(_reference, node.NodeId, taggedAt, IsBuild, Transfer(0), ct);
+        return (result, bytes + fullLength);
     }
 
     private IEnumerable<ReadOnlyMemory<byte>> Transfer(int omitted)

@@ -24,12 +24,13 @@ internal static class PushedImageClient
         ClusterImageJson.Wire.ImagePushPlanDto, ct);
 
     public static async Task<NodeImageResultDto> PushImageAsync(
-        this ApiClient api, string image, string node, long taggedAt, IEnumerable<ReadOnlyMemory<byte>> transfer,
-        CancellationToken ct)
+        this ApiClient api, string image, string node, long taggedAt, bool isBuild,
+        IEnumerable<ReadOnlyMemory<byte>> transfer, CancellationToken ct)
     {
         using var body = new ChunkContent(transfer);
         var path = ApiQuery.With(
-            $"{RootOf(image)}/push", ("image", image), ("node", node), ("tagged-at", Numbers.Text(taggedAt)));
+            $"{RootOf(image)}/push", ("image", image), ("node", node), ("tagged-at", Numbers.Text(taggedAt)),
+            ("origin", isBuild ? TagOrigins.Build : TagOrigins.Push));
         return await api.UploadAsync(path, body, ClusterImageJson.Wire.NodeImageResultDto, ct);
     }
 

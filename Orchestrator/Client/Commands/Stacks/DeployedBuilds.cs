@@ -1,5 +1,6 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Credentials;
 using Orchestrator.Client.Specs;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Images;
@@ -10,6 +11,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>
 /// When a deployment skips the build, a service with a <c>build</c> section keeps the image of the stack's last
 /// successful deployment. Its tag is not trusted: it may now refer to a failed build, or to another stack's build.
+/// The manager reports the exception: <c>image push</c> or a registry has changed a stated tag.
 /// </summary>
 /// <remarks>A service with <c>build</c> but no <c>image</c> has the generated name <c>STACK_SERVICE:latest</c>. Without
 /// a build, the planner accepts that name only if an image was deployed under it.</remarks>
@@ -31,7 +33,7 @@ internal sealed class DeployedBuilds(Invocation cli, ComposeInput input)
             return await PlanWithDeployedImagesAsync(ct);
         }
         if (plan.BuildableImages.Count > 0)
-            PinImages(plan, await ListReusableAsync(ct));
+            await PinImagesAsync(plan, await ListReusableAsync(ct), ct);
         return plan;
     }
 
@@ -56,39 +58,75 @@ internal sealed class DeployedBuilds(Invocation cli, ComposeInput input)
         }
         var names = reusable.Select(image => WithTag(image.Name)).ToHashSet();
         var plan = StackPlanner.Plan(input with { IsBuildDeployed = name => names.Contains(WithTag(name)) });
-        PinImages(plan, reusable);
+        await PinImagesAsync(plan, reusable, ct);
         return plan;
     }
 
-    /// <summary>An image with a generated name is always reused. An explicit <c>image</c> is reused if a deployment has
-    /// built it, except with <c>--resolve-image always</c>: a registry or <c>image push</c> then supplies it.</summary>
+    /// <summary>An image with a generated name is reusable, and so is one whose tag the stack has built.</summary>
     private async Task<List<DeployedImageDto>> ListReusableAsync(CancellationToken ct)
     {
-        var resolvesAlways = ImageFlags.IsAlwaysStated(cli);
         var deployed = await OptionalCall.TryAsync(
             () => cli.Api.ListDeployedImagesAsync(input.Name, ct), PathClient.IsUnsupported);
         // Before version 0.5, only the present images are known.
         deployed ??= [.. (await cli.Api.ListStackServicesAsync(input.Name, ct)).Select(ImageOf)];
-        return [.. deployed.Where(image => IsGenerated(image.Name) || (image.Built && !resolvesAlways))];
+        return [.. deployed.Where(image => IsGenerated(image.Name) || image.Built || image.TagBuilt)];
     }
 
-    private void PinImages(StackPlan plan, List<DeployedImageDto> reusable)
+    /// <summary>The images for the services with one tag. Empty if the tag is to be resolved like any other.</summary>
+    private async Task<List<DeployedImageDto>> ChooseAsync(
+        string tag, List<DeployedImageDto> images, CancellationToken ct)
     {
-        var byName = reusable.ToLookup(image => WithTag(image.Name));
+        if (IsGenerated(tag) || cli.Text(ImageFlags.Resolve) is ImageFlags.Changed or ImageFlags.Never)
+            return images;
+        var resolvesAlways = ImageFlags.IsAlwaysStated(cli);
+        if (images.Exists(image => image.TagBuilt))
+        {
+            var login = cli.IsOn(ImageFlags.WithAuth)
+                ? await new CredentialStore(cli.Context).FindAsync(ImagePinning.RegistryOf(tag)!, ct)
+                : null;
+            var resolved = await OptionalCall.TryAsync(
+                () => cli.Api.ResolveBuiltTagAsync(input.Name, tag, resolvesAlways, login?.ToHeader(), ct),
+                e => e.Status == 403); // a custom role may lack permission to resolve tags
+            images = images.ConvertAll(old => resolved?.FirstOrDefault(image => image.Service == old.Service) ?? old);
+        }
+        if (!resolvesAlways)
+            return images;
+        // An ordinary lookup would replace the registry's image with the earlier build, which still has the tag.
+        if (images.Find(image => image.LookupError is not null && !PushedReference.IsPushed(image.Image)) is { } failed)
+            throw new CliException(ExitCode.Failed, $"{tag} cannot be resolved: {failed.LookupError}");
+        return images.FindAll(image => image.TagChanged);
+    }
+
+    private async Task PinImagesAsync(StackPlan plan, List<DeployedImageDto> reusable, CancellationToken ct)
+    {
+        var byName = new Dictionary<string, List<DeployedImageDto>>(StringComparer.Ordinal);
+        foreach (var tag in plan.BuildableImages.Select(WithTag).Distinct())
+            byName[tag] = await ChooseAsync(tag, reusable.FindAll(image => WithTag(image.Name) == tag), ct);
         foreach (var spec in plan.Services.Select(service => service.Spec))
             foreach (var container in spec.TaskTemplate.Containers())
             {
-                if (container.Image is not { } name || !plan.BuildableImages.Contains(name))
+                if (container.Image is not { } name || !plan.BuildableImages.Contains(name)
+                    || ImageName.IsImmutable(name))
                     continue;
-                var candidates = byName[WithTag(name)].ToList();
+                var candidates = byName[WithTag(name)];
                 if (candidates.Count == 0)
                     continue;
                 // Several services may share an image name. Each prefers the image that it was deployed with.
-                PinImage(spec, container, candidates.Find(image => image.Service == spec.Name) ?? candidates[0]);
-                if (!IsGenerated(name))
-                    cli.Error.WriteLine($"Warning: service {spec.Name} keeps the image that a deployment built. To "
-                        + $"deploy what {name} refers to now, add {ImageFlags.Resolve} {ImageFlags.Always}");
+                var chosen = candidates.Find(image => image.Service == spec.Name) ?? candidates[0];
+                PinImage(spec, container, chosen);
+                if (!IsGenerated(name) && !chosen.TagChanged)
+                    WarnOfKeptImage(spec.Name, name, chosen);
             }
+    }
+
+    private void WarnOfKeptImage(string? service, string tag, DeployedImageDto kept)
+    {
+        if (kept.LookupError is not null)
+            cli.Error.WriteLine($"Warning: {tag} keeps its previous digest: {kept.LookupError}");
+        else
+            cli.Error.WriteLine($"Warning: service {service} keeps the image that a deployment "
+                + $"{(kept.Built ? "built" : "pinned")}. To replace it, add {StackBuild.FlagName}, or "
+                + $"{ImageFlags.Resolve} {ImageFlags.Always} for the latest build or push of {tag}");
     }
 
     private void PinImage(ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto deployedImage)

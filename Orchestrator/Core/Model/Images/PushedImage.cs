@@ -28,6 +28,10 @@ public sealed record PushedImage(string Reference, long TaggedAt, long Size, Pla
     /// <summary>A manager's signature of the reference and <see cref="TaggedAt"/>.</summary>
     public string Signature { get; init; } = "";
 
+    /// <summary>One of <see cref="Images.TagOrigins"/>; empty if the push did not state it. A node receives
+    /// and reports it as a second word of the signature, which managers before version 0.6 ignore.</summary>
+    public string Origin { get; private init; } = "";
+
     public KeyValuePair<string, string> ToLabel() => new(CopyPrefix + Reference, string.Create(
         CultureInfo.InvariantCulture, $"{TaggedAt} {Size} {Platform.Os} {Platform.Architecture} {Signature}"));
 
@@ -35,13 +39,13 @@ public sealed record PushedImage(string Reference, long TaggedAt, long Size, Pla
     {
         foreach (var (key, value) in node.EngineLabels)
             if (key.StartsWith(CopyPrefix, StringComparison.Ordinal)
-                && value.Split(' ') is [var time, var bytes, var os, var architecture, var signature, ..]
+                && value.Split(' ') is [var time, var bytes, var os, var architecture, var signature, .. var rest]
                 && long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out var taggedAt)
                 && long.TryParse(bytes, NumberStyles.None, CultureInfo.InvariantCulture, out var size))
                 yield return new PushedImage(
                     key[CopyPrefix.Length..], taggedAt, size, new Platform { Os = os, Architecture = architecture })
                 {
-                    Signature = signature,
+                    Signature = signature, Origin = rest.FirstOrDefault(""),
                 };
     }
 

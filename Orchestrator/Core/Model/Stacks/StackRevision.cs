@@ -47,12 +47,34 @@ public sealed record StackRevision : StoreObject, INamespaced
 
     [Key(16)] public ImmutableArray<string> BuiltImages { get; init; } = [];
 
+    /// <summary>One for each tag that the services name and that the stack has built.</summary>
+    [Key(17)] public ImmutableArray<TagBaseline> TagBaselines { get; init; } = [];
+
     public bool HasSucceeded => Deployment?.WasReady ?? !(IsUnfinished || HasFailed);
 
     public override string Key => $"{PrefixOf(Namespace, Stack)}{Number:x16}";
 
     /// <summary>The keys of one stack are adjacent, oldest first.</summary>
     public static string PrefixOf(string ns, string stack) => $"{ns}/{Uri.EscapeDataString(stack)}/";
+}
+
+/// <summary>The state of a tag at the stack's last build or rollback. Only a later change of it is deployed.</summary>
+[MessagePackObject]
+public sealed record TagBaseline
+{
+    /// <summary>The canonical <c>name:tag</c> of the image in the Compose file.</summary>
+    [Key(0)] public required string Tag { get; init; }
+
+    /// <summary>The image that the build or rollback deployed.</summary>
+    [Key(1)] public required string Image { get; init; }
+
+    [Key(2)] public DateTimeOffset At { get; init; }
+
+    /// <summary>No push had a later <see cref="PushedImage.TaggedAt"/>; 0 if the nodes lacked the tag.</summary>
+    [Key(3)] public long PushedAt { get; init; }
+
+    /// <summary>Empty if the registry lacked the tag; null if unknown.</summary>
+    [Key(4)] public string? RegistryDigest { get; init; }
 }
 
 /// <summary>Holds a copy of the spec, because a service's own revisions are deleted with it.</summary>

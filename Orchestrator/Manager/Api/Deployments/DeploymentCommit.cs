@@ -6,6 +6,7 @@ using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
@@ -30,6 +31,9 @@ internal sealed class DeploymentCommit
     }
 
     public DryRunCluster DryRun { get; }
+
+    /// <summary>If null, the baselines of built tags are estimated from the revision's time.</summary>
+    public BuiltTagLookup? Tags { get; init; }
 
     /// <summary>The indexes of the writes that prune objects, which the leader performs after the rollout.</summary>
     public HashSet<int> Deferred { get; } = [];
@@ -61,7 +65,8 @@ internal sealed class DeploymentCommit
             DryRun.Apply(OneShotWaits.ForDeployment(before, DryRun.State.In(ns), _stack));
             AddWarnings(before, DryRun.State.In(ns));
             if (RecordsRevisionIn(ns))
-                Record(ns, revision, new() { Services = [.. services[ns]], Removals = [.. removals[ns]] });
+                await RecordAsync(
+                    ns, revision, new() { Services = [.. services[ns]], Removals = [.. removals[ns]] }, ct);
         }
         var transaction = DryRun.Writes;
         return transaction.Changes.All(change => change.Kind == ChangeKind.Precondition)
@@ -135,17 +140,20 @@ internal sealed class DeploymentCommit
             + "their own volumes. To update them together, set their deploy.update_config.parallelism to 0"));
     }
 
-    private void Record(string ns, StackRevision revision, Deployment deployment)
+    private async Task RecordAsync(string ns, StackRevision revision, Deployment deployment, CancellationToken ct)
     {
         var context = DryRun.ContextIn(ns);
-        var (number, changes) = DeploymentLifecycle.Start(context, revision with
+        revision = revision with
         {
             Namespace = ns,
             Meta = ObjectMeta.New(context.Now),
             Author = context.State.Access is null ? "" : _manager.Caller.Name,
             OtherNamespaces = [.. _namespaces.Except([ns]).Select(Namespaces.FromStored)],
             Deployment = deployment with { StartedAt = context.Now },
-        });
+        };
+        if (Tags is not null)
+            revision = revision with { TagBaselines = await Tags.NewBaselinesAsync(context.State, revision, ct) };
+        var (number, changes) = DeploymentLifecycle.Start(context, revision);
         // The transaction fails if the namespace changes or is removed concurrently.
         var namespaceRow = context.State.All(StoredKinds.Namespaces).GetValueOrDefault(ns);
         DryRun.Apply(namespaceRow is null ? changes : changes.Add(Change.Precondition(namespaceRow)));

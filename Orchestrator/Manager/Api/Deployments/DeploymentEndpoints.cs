@@ -25,7 +25,7 @@ internal sealed class DeploymentEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var deployment = await RequestBody.ReadAsync(http, DeploymentJson.Wire.DeploymentDto, DeploymentDto.MaxBytes);
         Validate(deployment.Requests ?? []);
-        var batch = new DeploymentWriter(http, manager, batchRoutes, deployment);
+        var batch = new DeploymentWriter(http, manager, batchRoutes, deployment, new(context.Registries, manager.Time));
         using var deadline = new Deadline(MaxDuration, manager.Time, http.RequestAborted);
         try
         {

@@ -1,13 +1,14 @@
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
 /// <summary>Runs the batch of API requests of a stack deployment. A dry run on a copy of the state finds an order in
 /// which all are accepted. A submission also stores them in one transaction, and retries on conflict.</summary>
 internal sealed class DeploymentWriter(
-    HttpContext http, ManagerContext manager, DeploymentRoutes routes, DeploymentDto deployment)
+    HttpContext http, ManagerContext manager, DeploymentRoutes routes, DeploymentDto deployment, BuiltTagLookup tags)
 {
     public async Task<DeploymentPlanDto> PlanAsync(CancellationToken ct)
     {
@@ -35,7 +36,7 @@ internal sealed class DeploymentWriter(
     private async Task<DeploymentPlanDto?> TrySubmitAsync(
         string stack, List<StagedRequest> requests, CancellationToken ct)
     {
-        var commit = new DeploymentCommit(manager, stack, NamespacesOf(requests));
+        var commit = new DeploymentCommit(manager, stack, NamespacesOf(requests)) { Tags = tags };
         RequireUpToDate(requests, commit.DryRun);
         var writes = requests.ConvertAll(request => request.ToWrite(ct));
         var search = new WriteOrder(commit.DryRun, writes) { MayTakeOverRoutes = true };

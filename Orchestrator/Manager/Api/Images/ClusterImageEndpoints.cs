@@ -116,7 +116,10 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         if (http.Number("tagged-at", "millisecond") is not { } time
             || time == 0 || time > (ulong)manager.Time.GetUtcNow().AddYears(100).ToUnixTimeMilliseconds())
             throw ApiException.Bad("tagged-at: expected the value TaggedAt of the plan");
-        var import = ImageCatalog.ImportRequest(manager.State, name, (long)time);
+        var origin = http.Argument("origin");
+        if (origin is not ("" or TagOrigins.Build or TagOrigins.Push))
+            throw ApiException.Bad($"origin: expected {TagOrigins.Build} or {TagOrigins.Push}");
+        var import = ImageCatalog.ImportRequest(manager.State, name, (long)time, origin);
         var reply = ImageCatalog.PushSkipReason(node, name) is { } reason
             ? new ImageReply { Error = reason }
             : await NodesOf(manager).ImportAsync(node.Id, import, http.Request.Body, ct);

@@ -32,7 +32,7 @@ internal static class DeploymentMapper
 
     /// <summary>The images of the last successful revision, followed by those of services that were added since. If the
     /// newest revision failed after a successful one, the latter are omitted: its images must not be reused.</summary>
-    public static IReadOnlyList<DeployedImageDto> ImagesOf(StateSnapshot state, string stack)
+    public static List<(RecordedService Service, DeployedImageDto Image)> ImagesOf(StateSnapshot state, string stack)
     {
         var history = new StackRevisions(state, stack);
         var lastSucceeded = history.LastSucceeded;
@@ -46,7 +46,7 @@ internal static class DeploymentMapper
                let image = DeployedImages.Of(service)
                let currentImage = state.ServiceNamed(service.Spec.Name)?.Spec.Template.Container.Image
                let hasDrifted = currentImage is not null && currentImage != image
-               select new DeployedImageDto
+               select (service, new DeployedImageDto
                {
                    Service = service.Spec.Name,
                    Name = service.Spec.Labels.GetValueOrDefault(StackLabels.Image, ""),
@@ -54,7 +54,7 @@ internal static class DeploymentMapper
                    Platforms = ServiceSpecMapper.ToDto(service.Spec).TaskTemplate?.Placement?.Platforms,
                    Built = built.Contains(image) || PrivateImages.OwnerOf(image) is not null,
                    Revision = hasDrifted ? lastSucceeded?.Number : null, // names the source of a differing image
-               },
+               }),
         ];
     }
 

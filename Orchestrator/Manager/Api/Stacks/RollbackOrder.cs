@@ -22,11 +22,12 @@ internal static class RollbackOrder
     /// <param name="find">finds the revision to roll back to, in the state of the stack's namespace</param>
     /// <inheritdoc cref="PlanAsync"/>
     public static async Task<StackRollbackDto> SubmitAsync(
-        ManagerContext manager, string stack, Func<StateSnapshot, StackRevision> find, CancellationToken ct)
+        ManagerContext manager, string stack, Func<StateSnapshot, StackRevision> find, BuiltTagLookup? tags,
+        CancellationToken ct)
     {
         for (var attempt = 0; attempt < Proposals.DefaultAttempts; attempt++)
         {
-            var commit = new DeploymentCommit(manager, stack, [manager.Namespace]);
+            var commit = new DeploymentCommit(manager, stack, [manager.Namespace]) { Tags = tags };
             // The writes run on a private copy of the state. TryStoreAsync then commits them as one transaction.
             var target = find(commit.DryRun.Manager.State);
             var (plan, changes, writes, warnings, orderSearch) = await OrderAsync(manager, commit.DryRun, target, ct);

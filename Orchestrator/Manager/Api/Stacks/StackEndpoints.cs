@@ -7,6 +7,7 @@ using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Images;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
@@ -53,12 +54,32 @@ internal sealed class StackEndpoints(ApiContext context)
             http, DeploymentMapper.ToDto(reconcile, revision), DeploymentJson.Wire.DeploymentStatusDto);
     }
 
-    private Task ListImagesAsync(HttpContext http)
+    private async Task ListImagesAsync(HttpContext http)
     {
         var (manager, stack) = ResolveStack(http);
-        return Respond.JsonAsync(
-            http, DeploymentMapper.ImagesOf(WithSyncedHistory(manager, stack), stack),
-            DeploymentJson.Wire.IReadOnlyListDeployedImageDto);
+        var requestedTag = http.Argument("resolve");
+        if (requestedTag.Length > 0)
+            manager.Require(new(Verb.Read, "image"), "the request resolves a tag");
+        var state = WithSyncedHistory(manager, stack);
+        var baselines = TagBaselines.ByTag(new StackRevisions(state, stack).All);
+        var lookup = new BuiltTagLookup(context.Registries, manager.Time)
+        {
+            Credentials = RegistryHeader.Credentials(http), ResolvesAlways = http.Flag("always"),
+        };
+        List<DeployedImageDto> images = [];
+        foreach (var (service, image) in DeploymentMapper.ImagesOf(state, stack))
+            images.Add(await WithTagStateAsync(service, image));
+        await Respond.JsonAsync(http, images, DeploymentJson.Wire.IReadOnlyListDeployedImageDto);
+
+        async Task<DeployedImageDto> WithTagStateAsync(RecordedService service, DeployedImageDto image)
+        {
+            if (BuiltTag.Of(state, service) is not { } tag || !baselines.TryGetValue(tag.Tag, out var baseline))
+                return image;
+            image.TagBuilt = true;
+            return tag.Tag == requestedTag
+                ? await lookup.ResolveAsync(state, image, tag, baseline, http.RequestAborted)
+                : image;
+        }
     }
 
     private async Task RollBackAsync(HttpContext http)
@@ -66,7 +87,8 @@ internal sealed class StackEndpoints(ApiContext context)
         var (manager, stack) = ResolveStack(http);
         var number = http.Number("to", "revision");
         var result = await RollbackOrder.SubmitAsync(
-            manager, stack, state => RequireRevision(state, stack, number), http.RequestAborted);
+            manager, stack, state => RequireRevision(state, stack, number),
+            new BuiltTagLookup(context.Registries, manager.Time), http.RequestAborted);
         await Respond.JsonAsync(http, result, StackHistoryJson.Wire.StackRollbackDto);
     }
 

@@ -157,7 +157,7 @@ internal sealed partial class ImageLoop(
             : $"the nodes that have it are unavailable: {string.Join(", ", copies.Take(MaxSources).Select(NameOf))}";
         var latest = ImageCatalog.Resolve(state, name.WithoutDigest);
         var taggedAt = latest?.Name.Digest == name.Digest ? latest.Image.TaggedAt : 0; // 0: the tag has moved on
-        var import = ImageCatalog.ImportRequest(state, name, taggedAt);
+        var import = ImageCatalog.ImportRequest(state, name, taggedAt, latest?.Image.Origin ?? "");
         if (sources.Count == 0 && new BackupCatalog(state).PolicyOf("", "") is not null) // the cluster's own backup
         {
             var error = await new ImageBackups(streams, time, Self, state).RestoreAsync(target, import, ct);

@@ -115,7 +115,7 @@ internal sealed class Pipelines(SimulatedCluster cluster) : IWorkload
     {
         var history = new StackRevisions(state, Stack);
         return history.All.FirstOrDefault(one => one.Number == history.DefaultRollbackTarget) ?? throw ApiException.Bad("no earlier revision");
-    }, None));
+    }, tags: null, None));
 
     private void UpdateDirectly()
     {

@@ -10,7 +10,7 @@ internal sealed class PathLayout(Invocation cli, StackPlan plan, DeployedPaths d
 {
     private readonly VolumeRules _rules = new(plan, deployed, binds);
 
-    public List<PathStorage> Storages { get; } = [];
+    private List<PathStorage> Storages { get; } = [];
 
     public List<PathMount> Mounts { get; } = [];
 
