@@ -7,10 +7,13 @@ namespace Orchestrator.Tests.Unit.Volumes;
 public sealed class AbsolutePathTests
 {
     private const string Database = "db: volumes: [/srv/db:/data]";
+    private const string Web = "web: volumes: [/srv/db:/data], deploy: {replicas: 2}";
+    private const string WayOut = "swarmnet.volume-failover";
 
     private CommandCluster _shop = null!;
     private bool _isShared;
     private string _nodeWithContent = "c";
+    private string _nodeWithoutPath = "";
 
     private HostPathPin? Pin => HostPathPins.Of(_shop.Cluster.State, _shop.Cluster.State.Service(_shop.IdOf("db"))!.Spec);
 
@@ -20,8 +23,10 @@ public sealed class AbsolutePathTests
         _shop = await CommandCluster.StartAsync();
         _shop.Host.Context.Manager = _shop.Host.Context.Manager! with
         {
-            Streams = new ScriptedNodes((node, _, stream) =>
-                ScriptedNodes.SendAsync(stream, new PathReport { HasAll = node.Value == _nodeWithContent, OnLocalDisk = !_isShared })),
+            Streams = new ScriptedNodes((node, _, stream) => ScriptedNodes.SendAsync(stream, new PathReport
+            {
+                HasAll = node.Value == _nodeWithContent, HasMissing = node.Value == _nodeWithoutPath, OnLocalDisk = !_isShared,
+            })),
         };
     }
 
@@ -103,6 +108,54 @@ public sealed class AbsolutePathTests
     {
         await _shop.DeployAsync(service);
         Assert.That(Pin, Is.Null);
+    }
+
+    [TestCase("", Web)]
+    [TestCase("", Web, "reader: volumes: ['/srv/db:/data:ro']")]
+    [TestCase("a", "web: volumes: [/srv/db:/data], deploy: {replicas: 2, placement: {constraints: [node.id!=a]}}")]
+    public async Task Replicas_spread_if_every_eligible_node_has_the_path(string without, params string[] services)
+    {
+        _nodeWithoutPath = without;
+        Assert.That(await _shop.DeployAsync(services),
+            Does.Contain("shop_web is not bound to a node by /srv/db").And.Contain("content only on c").And.Not.Contain("stays on"));
+        Assert.That(_shop.NodesOf("web"), Has.Length.EqualTo(2).And.Unique);
+        await _shop.DeployAsync(services);
+        Assert.That(HostPathPins.RecordsIn(_shop.Cluster.State, ""), Is.Empty);
+    }
+
+    [TestCase("a", Web)]
+    [TestCase("", Web, Database)]
+    [TestCase("", "web: volumes: [/srv/db:/data]")]
+    [TestCase("", "web: volumes: [/srv/db:/data], deploy: {replicas: 2, placement: {constraints: [node.id==c]}}")]
+    [TestCase("", "web: volumes: [/srv/shop/logs:/data], deploy: {replicas: 2}")]
+    [TestCase("", "web: volumes: [/srv/db:/data, ./logs:/logs], deploy: {replicas: 2}")]
+    public async Task Other_writers_are_bound_and_the_command_names_the_label(string without, params string[] services)
+    {
+        _nodeWithoutPath = without;
+        Assert.That(await _shop.DeployAsync(services), Does.Contain(WayOut));
+        Assert.That(HostPathPins.RecordsIn(_shop.Cluster.State, "").Select(record => record.Key), Does.Contain("shop_web"));
+    }
+
+    [Test]
+    public async Task Replicas_stay_with_a_path_that_is_bound_already([Values("db", "web")] string first, [Values] bool isRemoved)
+    {
+        await _shop.DeployAsync($"{first}: volumes: [/srv/db:/data]");
+        if (isRemoved)
+            _shop.Cluster.Remove(_shop.IdOf(first));
+        string[] services = first == "db" && !isRemoved ? [Database, Web] : [Web];
+        Assert.That(await _shop.DeployAsync(services), Does.Contain(WayOut));
+        Assert.That(_shop.NodesOf("web"), Is.EqualTo("cc"));
+    }
+
+    [TestCase("service scale -d shop_db=2", "db")]
+    [TestCase("service create -d --no-resolve-image --name shop_web --replicas 2 --mount type=bind,src=/srv/db,dst=/data app", "web")]
+    public async Task A_service_command_names_the_label_that_lets_replicas_leave(string command, string name)
+    {
+        await _shop.DeployAsync(Database);
+        Assert.That(await _shop.SucceedAsync(command), Does.Contain(WayOut));
+        await _shop.SucceedAsync($"service update -d --no-resolve-image --label-add {WayOut}=true shop_{name}");
+        _shop.Cluster.Set(Availability.Drain, "c");
+        Assert.That(_shop.NodesOf(name), Has.Length.EqualTo(2).And.Not.Contain("c"));
     }
 
     [Test]

@@ -14,6 +14,10 @@ public sealed record PathBindRequestDto
     /// content. These sources pin only new services, as an existing service may have data on several nodes.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>>? AbsolutePaths { get; set; }
 
+    /// <summary>Maps absolute paths to the IDs of the nodes where they exist. A new service with several replicas is
+    /// not pinned by an unpinned path that exists on all its eligible nodes.</summary>
+    public IReadOnlyDictionary<string, IReadOnlyList<string>>? ExistingPaths { get; set; }
+
     /// <summary>The project folder is on the host of the manager that receives the request.</summary>
     public bool Local { get; set; }
 
@@ -67,6 +71,9 @@ public sealed record PathNodesDto
 
     /// <summary>The host names of the nodes where a path is missing or an empty folder.</summary>
     public IReadOnlyList<string> EmptyNodes { get; set; } = [];
+
+    /// <summary>The IDs of the nodes where all paths exist, even as empty folders. Since version 0.6.</summary>
+    public IReadOnlyList<string> ExistsOn { get; set; } = [];
 
     /// <summary>Every node of the cluster has responded.</summary>
     public bool IsComplete { get; set; }

@@ -1,11 +1,14 @@
+using Orchestrator.Control.Scheduling;
+
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Pins the services of one deployment to the nodes that have the files of their relative bind mounts (paths),
 /// like a required node affinity. For each service, the first matching rule applies:
 /// 1. It needs no pin if it has volume failover, and cannot have one if its replicas need several nodes.
-/// 2. It keeps its stored pin, if that pin is still valid.
-/// 3. It stays unpinned, if it has already run without a pin.
-/// 4. It gets a new pin, on the node that <see cref="PinChooser"/> finds.</summary>
+/// 2. It needs no pin if its group can spread, because all eligible nodes have its absolute paths.
+/// 3. It keeps its stored pin, if that pin is still valid.
+/// 4. It stays unpinned, if it has already run without a pin.
+/// 5. It gets a new pin, on the node that <see cref="PinChooser"/> finds.</summary>
 /// <remarks>Services that share paths, volumes or a network stack form a group. A member without paths is pinned only
 /// so that it starts on its group's node. A pin is unconfirmed until a task runs there or a user picks the node. A
 /// <see cref="PlacementRecord"/> stores a service's pin and the nodes where it last ran. Pure; single use.</remarks>
@@ -47,12 +50,32 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         foreach (var service in withoutFailover.Where(service => service.NeedsSeveralNodes))
             Warner.AddForUnpinnable(service);
         foreach (var group in ServicePaths.Groups(withoutFailover.Where(service => !service.NeedsSeveralNodes)))
-            PinGroup(group);
+            if (group.TrueForAll(CanSpread) && group.Exists(Writes))
+                group.ForEach(Warner.AddForSpread);
+            else
+                PinGroup(group);
         return PlacementRecords.Changes(state, _newRecords.Values, now);
     }
 
     /// <summary>The service has a stored pin, and the spec mounts at least one of the pin's paths.</summary>
     private static bool IsPinned(StateSnapshot state, ServiceSpec spec) => HostPathPins.Of(state, spec) is not null;
+
+    private static bool Writes(ServicePaths service) => service.Paths.Any(path => path.IsWritable);
+
+    /// <summary>Several replicas with a path that all their nodes have, such as a log folder, expect to use each node's
+    /// own files. A single writer expects to find its data again, and so keeps its whole group on one node.</summary>
+    private bool CanSpread(ServicePaths service)
+    {
+        if (service.Paths.IsEmpty)
+            return true;
+        var nodes = state.Nodes.Values
+            .Where(node => node.IsSchedulable && NodeEligibility.RejectionOf(node, service.Spec) is null).ToList();
+        if (nodes.Count == 0 || !nodes.TrueForAll(service.ExistOn))
+            return false;
+        if (IsPinned(state, service.Spec) || Chooser.OthersOnSamePaths(service).Any())
+            return false;
+        return !Writes(service) || (nodes.Count > 1 && AutoscaleOptions.MaxConcurrency(service.Spec) > 1);
+    }
 
     private void PinGroup(List<ServicePaths> group)
     {

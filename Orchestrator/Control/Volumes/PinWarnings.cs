@@ -17,6 +17,19 @@ internal sealed class PinWarnings(StateSnapshot state, SortedDictionary<string, 
                 + "each node needs its own copy. For a file, use a config instead");
     }
 
+    /// <summary>For a new service that gets no pin, because all its eligible nodes have its paths.</summary>
+    public void AddForSpread(ServicePaths service)
+    {
+        foreach (var path in service.Paths)
+        {
+            var hosts = service.NodesWithContent[path.Source].ToList();
+            var isUneven = hosts.Count > 0 && hosts.Count < state.Nodes.Values.Count(service.ExistOn);
+            Messages.Add($"service {service.Spec.Name} is not bound to a node by {path.Source}, which exists on every "
+                + "eligible node" + (isUneven ? $" but has content only on {string.Join(", ", hosts)}" : "")
+                + ". Each task uses its own node's files. If tasks must share them, add a placement constraint");
+        }
+    }
+
     /// <param name="others">the records of the other services that are pinned for one of the same paths</param>
     public void AddForNewPin(ServicePaths service, HostPathPin pin, IEnumerable<PlacementRecord> others)
     {

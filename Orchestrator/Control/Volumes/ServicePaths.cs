@@ -20,6 +20,9 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
     public ILookup<string, string> NodesWithContent { get; private init; } =
         Array.Empty<string>().ToLookup(source => source);
 
+    /// <summary>Maps absolute paths to the IDs of the nodes where they exist. Null for an existing service.</summary>
+    private IReadOnlyDictionary<string, IReadOnlyList<string>>? ExistingPaths { get; init; }
+
     public bool AllowsFailover => ServiceOptions.VolumeFailover.Of(spec);
 
     public bool NeedsSeveralNodes
@@ -53,17 +56,25 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
     }
 
     /// <param name="absolute">more paths that pin the service if mounted, as in <see cref="NodesWithContent"/></param>
-    public ServicePaths WithAbsolutePaths(IReadOnlyDictionary<string, IReadOnlyList<string>> absolute)
+    /// <param name="existing">as in <see cref="ExistingPaths"/>; clients before version 0.6 send none</param>
+    public ServicePaths WithAbsolutePaths(
+        IReadOnlyDictionary<string, IReadOnlyList<string>> absolute,
+        IReadOnlyDictionary<string, IReadOnlyList<string>>? existing)
     {
         var mounted = HostPathPins.HostPathsOf(spec)
             .Where(path => absolute.ContainsKey(path.Source) && !NeedsSeveralNodes).ToList();
         return new(spec, Paths.UnionBy(mounted, path => path.Source))
         {
+            ExistingPaths = existing,
             NodesWithContent = mounted
                 .SelectMany(path => absolute[path.Source] ?? [], (path, node) => (path.Source, node))
                 .ToLookup(pair => pair.Source, pair => pair.node),
         };
     }
+
+    /// <summary>Whether all paths are known to exist on the node. That is never known of a project's paths.</summary>
+    public bool ExistOn(Node node) =>
+        Paths.All(path => ExistingPaths?.GetValueOrDefault(path.Source)?.Contains(node.Key) == true);
 
     public bool Overlaps(ProjectPath other) => Paths.Any(path => MountSources.Overlap(path.Source, other.Source));
 

@@ -61,6 +61,8 @@ internal sealed class ComponentSchemas
         }
         if (schema is not JsonObject)
             return new JsonObject(); // means the same as the schema "true", which some tools reject
+        if (schema["$ref"] is not null) // a repeated type, whose relative pointer would not resolve in the document
+            return Export(context.TypeInfo, isRequest);
         if (!writesNull && schema["type"] is JsonArray types)
             schema["type"] = types.Select(name => (string)name!).Single(name => name != "null");
         var type = Nullable.GetUnderlyingType(context.TypeInfo.Type) ?? context.TypeInfo.Type;

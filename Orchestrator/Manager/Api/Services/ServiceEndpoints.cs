@@ -135,6 +135,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
     [
         .. await ImageVolumeWarnings.FindAsync(context, http, id, previous),
         .. UnpinnedPaths.WarningsAfterWrite(manager.State, id, http.Request.Headers.UserAgent),
+        .. PinnedReplicas.WarningsAfterWrite(manager.State, id, previous, manager.UserAgent),
     ];
 
     private async Task RemoveAsync(HttpContext http)

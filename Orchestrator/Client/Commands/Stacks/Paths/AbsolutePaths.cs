@@ -5,27 +5,27 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>A new service that writes to an absolute host path on a local disk must stay on one node, where its data
-/// is. The managers pin it to that node. This class finds such paths.</summary>
+/// is. The managers pin it to that node, unless its replicas can spread. This class finds such paths.</summary>
 internal static class AbsolutePaths
 {
     /// <summary>Also sets CreateMountpoint where needed, and warns of other new mounts whose content may differ between
     /// nodes. Existing services are not pinned, because their data may be on several nodes already.</summary>
-    /// <returns>for each path to pin, the host names of the nodes where it has content</returns>
-    public static async Task<IReadOnlyDictionary<string, IReadOnlyList<string>>> FindAsync(
+    /// <returns>for each path to pin, the nodes that have it</returns>
+    public static async Task<IReadOnlyDictionary<string, PathNodesDto>> FindAsync(
         Invocation cli, StackChanges changes, CancellationToken ct)
     {
         var binds = AbsoluteMounts(changes);
         binds.ForEach(KeepCreateOption);
         var newServiceWrites = binds.FindAll(
             bind => bind is { Change.Current: null, Mount.ReadOnly: false } && !HasSeveralPods(bind.Change.Desired));
-        var pathsToPin = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
+        var pathsToPin = new Dictionary<string, PathNodesDto>(StringComparer.Ordinal);
         foreach (var bindsOfPath in binds.Where(bind => bind.DeployedMount is null).GroupBy(bind => bind.Path))
         {
             if (await cli.Api.FindPathsAsync([bindsOfPath.Key], ct) is not { OnLocalDisk: true } locations)
                 continue;
             var isPinned = newServiceWrites.Exists(bind => MountSources.Overlap(bind.Path, bindsOfPath.Key));
             if (isPinned)
-                pathsToPin[bindsOfPath.Key] = locations.Nodes;
+                pathsToPin[bindsOfPath.Key] = locations;
             // Like Docker Compose, let the engine create the folder, but only if all nodes report that it has no data.
             var isEmptyEverywhere = locations is { Nodes.Count: 0, IsComplete: true };
             foreach (var bind in bindsOfPath)

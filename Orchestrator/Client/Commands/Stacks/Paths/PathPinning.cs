@@ -1,4 +1,5 @@
 using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
@@ -20,7 +21,8 @@ internal sealed class PathPinning(Invocation cli, NamespaceDeploy ns)
         {
             Services = [.. Changes.Services.Select(change => change.Desired)],
             Paths = paths,
-            AbsolutePaths = Changes.AbsolutePaths.Count == 0 ? null : Changes.AbsolutePaths,
+            AbsolutePaths = NodesByPath(found => found.Nodes),
+            ExistingPaths = NodesByPath(found => found.ExistsOn),
             Local = StackPaths.IsOnDaemonHost(cli, Changes.Folder),
             Hostname = cli.Context.SshDestination().Split('@')[^1],
         };
@@ -37,6 +39,12 @@ internal sealed class PathPinning(Invocation cli, NamespaceDeploy ns)
 
     /// <summary>Call this if the batch was not submitted after all, so that its dry run has pinned nothing.</summary>
     public void Reset() => _isPrepared = false;
+
+    /// <returns>null if there are no absolute paths</returns>
+    private Dictionary<string, IReadOnlyList<string>>? NodesByPath(Func<PathNodesDto, IReadOnlyList<string>> nodesOf) =>
+        Changes.AbsolutePaths.Count == 0
+            ? null
+            : Changes.AbsolutePaths.ToDictionary(path => path.Key, path => nodesOf(path.Value));
 
     private async Task PrepareOnceAsync(Func<PathBindRequestDto, Task<BoundPathsDto>> pin, CancellationToken ct)
     {
@@ -94,7 +102,8 @@ internal sealed class PathPinning(Invocation cli, NamespaceDeploy ns)
         cli.Warn(pins.Warnings);
         foreach (var path in pins.Paths.Where(path => path.Writable && Changes.AbsolutePaths.ContainsKey(path.Source)))
             cli.Error.WriteLine($"Service {path.Service} writes to {path.Source}, so it stays on "
-                + (path.Confirmed ? $"node {path.Node}." : "the node where it first runs."));
+                + (path.Confirmed ? $"node {path.Node}." : "the node where it first runs.")
+                + $" To let it run on other nodes, give it the label {ServiceOptions.VolumeFailover.Label}=true.");
         foreach (var node in remotePaths.DistinctBy(path => (path.Node, path.Source)).GroupBy(path => path.Node))
             cli.Error.WriteLine($"Warning: these bind mounts use the files on node {node.Key}, and nothing is copied "
                 + $"from this host: {string.Join(", ", node.Select(path => path.Source))}");

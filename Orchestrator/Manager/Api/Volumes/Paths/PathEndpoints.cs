@@ -126,8 +126,9 @@ internal sealed class PathEndpoints(ApiContext context)
             var paths = new ServicePaths(spec, HostPathPins.HostPathsOf(spec)
                 .Where(path => names.ContainsKey(path.Source)).Select(path => path with { Name = names[path.Source] }));
             // Paths that the file gives as absolute pin only new services: others may have data on several nodes.
-            var isNew = state.ServiceNamed(spec.Name) is null;
-            services.Add(isNew && request.AbsolutePaths is { } absolute ? paths.WithAbsolutePaths(absolute) : paths);
+            if (state.ServiceNamed(spec.Name) is null && request.AbsolutePaths is { } absolute)
+                paths = paths.WithAbsolutePaths(absolute, request.ExistingPaths);
+            services.Add(paths);
         }
         return services.Count <= MaxServices
             && services.Sum(one => one.Paths.Length + one.LocalVolumeNames.Length) <= MaxMounts

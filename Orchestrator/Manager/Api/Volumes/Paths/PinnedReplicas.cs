@@ -1,0 +1,28 @@
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Volumes.Paths;
+
+/// <summary>Warns when a service gets several replicas that an existing pin keeps on one node. Pure.</summary>
+internal static class PinnedReplicas
+{
+    /// <param name="previous">the spec before the write; null for a new service</param>
+    public static IEnumerable<string> WarningsAfterWrite(
+        StateSnapshot state, ServiceId id, ServiceSpec? previous, string? userAgent)
+    {
+        if (state.Service(id)?.Spec is not { } spec || HostPathPins.Of(state, spec) is not { } pin)
+            yield break;
+        if (state.Nodes.Count <= 1 || !HasSeveralReplicas(spec) || ServiceOptions.VolumeFailover.Of(spec))
+            yield break;
+        // swarmnet's own "stack deploy" reports the pins of new services.
+        var isReported = previous is null
+            ? spec.Labels.ContainsKey(StackLabels.Namespace) && !UserAgents.IsDocker(userAgent)
+            : HasSeveralReplicas(previous);
+        if (!isReported)
+            yield return $"all replicas of {spec.Name} run on node {pin.Hostname}, which has {pin.Paths[0].Source}. If "
+                + $"every node has it, give the service the label {ServiceOptions.VolumeFailover.Label}=true";
+    }
+
+    private static bool HasSeveralReplicas(ServiceSpec spec) => AutoscaleOptions.MaxConcurrency(spec) > 1;
+}
