@@ -112,16 +112,15 @@ public sealed class ConstraintChangeTests
         Assert.That(FewestReady(web), Is.EqualTo(1));
     }
 
-    [TestCase(FailureAction.Pause, UpdateState.Paused, 3)]
-    [TestCase(FailureAction.Rollback, UpdateState.RollbackCompleted, 3)]
-    [TestCase(FailureAction.Continue, UpdateState.Completed, 0)]
-    public void A_mistyped_constraint_fails_the_update_of_a_global_service(FailureAction action, UpdateState outcome, int fewest)
+    [TestCase(FailureAction.Pause, 1, UpdateState.Paused)]
+    [TestCase(FailureAction.Rollback, null, UpdateState.RollbackCompleted)]
+    public void An_admitted_update_that_would_stop_a_protected_global_service_fails(FailureAction action, int? budget, UpdateState outcome)
     {
         Label("web", "a", "b", "c");
-        var web = Create(ModeKind.Global, budget: null, new() { FailureAction = action });
+        var web = Create(ModeKind.Global, budget, new() { FailureAction = action });
         Plane.UpdateService(web, spec => Requiring(spec, "typo"));
         Assert.That(UpdateGate.StatusOf(Plane.State, Plane.State.Service(web)!)!.Message, Does.Contain("node.labels.typo==yes"));
-        Assert.That(FewestReady(web, rounds: 220), Is.EqualTo(fewest));
+        Assert.That(FewestReady(web, rounds: 220), Is.EqualTo(3));
         Assert.That(Plane.State.Service(web)!.UpdateStatus!.State, Is.EqualTo(outcome));
     }
 
@@ -143,7 +142,7 @@ public sealed class ConstraintChangeTests
     public void A_rollback_from_one_mistyped_revision_to_another_stops_no_global_task()
     {
         Label("web", "a", "b", "c");
-        var web = Create(ModeKind.Global, budget: null);
+        var web = Create(ModeKind.Global, budget: 1);
         Plane.UpdateService(web, spec => Requiring(spec, "typo"));
         Plane.UpdateService(web, spec => spec, template: true);
         var service = Plane.State.Service(web)!;

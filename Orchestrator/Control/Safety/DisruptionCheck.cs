@@ -33,7 +33,9 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
         field ??= new(State, standby => _availability.IsReady(standby) && NodeEviction.IsBeingDrained(State, standby));
 
     public static bool HasBudget(StateSnapshot state, ServiceTask task) =>
-        state.Service(task.ServiceId) is { Spec: { Mode.IsJob: false } spec }
+        state.Service(task.ServiceId) is { } service && HasBudget(service.Spec);
+
+    public static bool HasBudget(ServiceSpec spec) => !spec.Mode.IsJob
         && (ServiceOptions.MaxUnavailable.Of(spec) is not null || DisruptionBudget.Of(spec).Any());
 
     /// <param name="tasks">tasks that stop together; the tasks that depend on them are included automatically</param>

@@ -18,7 +18,9 @@ public static class NodeEligibility
         return HasPlatform(node, spec) ? null : $"node {name} has an unsupported platform";
     }
 
-    public static bool Allows(Node node, ServiceSpec spec) => FirstUnmet(node, spec) is null && HasPlatform(node, spec);
+    public static bool Allows(Node node, ServiceSpec spec) => MeetsConstraints(node, spec) && HasPlatform(node, spec);
+
+    public static bool MeetsConstraints(Node node, ServiceSpec spec) => FirstUnmet(node, spec) is null;
 
     private static string? FirstUnmet(Node node, ServiceSpec spec)
     {

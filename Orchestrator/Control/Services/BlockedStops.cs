@@ -49,8 +49,8 @@ public sealed class BlockedStops(StateSnapshot state)
     /// <returns>why the update is blocked; null if any outdated task can still be replaced</returns>
     public string? ReasonUpdateIsBlocked(Service service)
     {
-        if (ExcludedTasks.ReasonToBlockUpdate(state, service) is { } missingNode)
-            return missingNode;
+        if (UnplaceableUpdate.Of(state, service) is { StopsService: false } unplaceable)
+            return unplaceable.Reason;
         string? reason = null;
         var upToDate = new UpToDate(state, service);
         foreach (var task in state.ActiveTasksOf(service.Id))

@@ -15,23 +15,6 @@ internal static class ExcludedTasks
     public static bool IsCausedByUpdate(StateSnapshot state, ServiceTask excluded) =>
         NodeEligibility.Allows(state.Node(excluded.PinnedNode!.Value)!, state.SpecOf(excluded));
 
-    /// <summary>As with a replicated service, an update stops no task if no node meets the new constraints.</summary>
-    /// <returns>why the update cannot proceed; null if it can, or if no node met the old constraints either</returns>
-    public static string? ReasonToBlockUpdate(StateSnapshot state, Service service)
-    {
-        if (service.Spec.Mode.Kind != ModeKind.Global || !service.UpdateChangesTemplate())
-            return null;
-        var update = service.UpdateStatus!;
-        var isUnfinished = update.IsInProgress || update.IsPaused;
-        if (!isUnfinished || state.Revision(service.Id, update.From!.Value)?.Spec is not { } oldSpec)
-            return null;
-        var oldNode = state.Nodes.Values.FirstOrDefault( // a node that only the old spec allows
-            node => !NodeEligibility.Allows(node, service.Spec) && GlobalTasks.IsEligible(node, oldSpec));
-        if (oldNode is null || GlobalTasks.HasEligibleNode(state, service.Id, service.Spec))
-            return null;
-        return $"no available node meets the new constraints: {NodeEligibility.RejectionOf(oldNode, service.Spec)}";
-    }
-
     /// <summary>Call this after the rolling update step, so that the updated tasks receive traffic first.</summary>
     public static void Stop(TaskPlan plan, Service service, UpdateProgress progress)
     {
@@ -42,7 +25,8 @@ internal static class ExcludedTasks
         if (excluded.Count == 0)
             return;
         var hasEligibleNode = GlobalTasks.HasEligibleNode(state, service.Id, spec);
-        var stopsLeftForUpdate = UnusedParallelism(plan, progress, excluded, hasEligibleNode);
+        var mayStopForUpdate = hasEligibleNode || UnplaceableUpdate.MayStopService(state, service);
+        var stopsLeftForUpdate = mayStopForUpdate ? UnusedParallelism(plan, progress, excluded) : 0;
         var usesDisruptionBudget = DisruptionCheck.HasBudget(state, excluded[0]); // the same for all of these tasks
         if (usesDisruptionBudget && HasUnstoredTask(plan, progress))
             return;
@@ -63,14 +47,10 @@ internal static class ExcludedTasks
     }
 
     /// <summary>How many of the tasks that the update has excluded may stop now.</summary>
-    private static int UnusedParallelism(
-        TaskPlan plan, UpdateProgress progress, List<ServiceTask> excluded, bool hasEligibleNode)
+    private static int UnusedParallelism(TaskPlan plan, UpdateProgress progress, List<ServiceTask> excluded)
     {
         // The new tasks on the other nodes come first.
         if (plan.Active.Except(excluded).Any(task => progress.Pace.IsUpdating(task) && MayBeAwaited(task, progress)))
-            return 0;
-        // Only the failure action "continue" lets an update stop the service everywhere.
-        if (!hasEligibleNode && progress.Update.Policy.FailureAction != FailureAction.Continue)
             return 0;
         return progress.Update.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(plan.State, task));
     }

@@ -40,7 +40,8 @@ internal static class Reaper
             task.Status.Details.IsOutOfMemory && !plan.IsDue(task.Meta.UpdatedAt + Defaults.FailureWindow));
         foreach (var old in mostUsefulFirst.Skip(limit - active.Count))
             if (IsHistory(old) && !IsStillNeeded(plan, old, active) && old != lastOutOfMemory
-                && !PeerOutages.IsLastHealthyTask(plan.State, old, slot))
+                && !PeerOutages.IsLastHealthyTask(plan.State, old, slot)
+                && !DefaultStartPeriod.NeedsAsEvidence(plan.State, old, active))
                 plan.Delete(old);
     }
 

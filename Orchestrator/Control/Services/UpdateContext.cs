@@ -17,11 +17,10 @@ internal sealed class UpdateContext
         (_plan, _service) = (plan, service);
         _upToDate = new UpToDate(plan.State, service);
         StartedAt = Status is { IsInProgress: true } && service.UpdateChangesTemplate() ? Status.StartedAt : null;
-        var isRollback = Status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
-        Policy = (isRollback ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
+        Policy = PolicyOf(service);
         // The rest depends on the policy.
-        if (Policy.FailureAction != FailureAction.Continue)
-            NoNodeReason = ExcludedTasks.ReasonToBlockUpdate(plan.State, service);
+        if (UnplaceableUpdate.Of(plan.State, service) is { StopsService: false } unplaceable)
+            NoNodeReason = unplaceable.Reason;
         IsBlocked = NoNodeReason is not null || UpdateGate.IsBlocked(plan.State, service);
         Fallbacks = FallbackTasks.Of(plan, service, Parallelism);
         if (StartedAt is { } startedAt && RolloutRetries.AppliesTo(service))
@@ -35,7 +34,7 @@ internal sealed class UpdateContext
 
     public bool IsBlocked { get; } // no task is replaced until a job has ended, or until a node is eligible
 
-    public string? NoNodeReason { get; } // null unless no node meets a global service's new constraints
+    public string? NoNodeReason { get; } // null unless a global service's update waits for an eligible node
 
     public FallbackTasks? Fallbacks { get; } // null unless old tasks stay during the new ones' minReadySeconds
 
@@ -48,6 +47,12 @@ internal sealed class UpdateContext
     public TimeSpan MonitorPeriod => Policy.Monitor ?? Defaults.UpdateMonitor;
 
     public bool IsRetrying => Retries is { IsRetrying: true };
+
+    public static UpdatePolicy PolicyOf(Service service)
+    {
+        var isRollback = service.UpdateStatus?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
+        return (isRollback ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
+    }
 
     public bool HasNewRevision(ServiceTask task) => task.Revision == _service.TemplateRevision;
 

@@ -40,8 +40,10 @@ public static class VolumeMounts
 
     /// <summary>Whether the mount is a volume with a stable name, which a replacement task gets on any node.</summary>
     public static bool IsNamed(Mount mount) => mount is { Type: MountType.Volume, Source.Length: > 0 }
-        && !mount.IsScratch() && !HasPlaceholder(mount, ".Node.") && !HasPlaceholder(mount, ".Task.ID")
-        && !HasPlaceholder(mount, ".Task.Name") && !HasPlaceholder(mount, ".Task.IP");
+        && !mount.IsScratch() && !HasPlaceholder(mount, ".Node.") && !IsPerTask(mount);
+
+    public static bool IsPerTask(Mount mount) =>
+        HasPlaceholder(mount, ".Task.ID") || HasPlaceholder(mount, ".Task.Name") || HasPlaceholder(mount, ".Task.IP");
 
     public static bool IsLocal(Mount mount) => IsNamed(mount) && VolumeDrivers.IsLocal(mount.Volume?.Driver);
 

@@ -46,8 +46,7 @@ internal static class AssignmentBuilder
                 Container = spec.Template.Container with
                 {
                     StopGracePeriod = state.StopGraceOf(task.ServiceId),
-                    Health = DatabaseImages.WithStartPeriod(spec.Template.Container)
-                        ?? DefaultHealthCheck(state, service),
+                    Health = DefaultStartPeriod.HealthCheckOf(state, task) ?? DefaultHealthCheck(state, service),
                 },
             },
             HostPorts =

@@ -3,6 +3,8 @@ namespace Orchestrator.Core.Model;
 /// <summary>Guesses from an image's name whether its files allow only one writer. A match adds safeguards.</summary>
 public static class DatabaseImages
 {
+    public static readonly TimeSpan StartPeriod = TimeSpan.FromMinutes(30);
+
     public static bool IsPostgres(ContainerSpec container) =>
         NameOf(container) is "postgres" or "postgresql" or "postgis" or "pgvector" or "timescaledb" or "timescaledb-ha"
             or "pgautoupgrade";
@@ -27,7 +29,7 @@ public static class DatabaseImages
         container is { Health: { StartPeriod.Ticks: 0 } check, Mounts.IsEmpty: false } && RunsServer(container)
             ? check with
             {
-                StartPeriod = TimeSpan.FromMinutes(30),
+                StartPeriod = StartPeriod,
                 StartInterval = StartIntervalOf(check),
             }
             : container.Health;

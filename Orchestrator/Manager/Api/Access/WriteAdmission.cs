@@ -1,4 +1,5 @@
 using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
@@ -29,8 +30,12 @@ internal static class WriteAdmission
         if (SecondServers.Problem(state, changes) is { } problem)
             throw ApiException.Conflict(problem);
         foreach (var service in changes.Select(change => change.Value).OfType<Service>())
+        {
             if (RouteAdmission.PortTakeoverProblem(state, service) is { } takeover)
                 throw ApiException.Conflict(takeover);
+            if (UnplaceableUpdate.Problem(state, service) is { } outage)
+                throw ApiException.Conflict(outage);
+        }
         changes = StackRetention.WithCleanup(state, changes);
         return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));
     }

@@ -36,28 +36,33 @@ internal static class Proposals
 
     /// <summary>Recomputes the changes from the latest state and retries until they are accepted.</summary>
     /// <param name="decide">returns no changes if there is nothing to do; may throw <see cref="ApiException"/></param>
-    /// <returns>the warnings of admission plugins, and those about dependent services</returns>
+    /// <returns>the warnings of admission plugins, and those about dependent services and rollouts</returns>
     public static async Task<IReadOnlyList<string>> CommitAsync(
         this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
         int attempts = DefaultAttempts)
     {
         var isPreview = manager is { IsDryRun: true, IsSubmission: false };
         var admission = new PluginAdmission(manager, isDryRun: isPreview);
-        IReadOnlyList<BrokenReference> brokenReferences = [];
+        IReadOnlyList<string> warnings = [];
         for (var round = 0; round < DefaultAttempts; round++)
         {
-            var unreviewed = await CommitIfReviewedAsync(manager, DecideAndCheckReferences, admission, attempts, ct);
+            var unreviewed = await CommitIfReviewedAsync(manager, DecideAndWarn, admission, attempts, ct);
             if (unreviewed.IsEmpty)
-                return [.. admission.Warnings, .. BrokenReferenceWarnings.Of(manager.Caller, brokenReferences)];
+                return [.. admission.Warnings, .. warnings];
             // Outside the namespace's lock, so that a slow plugin delays no other write.
             await admission.RunAsync(unreviewed, ct);
         }
         throw ApiException.Unavailable("the service keeps being modified during its review: try again");
 
-        IEnumerable<Change> DecideAndCheckReferences(StateSnapshot state)
+        IEnumerable<Change> DecideAndWarn(StateSnapshot state)
         {
             ImmutableArray<Change> changes = [.. decide(state)];
-            brokenReferences = BrokenReferences.Of(state, changes);
+            var services = changes.Select(change => change.Value).OfType<Service>();
+            warnings =
+            [
+                .. BrokenReferenceWarnings.Of(manager.Caller, BrokenReferences.Of(state, changes)),
+                .. services.SelectMany(service => RolloutWarnings.Of(state, service)),
+            ];
             return changes;
         }
     }

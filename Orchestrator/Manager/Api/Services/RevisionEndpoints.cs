@@ -55,6 +55,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
             .. SpecWarnings.Of(spec, manager.State) ?? [],
             .. await AdmissionEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]),
             .. BrokenReferenceWarnings.Of(manager.Caller, broken),
+            .. RolloutWarnings.Of(manager.State, next),
         ]);
         await Respond.JsonAsync(
             http, RevisionMapper.ToDto(state, old, next, warnings), WireJson.Default.ServiceChangeDto);

@@ -130,7 +130,10 @@ internal static class ServiceWrites
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent); // rejects bind mounts that hide a stack's data
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var rejection)
             ?? throw ApiException.Unavailable($"{rejection?.Subject} was modified concurrently: try again");
-        return (next, next.Service(old.Id)!);
+        var updated = next.Service(old.Id)!;
+        if (UnplaceableUpdate.Problem(state, updated) is { } problem)
+            throw ApiException.Conflict(problem);
+        return (next, updated);
     }
 
     /// <summary>Rolls back to <see cref="Revisions.PreviousSpec"/>. A second rollback undoes the first.</summary>
