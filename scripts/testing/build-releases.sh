@@ -10,8 +10,9 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/swarmnet/released
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-releases=(a9e4400 e38a8a5)
-[[ ${SWARMNET_TEST_SCALE:-} == all ]] || releases+=(869349d 34b414c) # only long tests and benchmarks run these
+releases=(ed24a97)
+# Only long tests and benchmarks run the earlier releases.
+[[ ${SWARMNET_TEST_SCALE:-} == all ]] || releases+=(a9e4400 e38a8a5 869349d 34b414c)
 for commit in "${releases[@]}"; do
   if [[ ! -x $cache/$commit ]]; then
     git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "no commit $commit: its upgrade is not tested"; continue; }

@@ -7,7 +7,8 @@ using Orchestrator.Tests.Support.Upgrades;
 namespace Orchestrator.Tests.Integration.Upgrades;
 
 /// <summary>Traffic between nodes of a release and of this version. Host I runs the service webI.</summary>
-[TestFixture("docker", ReleasedVersion.Second, false)]
+[TestFixture("docker", ReleasedVersion.Fifth, false)]
+[TestFixture("docker", ReleasedVersion.Second, false, Category = "Long")]
 [TestFixture("process", ReleasedVersion.Second, false, Category = "Long")]
 [TestFixture("process", ReleasedVersion.Third, true, Category = "Long")]
 [Category("Lab"), NonParallelizable]

@@ -5,7 +5,8 @@ using Orchestrator.Tests.Support.Upgrades;
 namespace Orchestrator.Tests.Integration.Upgrades;
 
 /// <summary>Upgrades three managers that have a domain, a pod and backups. The volumes are on host3.</summary>
-[TestFixture(ReleasedVersion.Third, Category = "Long"), TestFixture(ReleasedVersion.Fourth)]
+[TestFixture(ReleasedVersion.Third, Category = "Long"), TestFixture(ReleasedVersion.Fourth, Category = "Long")]
+[TestFixture(ReleasedVersion.Fifth)]
 [Category("Lab"), NonParallelizable]
 internal sealed class ProductionUpgradeTests(string release)
 {

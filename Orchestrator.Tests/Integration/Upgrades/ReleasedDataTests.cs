@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Integration.Upgrades;
 
 /// <summary>Data stored by a released version opens without loss and gains this version's features.</summary>
 [TestFixture(ReleasedVersion.First), TestFixture(ReleasedVersion.Second), TestFixture(ReleasedVersion.Third)]
-[TestFixture(ReleasedVersion.Fourth)]
+[TestFixture(ReleasedVersion.Fourth), TestFixture(ReleasedVersion.Fifth)]
 internal sealed class ReleasedDataTests(string release)
 {
     private readonly string _data = Path.Combine(AppContext.BaseDirectory, "Testdata", "upgrade", release);
@@ -111,6 +111,10 @@ internal sealed class ReleasedDataTests(string release)
             networks => networks.AsArray().Any(network => (string?)network!["Name"] == "ingress"));
         if (HasFacts)
             await CheckFactsAsync();
+        if (release == ReleasedVersion.Fifth)
+            await Eventually.Get("the task that cannot be placed",
+                () => _daemon.SwarmnetAsync("service", "ps", "--no-trunc", "unplaced"),
+                tasks => tasks.Output.Contains("no suitable node", StringComparison.Ordinal));
     }
 
     private async Task CheckFactsAsync()
@@ -139,8 +143,8 @@ internal sealed class ReleasedDataTests(string release)
     {
         foreach (var stored in JsonNode.Parse(await ReadAsync($"{kind}.json"))!.AsArray().Cast<JsonObject>())
         {
-            // These fields change with tasks and events.
-            foreach (var changing in (string[])["Containers", "Peers", "Done", "Version"])
+            // These fields change with tasks, events and deliveries.
+            foreach (var changing in (string[])["Containers", "Peers", "Done", "Problem", "Version"])
                 stored.Remove(changing);
             var path = $"/{kind}/{stored["ID"] ?? stored["Id"]}";
             Assert.That(Missing(stored, await _daemon.Api.ReadAsync(path), path), Is.Empty);
@@ -160,7 +164,9 @@ internal sealed class ReleasedDataTests(string release)
         Assert.That(versions.Select(secret => Encoding.UTF8.GetString(secret.Data.Span).Trim()), Is.EqualTo(new[] { "first", "second" }));
         var token = AccessToken.TryParse((await ReadAsync("ui-token")).Trim())!;
         var stored = state.WebUiTokens[token.Id];
-        Assert.That((token.Matches(stored.Digest), stored.IsReadOnly, stored.ExpiresAt.Year), Is.EqualTo((true, true, 2027)));
+        var year = release == ReleasedVersion.Fifth ? 2028 : 2027;
+        Assert.That((token.Matches(stored.Digest), stored.IsReadOnly, stored.ExpiresAt.Year),
+            Is.EqualTo((true, true, year)));
     }
 
     /// <summary>Lists recorded values that are now missing or different. Additional fields are allowed.</summary>

@@ -5,7 +5,8 @@ using Orchestrator.Tests.Support.Upgrades;
 namespace Orchestrator.Tests.Integration.Upgrades;
 
 /// <summary>Upgrades real daemons from a released version to this one, host by host, while clients write.</summary>
-[TestFixture(ReleasedVersion.First, Category = "Long"), TestFixture(ReleasedVersion.Second)]
+[TestFixture(ReleasedVersion.First, Category = "Long"), TestFixture(ReleasedVersion.Second, Category = "Long")]
+[TestFixture(ReleasedVersion.Fifth)]
 internal sealed class UpgradeTests(string release)
 {
     /// <summary>Low enough that a returning manager gets a snapshot, even an older one from a newer leader.</summary>
@@ -15,6 +16,9 @@ internal sealed class UpgradeTests(string release)
     private readonly List<DaemonProcess> _workers = [];
     private readonly List<string> _nodes = [];
     private string _released = "";
+
+    /// <summary>Pods are the new feature that the tests request. Later releases differ only in their format.</summary>
+    private bool LacksPods => release is ReleasedVersion.First or ReleasedVersion.Second;
 
     [SetUp]
     public void Begin() => _released = ReleasedVersion.Require(release);
@@ -54,11 +58,15 @@ internal sealed class UpgradeTests(string release)
                 await RestartAsync(host, Programs.Swarmnet, chance);
                 if (Old().Length == 1)
                     await StepBackAsync(host, chance);
-                await RefuseNewFeatureAsync(host);
+                if (LacksPods)
+                    await RefuseNewFeatureAsync(host);
+                if (_managers.Contains(host))
+                    await CheckFormatAsync(host);
                 Assert.That(await RunningAsync(), Is.EquivalentTo(before.Select(task => task.Pid)), "tasks notice nothing");
                 await ReadLogsOnEveryManagerAsync();
             }
-            await HasNewFeatureAsync();
+            if (LacksPods)
+                await HasNewFeatureAsync();
             await history.ProgressAsync(20, "all are upgraded");
             await load.StopAsync();
         }
@@ -86,6 +94,8 @@ internal sealed class UpgradeTests(string release)
         var measured = release == ReleasedVersion.First ? 2 : 4; // the first release reports no statistics
         await Eventually.Get($"statistics of {measured} tasks", () => manager.Api.ReadAsync("/swarmnet/v1/usage"),
             usage => usage["Tasks"]!.AsArray().Count(task => (long?)task!["Use"]?["MemoryBytes"] > 0) == measured);
+        if (!LacksPods)
+            return;
 
         var pod = PodService(1);
         pod["TaskTemplate"]!["Placement"] = new JsonObject { ["Constraints"] = new JsonArray("node.hostname==old1") };
@@ -181,6 +191,15 @@ internal sealed class UpgradeTests(string release)
     {
         await RestartAsync(host, _released, chance);
         await RestartAsync(host, Programs.Swarmnet, chance);
+    }
+
+    /// <summary>The cluster's format rises with the last manager, and no earlier.</summary>
+    private async Task CheckFormatAsync(DaemonProcess upgraded)
+    {
+        var expectsNewFormat = Old().Length == 0;
+        await Eventually.Get(expectsNewFormat ? "the new format" : "the release's format",
+            () => upgraded.Api.ReadAsync("/swarmnet/v1/features"),
+            features => JsonNode.DeepEquals(features["ClusterFormat"], features["Format"]) == expectsNewFormat);
     }
 
     /// <summary>New features are refused, naming the older managers once the others have queried them.</summary>

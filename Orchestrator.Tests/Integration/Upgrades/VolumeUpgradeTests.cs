@@ -3,13 +3,14 @@ using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Integration.Upgrades;
 
-[Category("Lab"), NonParallelizable]
+[Category("Lab"), Category("Long"), NonParallelizable]
 internal sealed class VolumeUpgradeTests
 {
     [Test]
     public async Task A_volume_on_an_older_worker_is_adopted_and_fails_over_until_the_setting_is_changed()
     {
-        await using var cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 2, program: ReleasedVersion.Require("e38a8a5"));
+        await using var cluster = await LabCluster.StartAsync(
+            ClientKind.Swarmnet, 2, program: ReleasedVersion.Require(ReleasedVersion.Second));
         await cluster.MustAsync("node update --availability pause host1");
         await cluster.CreateDatabaseAsync("db");
         await cluster.MustAsync("node update --availability active host1");

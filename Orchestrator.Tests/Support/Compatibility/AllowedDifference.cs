@@ -8,7 +8,7 @@ internal sealed record AllowedDifference(
     /// <summary>Replaces the scenario's name in the entry of a difference that no script can show.</summary>
     public const string Untested = "-";
 
-    private static readonly string[] Reasons = ["corrects: ", "restores: ", "conflict: "];
+    private static readonly string[] Reasons = ["corrects: ", "restores: ", "conflict: ", "unrepaired: "];
 
     public static List<AllowedDifference> Load() =>
         Parse(File.ReadAllText(Path.Combine(Scripts.Folder, "allowed-differences.txt")));

@@ -11,6 +11,7 @@ internal sealed record Release(Version Version, string Commit)
         new(new Version(0, 2), ReleasedVersion.Second),
         new(new Version(0, 3), ReleasedVersion.Third),
         new(new Version(0, 4), ReleasedVersion.Fourth),
+        new(new Version(0, 5), ReleasedVersion.Fifth),
     ];
 
     public static Release Last => All[^1];

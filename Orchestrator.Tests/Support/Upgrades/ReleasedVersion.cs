@@ -17,6 +17,9 @@ internal static class ReleasedVersion
     /// <summary>Version 0.4: it has stack histories, project uploads and role probes, and reads format 17.</summary>
     public const string Fourth = "a9e4400";
 
+    /// <summary>Version 0.5: it has deployments on the leader and problem events, and reads format 18.</summary>
+    public const string Fifth = "ed24a97";
+
     /// <summary>Skips the test if the binary has not been built.</summary>
     public static string Require(string commit)
     {

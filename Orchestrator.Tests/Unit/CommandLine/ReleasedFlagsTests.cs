@@ -10,6 +10,7 @@ namespace Orchestrator.Tests.Unit.CommandLine;
 public sealed class ReleasedFlagsTests
 {
     [TestCase(ReleasedVersion.Second), TestCase(ReleasedVersion.Third), TestCase(ReleasedVersion.Fourth)]
+    [TestCase(ReleasedVersion.Fifth)]
     public async Task Every_released_command_and_flag_is_in_the_help(string release)
     {
         var lines = await File.ReadAllLinesAsync(Path.Combine(AppContext.BaseDirectory, "Testdata", "upgrade", release, "flags.txt"));

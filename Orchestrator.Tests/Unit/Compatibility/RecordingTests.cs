@@ -33,16 +33,23 @@ public sealed class RecordingTests
     [TestCase(ReleasedVersion.Second, "prune-with-local-network", "docker-prune-with-local-network")]
     [TestCase(ReleasedVersion.Third, "built-image-name", "synced-folder", "volume-rm-force-at-zero",
         "role-that-grants-deployer", "prune-with-local-network", "docker-prune-with-local-network")]
-    public void The_scripts_that_version_0_4_broke_are_found(string commit, params string[] broken)
+    public void The_scripts_that_version_0_4_broke_are_found(string commit, params string[] broken) =>
+        AssertBreaks(Load(commit), Load(ReleasedVersion.Fourth), broken);
+
+    [Test]
+    public void The_scripts_that_version_0_5_broke_are_found() => AssertBreaks(
+        Load(ReleasedVersion.Fourth), Load(ReleasedVersion.Fifth), "absolute-path", "unhealthy-database-update",
+        "local-database-file", "push-after-build", "health-check-by-name", "registry-down", "global-pause");
+
+    private static void AssertBreaks(Recording earlier, Recording later, params string[] broken)
     {
-        var (earlier, fourth) = (Load(commit), Load(ReleasedVersion.Fourth));
         var allowed = AllowedDifference.Load();
         Finding[] breaks =
         [
             .. from scenario in Scenarios
                from variant in scenario.VariantsOf(earlier.Release.Version)
                from finding in Comparison.Compare(
-                   $"{earlier.Release}", scenario, variant, earlier.Find(scenario, variant)!, fourth.Find(scenario, variant)!)
+                   $"{earlier.Release}", scenario, variant, earlier.Find(scenario, variant)!, later.Find(scenario, variant)!)
                where !allowed.Any(entry => entry.Allows(finding))
                select finding,
         ];
