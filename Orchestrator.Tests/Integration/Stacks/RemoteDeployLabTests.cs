@@ -44,7 +44,9 @@ public sealed class RemoteDeployLabTests
         Assert.That(await ExecAsync("/conf/show; stat -c %a /conf/key"), Is.EqualTo("one one one one 600"));
         await ExecAsync("echo kept >/data/in/row; echo kept >/state.db");
 
-        await DeployAsync("red", "two", "mkdir -p data/in; echo local >data/in/row");
+        Assert.That(
+            await DeployAsync("red", "two", "mkdir -p data/in; echo local | tee state.db >data/in/row"),
+            Does.Contain("local files in ./data are not sent").And.Contain("local files are not sent to /state.db"));
         Assert.That(await ExecAsync("/conf/show; cat /in/row /state.db"), Is.EqualTo("two two two two kept kept"));
 
         var node = (await OnLaptopAsync("s --context red volume inspect --format '{{.Node}}' shop_path.data")).Trim();
@@ -52,14 +54,16 @@ public sealed class RemoteDeployLabTests
         await OnLaptopAsync("s --context red service rollback -q shop_app");
         Assert.That(await ExecAsync("/conf/show; cat /in/row /state.db"), Is.EqualTo("one one one one kept kept"));
 
-        await ExecAsync("echo edited >/site/index");
-        Assert.That(await DeployAsync("red", "three"), Does.Contain("not applied to /site,"));
-        Assert.That(await ExecAsync("/conf/show; cat /in/row"), Is.EqualTo("three three three edited kept"));
+        await DeployAsync("red", "two");
         Assert.That(await OnLaptopAsync($"cd {_checkouts}; s --context red stack deploy shop"), Does.Contain("up to date"));
+
+        await ExecAsync("echo edited >/site/index");
+        Assert.That(await DeployAsync("red", "three", exitCode: 6), Does.Contain("not applied to /site,"));
+        Assert.That(await ExecAsync("/conf/show; cat /in/row"), Is.EqualTo("three three three edited kept"));
     }
 
     /// <summary>From a new checkout, in which every file has the version as its content.</summary>
-    private Task<string> DeployAsync(string space, string version, string more = "") => OnLaptopAsync($"""
+    private Task<string> DeployAsync(string space, string version, string more = "", int exitCode = 0) => OnLaptopAsync($"""
         mkdir {++_checkouts}; cd {_checkouts}; mkdir app conf site; touch state.db
         echo '{Compose}' >compose.yaml
         printf 'FROM busybox:local\nCOPY version /version\n' >app/Dockerfile
@@ -67,7 +71,8 @@ public sealed class RemoteDeployLabTests
         echo {version} | tee app/version app.conf conf/key >site/index
         chmod 755 conf/show; chmod 600 conf/key
         {more}
-        s --context {space} stack deploy -q --build shop
+        code=0; s --context {space} stack deploy -q --build shop || code=$?
+        [ $code = {exitCode} ]
         """);
 
     private async Task<string> ExecAsync(string script) =>

@@ -31,6 +31,16 @@ public sealed class VolumePopulatorTests
         Assert.That((Content, File.GetUnixFileMode($"{_volume}/a")), Is.EqualTo(("a=2 d=2", Private)));
     }
 
+    [TestCase(null, true), TestCase("d", true), TestCase("a=", true), TestCase("a=1", false), TestCase("d d/b=1", false)]
+    public void A_volume_started_empty_unless_an_upload_had_content(string? first, bool startedEmpty)
+    {
+        if (first is not null)
+            Populator(first).Apply(0, 0);
+        File.WriteAllText($"{_volume}/a", "rows");
+        var next = Populator("a=2 d");
+        Assert.That((next.Apply(0, 0), next.StartedEmpty()), Is.EqualTo((false, startedEmpty)));
+    }
+
     [TestCase("a", "written", "a=written d/b=1")]
     [TestCase("d/journal", "", "a=1 d/b=1 d/journal=")]
     [TestCase("a", null, "d/b=1")]

@@ -231,6 +231,9 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>A user-visible notice from preparation; empty if there is none, and after a plain inspection.</summary>
     public string Notice { get; init; } = "";
 
+    /// <summary>After a start: a volume keeps the files of another upload. <see cref="Notice"/> names it.</summary>
+    public bool HasUnappliedUploads { get; init; }
+
     /// <summary>The targets of its anonymous volumes.</summary>
     public ImmutableArray<string> AnonymousVolumes { get; init; } = [];
 

@@ -40,6 +40,11 @@ internal sealed class UploadManifest(string digest, HashSet<string> fingerprints
     /// <summary>A key that changes whenever the entry's kind, path, content or mode changes.</summary>
     public static string VersionOf(BundleEntry entry) => $"{Fingerprint(entry)}{(int)entry.Mode}";
 
+    /// <summary>Whether the manifest lists nothing but folders and empty files.</summary>
+    /// <param name="upload">supplies the names, because a fingerprint cannot be decoded</param>
+    public bool ListsNoContent(IEnumerable<BundleEntry> upload) =>
+        fingerprints.IsSubsetOf(upload.Select(entry => Fingerprint(entry with { Content = [] })));
+
     /// <summary>Reads the recorded upload from the volume's files.</summary>
     /// <returns>each entry after its parent folder; null if a task has added, changed or deleted a file</returns>
     public List<BundleEntry>? ReadUpload(string volume)

@@ -11,6 +11,9 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
     /// <summary>Paths that containers mount as subpaths. Replacing or deleting one would lose writes to it.</summary>
     public IReadOnlyCollection<string> Mounted { get; init; } = [];
 
+    /// <summary>No upload has put content into the volume, so it holds only data, and no outdated code.</summary>
+    public bool StartedEmpty() => UploadManifest.Read(directory).ListsNoContent(entries);
+
     /// <summary>Safe to repeat after an interruption, and while other tasks use the volume.</summary>
     /// <returns>false if the sync is rejected or unfinished: the volume contains a task's data, a task is writing to an
     /// outdated file, or a task mounts an entry that must be deleted</returns>

@@ -128,18 +128,19 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private async Task<ContainerObservation?> DispatchAsync(TaskRecord task, Step.Call call, CancellationToken ct)
     {
         var notice = ""; // an informational message for the task's status, such as the use of a cached image
+        var uploads = new UploadResult();
         switch (call)
         {
             case Step.Prepare:
                 var id = await PrepareAsync(task, text => notice = text, ct);
                 return new ContainerObservation(id, task.TaskId, ContainerState.Created) { Notice = notice };
             case Step.Start start:
-                notice = await BeforeStartAsync(task.Assignment, podContainer: null, ct);
+                uploads = await BeforeStartAsync(task.Assignment, podContainer: null, ct);
                 await agent.Runtime.StartAsync(start.ContainerId, ct);
-                return new(start.ContainerId, task.TaskId, ContainerState.Running) { Notice = notice };
+                return Started(start.ContainerId, task.TaskId, uploads);
             case StartPodContainer start:
-                await StartInPodAsync(task.Assignment, start, text => notice = text, ct);
-                return new(start.ContainerId, task.TaskId, ContainerState.Running) { Notice = notice };
+                await StartInPodAsync(task.Assignment, start, result => uploads = result, ct);
+                return Started(start.ContainerId, task.TaskId, uploads);
             case Step.Stop stop:
                 await StopAsync(task, stop, ct);
                 return null;
@@ -210,8 +211,14 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         return await agent.Runtime.PrepareAsync(main with { Pod = role }, ct);
     }
 
+    private static ContainerObservation Started(string container, TaskId task, UploadResult uploads) =>
+        new(container, task, ContainerState.Running)
+        {
+            Notice = uploads.Notice, HasUnappliedUploads = uploads.HasFailed,
+        };
+
     private Task StartInPodAsync(
-        Assignment task, StartPodContainer start, Action<string> notify, CancellationToken ct) =>
+        Assignment task, StartPodContainer start, Action<UploadResult> notify, CancellationToken ct) =>
         task.Template.PodContainers().FirstOrDefault(item => item.Name == start.Name) is not { } podContainer
             ? agent.Runtime.StartAsync(start.ContainerId, ct)
             : WithNamedErrorsAsync(start.Name, async () =>
@@ -223,16 +230,15 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             });
 
     /// <param name="task">the assignment as it applies to this container</param>
-    /// <returns>a notice for the task, or empty</returns>
-    private async Task<string> BeforeStartAsync(Assignment task, PodContainer? podContainer, CancellationToken ct)
+    private async Task<UploadResult> BeforeStartAsync(Assignment task, PodContainer? podContainer, CancellationToken ct)
     {
         agent.Files.VerifyFiles(task.TaskId, task.Template.Container, podContainer?.Name ?? "");
         agent.Files.VerifyAccount(task);
-        var notice = await Populator.ApplyAsync(task, podContainer?.Name ?? "", ct);
+        var uploads = await Populator.ApplyAsync(task, podContainer?.Name ?? "", ct);
         if (task.Template.Container.Mounts.Any(PodFeatures.IsScratch))
             await Scratch.CreateAsync(
                 Scratch.Plan(task, podContainer, TemplateContext.Of(task, node())), starts: true, ct);
-        return notice;
+        return uploads;
     }
 
     /// <summary>Pods and pre-stop hooks need several calls. A fenced task is force-stopped, without hooks.</summary>

@@ -103,8 +103,8 @@ public static class TaskProgress
     private static TaskRecord WithMessage(TaskRecord task, Step.Call call, ContainerObservation? result) => call switch
     {
         Step.Prepare => task.AfterPreparation(result?.Notice ?? ""),
-        Step.Start or StartPodContainer when result is { Notice.Length: > 0 } =>
-            task with { Notice = result.Notice, HasUnappliedUploads = true },
+        Step.Start or StartPodContainer when result is { Notice.Length: > 0 } && !task.HasUnappliedUploads =>
+            task with { Notice = result.Notice, HasUnappliedUploads = result.HasUnappliedUploads },
         _ => task,
     };
 

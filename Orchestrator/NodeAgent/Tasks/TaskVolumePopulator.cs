@@ -6,6 +6,10 @@ using Orchestrator.NodeAgent.Secrets;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
+/// <param name="Notice">for the task's status; empty if all volumes have their uploads</param>
+/// <param name="HasFailed">a volume keeps the files of another upload</param>
+internal sealed record UploadResult(string Notice = "", bool HasFailed = false);
+
 /// <summary>Copies a client's uploaded project files, which are stored as secrets, into a task's volumes.</summary>
 internal sealed class TaskVolumePopulator(AgentContext agent)
 {
@@ -18,11 +22,11 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
 
     /// <summary>Runs just before the container starts, after a previous task that writes there has stopped.</summary>
     /// <param name="task">the assignment as it applies to this container</param>
-    /// <returns>a notice for the task; empty if all volumes have their uploads</returns>
-    public async Task<string> ApplyAsync(Assignment task, string nameInPod, CancellationToken ct)
+    public async Task<UploadResult> ApplyAsync(Assignment task, string nameInPod, CancellationToken ct)
     {
         if (!task.Template.Container.HasUploads())
-            return "";
+            return new();
+        var dataVolumes = new SortedSet<string>(StringComparer.Ordinal);
         var blocked = new SortedSet<string>(StringComparer.Ordinal);
         var container = TaskIsolation.Apply(task, task.Template.Container);
         var uploads = agent.Files.UploadsOf(task.TaskId, container, nameInPod);
@@ -35,7 +39,7 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
             {
                 var populator = await CreatePopulatorAsync(task.TaskId, mount, uploads.EntriesOf(secret), ct);
                 if (!await TryApplyAsync(populator, secret, ct))
-                    blocked.Add(secret.UploadTarget());
+                    (populator.StartedEmpty() ? dataVolumes : blocked).Add(secret.UploadTarget());
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -44,10 +48,13 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
                     e);
             }
         }
-        return blocked.Count == 0
-            ? ""
-            : $"{UploadNames.NotApplied} to {string.Join(", ", blocked)}, because a task has written data there or "
-                + "has a file open or mounted";
+        if (blocked.Count > 0)
+            return new($"{UploadNames.NotApplied} to {string.Join(", ", blocked)}, because a task has written data "
+                + "there or has a file open or mounted", HasFailed: true);
+        return dataVolumes.Count == 0
+            ? new()
+            : new($"local files are not sent to {string.Join(", ", dataVolumes)}: the volume started empty, and "
+                + "keeps its data");
     }
 
     private async Task<bool> TryApplyAsync(VolumePopulator populator, FileReference secret, CancellationToken ct)

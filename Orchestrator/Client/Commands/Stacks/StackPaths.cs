@@ -73,12 +73,15 @@ internal static class StackPaths
         RequireNoFailures(failures, "the earlier files");
     }
 
+    /// <summary>Prints the other notices, such as that of a volume that started empty.</summary>
     private static async Task<List<string>> UnappliedUploadsAsync(Invocation cli, string service, CancellationToken ct)
     {
         var tasks = await cli.Api.ListTasksAsync([new("service", service), new("desired-state", "running")], ct);
-        return tasks.Select(task => task.Status)
-            .Where(status => status.UploadsNotApplied ?? LegacyErrors.HasUnappliedUploads(status))
-            .Select(status => $"{service}: {status.Notice}").Distinct().ToList();
+        var noticesByFailure = tasks.Select(task => task.Status).Where(status => status.Notice is not null).ToLookup(
+            status => status.UploadsNotApplied ?? LegacyErrors.HasUnappliedUploads(status),
+            status => $"{service}: {status.Notice}");
+        cli.Warn([.. noticesByFailure[false].Distinct()]);
+        return [.. noticesByFailure[true].Distinct()];
     }
 
     private static void RequireNoFailures(List<string> failures, string files)
