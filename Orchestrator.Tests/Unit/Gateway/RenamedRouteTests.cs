@@ -1,6 +1,7 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Gateway;
@@ -31,13 +32,7 @@ public sealed class RenamedRouteTests
     [TestCase("old.test,www.test/shop", Login, "www.test", "www.test/shop", "")]
     public void Old_tasks_keep_their_rule_under_a_new_name(string before, string options, string after, string url, string rule)
     {
-        var plane = NetworkedPlane.Create();
-        plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
-        plane.AddNetworkedNode("one", 1);
-        plane.ChangeNode("one", node => node with { Description = node.Description with { Capabilities = OptionRules.SupportedCapabilities } });
-        plane.Apply(Change.Create(new Secret { Id = new FileId("users"), Name = "users", Data = "ann:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g="u8.ToArray() }));
-        var id = plane.AddService("web", 2, spec => spec with { Labels = LabelsOf(before).Add(RouteOptions.Overrides.Label, options) });
-        plane.Converge();
+        var (plane, id) = Start(before, options);
         var old = plane.Running(id);
         Assert.That(old, Has.Length.EqualTo(2));
 
@@ -62,6 +57,58 @@ public sealed class RenamedRouteTests
             var labels = RouteOverrides.LabelsAt(spec, host, url[host.Length..]);
             return string.Concat(AccessRules.AccessOptions.Select(option => labels.GetValueOrDefault(option.Label)));
         }
+    }
+
+    [Test]
+    public void Tasks_that_outlive_a_failed_update_keep_their_login([Values("old.test", "new.test")] string host, [Values] bool replacesTasks)
+    {
+        var (plane, id) = Start("old.test", Login);
+        var good = plane.State.Service(id)!.Spec.Template;
+        for (var attempt = 0; attempt < 2; attempt++)
+            foreach (var template in (TaskTemplate[])[new() { Container = new() { Image = $"broken:{attempt}" } }, good])
+            {
+                plane.Advance(TimeSpan.FromSeconds(1));
+                plane.UpdateService(id, spec => spec with { Labels = LabelsOf(host), Template = template });
+                plane.Settle();
+                Assert.That(HasLogin(), template.Container.Image);
+            }
+        AssertWhileHistoryIsPruned(hasLogin: true);
+        Assert.That(ExposureWarnings.Of(plane.State.Service(id)!.Spec, plane.State), Has.One.Contains("require no login, as soon as"));
+
+        if (!replacesTasks)
+            plane.UpdateService(id, spec => spec with { Labels = spec.Labels.Add(RouteOptions.Overrides.Label, $"{host} basic-auth=users") });
+        plane.UpdateService(id, spec => spec with { Labels = LabelsOf(host) }, template: replacesTasks);
+        for (var step = 0; step < 10; step++)
+        {
+            plane.Converge();
+            plane.Advance(TimeSpan.FromSeconds(5));
+        }
+        AssertWhileHistoryIsPruned(hasLogin: false);
+
+        void AssertWhileHistoryIsPruned(bool hasLogin)
+        {
+            for (var revision = 0; revision < 15; revision++)
+            {
+                plane.UpdateService(id, spec => spec with { Labels = spec.Labels.SetItem("note", $"{revision}") });
+                plane.Settle();
+                Assert.That(HasLogin(), Is.EqualTo(hasLogin));
+            }
+        }
+
+        bool HasLogin() => RouteOverrides.LabelsAt(EffectiveSpecs.Of(plane.State, plane.State.Service(id)!).Spec, host, "")
+            .ContainsKey(GatewayOptions.BasicAuth.Label);
+    }
+
+    private static (ControlPlane Plane, ServiceId Id) Start(string domains, string options)
+    {
+        var plane = NetworkedPlane.Create();
+        plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
+        plane.AddNetworkedNode("one", 1);
+        plane.ChangeNode("one", node => node with { Description = node.Description with { Capabilities = OptionRules.SupportedCapabilities } });
+        plane.Apply(Change.Create(new Secret { Id = new FileId("users"), Name = "users", Data = "ann:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g="u8.ToArray() }));
+        var id = plane.AddService("web", 2, spec => spec with { Labels = LabelsOf(domains).Add(RouteOptions.Overrides.Label, options) });
+        plane.Converge();
+        return (plane, id);
     }
 
     private static ImmutableSortedDictionary<string, string> LabelsOf(string domains) =>

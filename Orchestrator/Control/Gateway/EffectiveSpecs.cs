@@ -15,8 +15,11 @@ public static class EffectiveSpecs
     {
         var spec = RouteCutovers.EffectiveSpec(state, service); // adjusted for routes that are moving between services
         if (GatewayOptions.Domains.IsSet(spec) && service.Revision > 1)
+        {
             foreach (var revision in ReachableOldRevisions(state, service))
                 spec = KeepRoutingOf(revision, state, service, spec);
+            spec = AbandonedUpdates.KeepRules(state, service, spec);
+        }
         // If a deployment replaces an auth server, the old server stays in use until the new server listens.
         if (GatewayOptions.Domains.IsSet(spec) && AuthCutovers.SpecToKeep(state, service) is { } lastDeployedSpec)
             spec = AccessRules.KeepAuthServers(spec, lastDeployedSpec);

@@ -105,7 +105,9 @@ public static class Revisions
             .Append(service.UpdateStatus?.From ?? 0)
             .Concat(service.Job?.Runs.Select(run => run.Revision) ?? [])
             .ToHashSet();
-        var unused = stored.SkipLast(MinKeptRevisions).Where(revision => !used.Contains(revision.Number));
+        var firstNeeded = AbandonedUpdates.RevisionsWithKeptRules(context.State, service).FirstOrDefault()?.Number;
+        var unused = stored.SkipLast(MinKeptRevisions).TakeWhile(revision => revision.Number != firstNeeded)
+            .Where(revision => !used.Contains(revision.Number));
         return Delete(context.State, [.. unused]);
     }
 

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Services;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
@@ -60,13 +59,11 @@ internal static class BypassedRules
             }
     }
 
-    /// <summary>Warns if <c>new.com</c> replaces <c>old.com</c>, and a rule was set only for the latter.</summary>
+    /// <summary>Warns if <c>old.com</c> is replaced by <c>new.com</c>, and a rule was set only for <c>old.com</c>. The
+    /// new host reaches the new and the unchanged tasks without that rule.</summary>
     public static IEnumerable<string> OfRenamedHosts(ServiceSpec stored, ServiceSpec spec)
     {
         var hosts = HostsOf(spec);
-        var effect = TemplateIdentity.AreSameVersion(stored, spec)
-            ? "and also leads to the running tasks"
-            : "which protects it only until the old tasks have stopped";
         var ofRemovedHosts = RouteOptions.Overrides.Of(stored)
             .Where(item => item.Host.Length > 0 && !hosts.Contains(item.Host));
         foreach (var rule in Rules)
@@ -74,7 +71,7 @@ internal static class BypassedRules
                 if (ofRemovedHosts.FirstOrDefault(item =>
                     rule.Protects(stored, item.Host, item.Path) && !rule.Protects(spec, added, item.Path)) is { } lost)
                     yield return $"the new host {added} of {spec.Name} lacks the {rule.Name} of "
-                        + $"{lost.Host}{lost.Path}, {effect}";
+                        + $"{lost.Host}{lost.Path}, which now protects only the tasks that this update replaces";
     }
 
     /// <summary>Warns if <c>a.example.com</c> is added while <c>*.example.com</c> has a user's certificate. The exact

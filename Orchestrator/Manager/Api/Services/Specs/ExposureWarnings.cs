@@ -38,7 +38,14 @@ internal static class ExposureWarnings
         OfStripPrefix(old.Spec, spec),
         .. LostAccessRule.Warnings(old.Spec, spec),
         .. BypassedRules.OfRenamedHosts(old.Spec, spec),
+        .. OfRulesOfOldTasks(state, old, spec),
     ];
+
+    /// <summary>An earlier update has dropped these rules, but the gateway still enforces them for old tasks.</summary>
+    private static IEnumerable<string> OfRulesOfOldTasks(StateSnapshot state, Service old, ServiceSpec spec) =>
+        LostAccessRule.Warnings(EffectiveSpecs.Of(state, old).Spec, spec)
+            .Except(LostAccessRule.Warnings(old.Spec, spec)).OfType<string>()
+            .Select(warning => $"{warning}, as soon as the tasks that ran behind that rule have stopped");
 
     private static IEnumerable<string> OfUncoveredHosts(StateSnapshot state, ServiceSpec stored, ServiceSpec spec) =>
         from host in GatewayOptions.Certificates.IsSet(spec) ? CertificateSources.HostsOf(spec) : []
