@@ -175,7 +175,7 @@ public sealed class DeploymentAccessTests
     {
         public JsonObject ToJson(bool isOptional = false) => new()
         {
-            ["Action"] = Action, ["Namespace"] = "blue", ["Name"] = Name, ["Body"] = JsonNode.Parse(Body ?? "null"),
+            [nameof(Action)] = Action, ["Namespace"] = "blue", [nameof(Name)] = Name, [nameof(Body)] = JsonNode.Parse(Body ?? "null"),
             ["Phase"] = Body is null ? "prune" : "change", ["Optional"] = isOptional,
         };
     }

@@ -2,7 +2,6 @@ using Orchestrator.Control.Images;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
-using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Images;
 
 namespace Orchestrator.Manager.Api.Stacks;
