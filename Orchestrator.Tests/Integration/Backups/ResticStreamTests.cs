@@ -70,6 +70,24 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     }
 
     [Test]
+    [Category("Long")]
+    public async Task A_changed_byte_is_found_by_the_check_of_its_part()
+    {
+        await File.WriteAllBytesAsync($"{DataOf("data")}/file", ImageArchives.RandomLayer(1, 100_000));
+        await MustAsync(Prepare);
+        await MustAsync(BackUpLive);
+        var pack = new DirectoryInfo($"{Repository}/data").GetFiles("*", SearchOption.AllDirectories).MaxBy(file => file.Length)!;
+        var content = await File.ReadAllBytesAsync(pack.FullName);
+        content[1000] ^= 1;
+        pack.Delete();
+        await File.WriteAllBytesAsync(pack.FullName, content);
+        var part = (Convert.FromHexString(pack.Name)[0] % 28) + 1; // restic's rule
+
+        await MustAsync(Verify, _request with { Subset = $"{(part % 28) + 1}/28" });
+        Assert.That((await RunAsync(Verify, _request with { Subset = $"{part}/28" })).Error, Is.Not.Empty);
+    }
+
+    [Test]
     public async Task The_snapshot_of_a_volume_without_files_is_tagged()
     {
         await MustAsync(Prepare);

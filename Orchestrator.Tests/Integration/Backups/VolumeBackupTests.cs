@@ -91,7 +91,7 @@ internal sealed class VolumeBackupTests
         var intact = await File.ReadAllBytesAsync(pack);
         File.Delete(pack);
         if (!isDeleted)
-            await File.WriteAllBytesAsync(pack, [.. intact[..1000], (byte)~intact[1000], .. intact[1001..]]);
+            await File.WriteAllBytesAsync(pack, intact[..1000]);
 
         await RunAsync("volume", "backup", "data");
         await AwaitProblemAsync(isOpen: true);

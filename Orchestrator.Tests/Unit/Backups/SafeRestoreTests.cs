@@ -194,7 +194,6 @@ internal sealed class SafeRestoreTests
     public void Checks_rotate_through_the_data_daily_and_repeat_a_part_that_failed()
     {
         var plane = _rig.Cluster.Plane;
-        plane.Apply(Change.Update(_rig.Runs.Single() with { BytesDone = 3L << 30 }));
         var subsets = new List<string>();
         foreach (var error in new[] { "", "damaged", "", "", "" })
         {
@@ -206,7 +205,9 @@ internal sealed class SafeRestoreTests
             Assert.That(Problems, Has.Length.EqualTo(error.Length == 0 ? 0 : 1));
             plane.Advance(RepositoryChecks.Interval);
         }
-        Assert.That(subsets, Is.EqualTo(["1/3", "2/3", "2/3", "3/3", "1/3"]));
+        Assert.That(subsets, Is.EqualTo(["1/28", "2/28", "2/28", "3/28", "4/28"]));
+        var afterLastPart = RepositoryChecks.All(_rig.State).Single() with { LastCheck = new() { Target = "", Round = 27 } };
+        Assert.That(RepositoryChecks.SubsetOf(afterLastPart), Is.EqualTo("1/28"));
     }
 
     private BackupRun Load() => _rig.Restore("data", run => run with { LoadsIntoNewVolume = true, CopiesFiles = true });

@@ -15,10 +15,9 @@ public static class RepositoryChecks
 {
     public static readonly TimeSpan Interval = TimeSpan.FromDays(1);
 
-    /// <summary>Each check reads one part of the data, so every byte is read within this many checks.</summary>
-    private const int MaxParts = 28;
-
-    private const long MinPartBytes = 1L << 30;
+    /// <summary>Each check reads one part of the data, so every byte is read within this many checks.
+    /// restic divides the whole history, so small volumes do not justify fewer parts.</summary>
+    private const int Parts = 28;
 
     /// <summary>Groups each volume's last successful backup by repository, if its policy still points there.</summary>
     public static IEnumerable<UsedRepository> All(StateSnapshot state)
@@ -60,11 +59,8 @@ public static class RepositoryChecks
     }
 
     /// <returns><c>n/t</c> for restic's <c>--read-data-subset</c></returns>
-    public static string SubsetOf(UsedRepository repository)
-    {
-        var parts = Math.Clamp(repository.Backups.Sum(run => run.BytesDone) / MinPartBytes, 1, MaxParts);
-        return FormattableString.Invariant($"{(repository.NextRound % parts) + 1}/{parts}");
-    }
+    public static string SubsetOf(UsedRepository repository) =>
+        FormattableString.Invariant($"{(repository.NextRound % Parts) + 1}/{Parts}");
 
     /// <summary>Stores the result in the policy, and drops the results of repositories no longer in use.</summary>
     /// <returns>nothing if the policy is gone</returns>
