@@ -20,7 +20,7 @@ public sealed class SlackMessageTests
         Does.EndWith("x…\nnode: host1"));
 
     [Test]
-    public void No_message_exceeds_the_limit_or_is_cut_within_a_character()
+    public void No_message_exceeds_the_limit_of_Discord_or_is_cut_within_a_character()
     {
         string[] pieces = ["a", "&", "<", "\U0001F600", "\n"];
         var random = new Random(1);
@@ -29,7 +29,7 @@ public sealed class SlackMessageTests
             var attributes = Enumerable.Range(0, random.Next(12)).Aggregate(
                 StringMap.Empty, (map, key) => map.Add($"k{key}", string.Concat(random.GetItems(pieces, random.Next(600)))));
             var text = (string)Of(attributes)["text"]!;
-            Assert.That(text, Has.Length.AtMost(SlackMessage.MaxText).And.Not.Match("&(?!amp;|lt;)|<|\uFFFD"), $"run {run}");
+            Assert.That(text, Has.Length.AtMost(2000).And.Not.Match("&(?!amp;|lt;)|<|\uFFFD"), $"run {run}");
         }
     }
 

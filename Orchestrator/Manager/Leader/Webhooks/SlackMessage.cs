@@ -9,8 +9,8 @@ internal static class SlackMessage
 {
     public const string ContentType = "application/json";
 
-    /// <summary>The limit after escaping. Slack splits a text of over 4000 characters into several messages.</summary>
-    public const int MaxText = 3000;
+    /// <summary>The limit after escaping. Discord, which accepts this format too, refuses a longer text.</summary>
+    private const int MaxText = 2000;
 
     /// <summary>Leaves room for the other attributes after one long error.</summary>
     private const int MaxLine = 1000;
