@@ -128,6 +128,18 @@ public sealed class ImageArchiveTests
         byte[] Blob(JsonNode descriptor) => files["blobs/" + ((string)descriptor["digest"]!).Replace(':', '/')];
     }
 
+    [Test]
+    public async Task The_required_space_counts_the_unpacked_size_of_compressed_layers()
+    {
+        byte[][] layers = [Layer("zeros", new byte[3_000_000]), Layer("more", new byte[2_000_000])];
+        using var input = new MemoryStream(ImageArchives.Transfer(Oci("app:1", layers), 0));
+        Assert.That(input.Length, Is.LessThan(500_000));
+        var required = new List<long>();
+        var transfer = await ImageTransfer.BeginAsync(input, default);
+        await transfer.WriteArchiveAsync(input, Stream.Null, "app:v", null, required.Add, () => { }, default);
+        Assert.That(required.Max(), Is.EqualTo(layers.Sum(layer => layer.Length)));
+    }
+
     [TestCase("", "tar")]
     [TestCase("1f", "tar")]
     [TestCase("1f8b08", "tar+gzip")]

@@ -64,21 +64,23 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
     /// </summary>
     /// <param name="tag">a valid image reference, which needs no escaping in JSON</param>
     /// <param name="blobs">null for Docker's format; for OCI, the omitted layers, to which new ones are added</param>
-    /// <param name="reserve">called with the length of each layer before it is written</param>
+    /// <param name="requireSpace">called before and after each layer, with the bytes that the engine has yet to write
+    /// for the layers so far. It stores the archive first, and then unpacks all layers beside it.</param>
     public async Task WriteArchiveAsync(
-        Stream input, Stream output, string tag, List<LayerBlob>? blobs, Action<long> reserve, Action onChunkWritten,
-        CancellationToken ct)
+        Stream input, Stream output, string tag, List<LayerBlob>? blobs, Action<long>? requireSpace,
+        Action onChunkWritten, CancellationToken ct)
     {
         // An OCI manifest refers to each layer by the digest of its bytes as they were sent, which may be compressed.
         var isOci = blobs is not null;
         using var blobHash = isOci ? IncrementalHash.CreateHash(HashAlgorithmName.SHA256) : null;
         var buffer = new byte[ChunkBytes];
         int? mismatch = null;
+        var bytesToUnpack = 0L;
         for (var layer = OmittedLayers; layer < Config.Layers.Length; layer++)
         {
             var length = await ReadNumberAsync(input, MaxLayerBytes, ct);
-            reserve(length);
-            using var diffHash = VerifiesLayers ? new LayerHash() : null; // of the uncompressed layer (diff ID)
+            requireSpace?.Invoke(bytesToUnpack + (2 * length)); // the unpacked size is known only after the layer
+            using var scanner = VerifiesLayers || requireSpace is not null ? new LayerScanner(VerifiesLayers) : null;
             // The digest is not known yet. containerd stores each file by its content, regardless of its name.
             await output.WriteAsync(FileHeader($"{layer}.tar", length), ct);
             var mediaType = OciLayout.MediaTypeOf([]);
@@ -89,8 +91,8 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
                 if (left == length)
                     mediaType = OciLayout.MediaTypeOf(chunk.Span); // the first bytes reveal the compression
                 blobHash?.AppendData(chunk.Span);
-                if (diffHash is not null)
-                    await diffHash.AppendAsync(chunk, ct);
+                if (scanner is not null)
+                    await scanner.AppendAsync(chunk, ct);
                 await output.WriteAsync(chunk, ct);
                 onChunkWritten();
             }
@@ -98,7 +100,12 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
             blobs?.Add(new LayerBlob(
                 Config.Layers[layer], mediaType, $"sha256:{Convert.ToHexStringLower(blobHash!.GetHashAndReset())}",
                 length));
-            if (diffHash is not null && await diffHash.FinishAsync() != Config.Layers[layer])
+            if (scanner is null)
+                continue;
+            var unpacked = await scanner.FinishAsync();
+            bytesToUnpack += unpacked.Bytes;
+            requireSpace?.Invoke(bytesToUnpack);
+            if (VerifiesLayers && unpacked.Digest != Config.Layers[layer])
                 mismatch ??= layer; // reported after the last layer, when the sender reads the reply
         }
         if (mismatch is not null)

@@ -140,7 +140,7 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
             await using var input = pipe.Reader.AsStream();
             var header = await ImageTransfer.BeginAsync(input, ct);
             await header.WriteArchiveAsync( // only to read and check all layers, so the archive is discarded
-                input, Stream.Null, tag: "unused:1", blobs: null, reserve: _ => { }, onChunkWritten: () => { }, ct);
+                input, Stream.Null, tag: "unused:1", blobs: null, requireSpace: null, onChunkWritten: () => { }, ct);
         }
     }
 

@@ -127,7 +127,6 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
         ImageTransfer transfer, Stream input, PipeWriter pipe, string tag, List<LayerBlob>? blobs,
         Func<long, bool> hasSpace, CancellationToken ct)
     {
-        var bytesToUnpack = 0L;
         using var stall = new Deadline(StallTimeout, time, ct);
         try
         {
@@ -145,11 +144,9 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
             await pipe.CompleteAsync();
         }
 
-        // The engine stores this layer in its copy of the archive, and later unpacks all layers beside that copy.
-        void RequireSpace(long layerBytes)
+        void RequireSpace(long bytes)
         {
-            bytesToUnpack += layerBytes;
-            if (!hasSpace(layerBytes + bytesToUnpack))
+            if (!hasSpace(bytes))
                 throw new IOException("the node has too little free disk space for the image");
         }
     }

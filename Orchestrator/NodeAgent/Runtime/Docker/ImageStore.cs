@@ -74,7 +74,7 @@ public sealed class ImageStore
         _loader.CountPresentLayersAsync(image, layers, ct);
 
     /// <summary>Stores the whole image or nothing.</summary>
-    /// <param name="hasSpace">called before each layer, with the bytes that the engine is still going to write</param>
+    /// <param name="hasSpace">called for each layer, with the bytes that the engine is still going to write</param>
     /// <returns>false if layers were omitted and the engine rejected the transfer</returns>
     public Task<bool> ImportAsync(
         ImageStreamRequest request, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
