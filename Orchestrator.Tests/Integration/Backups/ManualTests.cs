@@ -25,9 +25,9 @@ internal abstract partial class ManualTests
         await Cluster.DisposeAsync();
     }
 
-    protected async Task StartClusterAsync(int hosts)
+    protected async Task StartClusterAsync(int hosts, int[]? overlay2Hosts = null)
     {
-        Cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, hosts);
+        Cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, hosts, overlay2Hosts: overlay2Hosts);
         Manager = Cluster.Manager;
         await RunAsync($"ln -s {Manager.Program} swarmnet");
     }

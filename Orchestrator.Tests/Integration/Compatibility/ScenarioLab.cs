@@ -20,7 +20,9 @@ internal sealed class ScenarioLab : IAsyncDisposable
     /// <param name="release">the newest release whose commands the daemon has</param>
     public static async Task<ScenarioLab> StartAsync(ClusterKind kind, string daemon, Version release)
     {
-        var lab = new ScenarioLab(kind == ClusterKind.Shared ? await Lab.UpAsync(2) : await Lab.HostsAsync(3), daemon, release);
+        // The recordings quote the engine's messages, which differ between the image stores.
+        var hosts = kind == ClusterKind.Shared ? await Lab.UpAsync(2, overlay2Hosts: [1, 2]) : await Lab.HostsAsync(3);
+        var lab = new ScenarioLab(hosts, daemon, release);
         try
         {
             if (kind != ClusterKind.None)

@@ -32,11 +32,11 @@ internal sealed class LabCluster : IAsyncDisposable
     public static async Task<LabCluster> StartAsync(
         ClientKind client, int hosts, string runtime = "docker", string? dockerd = null, string? program = null,
         string[]? arguments = null, Func<int, string>? runtimeOf = null,
-        Func<int, DaemonSetup, DaemonSetup>? configure = null)
+        Func<int, DaemonSetup, DaemonSetup>? configure = null, int[]? overlay2Hosts = null)
     {
         Clients.Require(client);
-        var cluster = new LabCluster(
-            runtime == "docker" ? await Lab.UpAsync(hosts, dockerd) : await Lab.HostsAsync(hosts), client, runtime);
+        var lab = runtime == "docker" ? await Lab.UpAsync(hosts, dockerd, overlay2Hosts) : await Lab.HostsAsync(hosts);
+        var cluster = new LabCluster(lab, client, runtime);
         try
         {
             for (var host = 1; host <= hosts; host++)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
@@ -67,7 +68,12 @@ public sealed class LabTests
         await using var lab = await Lab.UpAsync(1);
         await lab.Reboot(1);
         if (Environment.GetEnvironmentVariable("DOCKERD") is null)
-            Assert.That(await lab.DockerAsync(1, "version", "-f", "{{.Server.Version}}"), Does.StartWith("26."));
+        {
+            var engine = (await lab.DockerAsync(1, "info", "-f", "{{.ServerVersion}} {{.DriverStatus}}")).Split('.', 2);
+            var isNewest = Environment.GetEnvironmentVariable("LAB_ENGINE") == "newest";
+            Assert.That(int.Parse(engine[0], CultureInfo.InvariantCulture), isNewest ? Is.AtLeast(28) : Is.EqualTo(26));
+            Assert.That(engine[1], Does.Contain("io.containerd.snapshotter"));
+        }
         Assert.That((await lab.RunAsync(1, "sh", "-c", "cp /bin/true /run && /run/true")).ExitCode, Is.EqualTo(126));
         Assert.That(await OutputAsync(lab, 1, "sysctl", "-n", "net.ipv4.conf.eth0.rp_filter"), Is.EqualTo("1\n"));
         Assert.That(await OutputAsync(lab, 1, "cat", "/etc/resolv.conf"), Does.StartWith("nameserver 127.0.0.53\n"));

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Orchestrator.Tests.Integration.Images;
 
-/// <summary>Which image tasks on two hosts run while newer images are pushed to the same tag.</summary>
+/// <summary>Which image tasks run on a host with each image store, while newer images are pushed to the same tag.</summary>
 [Category("Lab")]
 [NonParallelizable]
 public sealed class ImageLabTests
@@ -15,7 +15,7 @@ public sealed class ImageLabTests
     private string Image => $"{_registry.Host}/team/app:1";
 
     [OneTimeSetUp]
-    public async Task UpAsync() => _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 2);
+    public async Task UpAsync() => _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 2, overlay2Hosts: [2]);
 
     [OneTimeTearDown]
     public async Task DownAsync()

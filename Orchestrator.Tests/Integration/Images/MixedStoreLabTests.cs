@@ -18,13 +18,7 @@ public sealed class MixedStoreLabTests
     public async Task UpAsync()
     {
         _busybox = await File.ReadAllBytesAsync("/bin/busybox");
-        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 2);
-        var engine = Path.Combine(_cluster.Manager.Scratch, "engine.json");
-        await File.WriteAllTextAsync(engine, """{"features":{"containerd-snapshotter":true}}""");
-        await _cluster.Lab.StopEngine(2);
-        await _cluster.WaitEngineAsync(2, answers: false);
-        await _cluster.Lab.StartEngine(2, "--config-file", engine);
-        await _cluster.WaitEngineAsync(2, answers: true);
+        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 2, overlay2Hosts: [1]);
     }
 
     [OneTimeTearDown]

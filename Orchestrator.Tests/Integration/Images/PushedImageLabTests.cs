@@ -7,7 +7,7 @@ using static Orchestrator.Tests.Support.Builders.ImageArchives;
 
 namespace Orchestrator.Tests.Integration.Images;
 
-/// <summary>Three real engines without a registry. The third uses the containerd image store, if it has one.</summary>
+/// <summary>Three real engines without a registry. The second has the classic image store, the others containerd's.</summary>
 [Category("Lab")]
 [NonParallelizable]
 public sealed class PushedImageLabTests
@@ -25,14 +25,9 @@ public sealed class PushedImageLabTests
     public async Task UpAsync()
     {
         await File.WriteAllTextAsync(_settings, DefaultSettings);
-        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 3, arguments: ["--config", _settings]);
+        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 3, arguments: ["--config", _settings], overlay2Hosts: [2]);
         await RunAsync("swarm", "update", "--down-after", "5m"); // a slow restart must not replace the node's tasks
         _base = Layer("busybox", await File.ReadAllBytesAsync("/bin/busybox"));
-        var engine = Path.Combine(_cluster.Manager.Scratch, "engine.json");
-        await File.WriteAllTextAsync(engine, """{"features":{"containerd-snapshotter":true}}""");
-        await _cluster.Lab.StopEngine(3);
-        await _cluster.Lab.StartEngine(3, "--config-file", engine);
-        await RestartAsync(3);
     }
 
     [OneTimeTearDown]

@@ -23,7 +23,7 @@ public sealed class Lab : IAsyncDisposable
 
     private readonly FileStream _claim;
     private readonly string _id;
-    private string? _dockerd;
+    private readonly Dictionary<string, string> _engineVariables = [];
 
     private Lab(FileStream claim, int place)
     {
@@ -50,11 +50,13 @@ public sealed class Lab : IAsyncDisposable
 
     /// <summary>Starts hosts 1 to <paramref name="hosts"/>. Ignores the test where labs cannot run.</summary>
     /// <param name="dockerd">the engine's program; null is the lab's default, Engine 26</param>
-    public static async Task<Lab> UpAsync(int hosts, string? dockerd = null, CancellationToken ct = default)
+    /// <param name="overlay2Hosts">the hosts with the classic image store; the others have containerd's</param>
+    public static async Task<Lab> UpAsync(
+        int hosts, string? dockerd = null, int[]? overlay2Hosts = null, CancellationToken ct = default)
     {
         if (!Environment.IsPrivilegedProcess || !File.Exists("/usr/sbin/dockerd"))
             Assert.Ignore("a lab needs root and /usr/sbin/dockerd");
-        return await CreateAsync(dockerd, ct, ["up", Text(hosts)], ["image"]);
+        return await CreateAsync(dockerd, overlay2Hosts, ct, ["up", Text(hosts)], ["image"]);
     }
 
     /// <summary>Hosts 1 to <paramref name="hosts"/> without engines. Ignores the test where labs cannot run.</summary>
@@ -62,13 +64,17 @@ public sealed class Lab : IAsyncDisposable
     {
         if (!Environment.IsPrivilegedProcess || !File.Exists("/usr/sbin/nft"))
             Assert.Ignore("hosts of a lab need root and /usr/sbin/nft");
-        return await CreateAsync(null, ct, ["hosts", Text(hosts)]);
+        return await CreateAsync(null, null, ct, ["hosts", Text(hosts)]);
     }
 
-    private static async Task<Lab> CreateAsync(string? dockerd, CancellationToken ct, params string[][] steps)
+    private static async Task<Lab> CreateAsync(
+        string? dockerd, int[]? overlay2Hosts, CancellationToken ct, params string[][] steps)
     {
         var lab = Claim();
-        lab._dockerd = dockerd;
+        if (dockerd is not null)
+            lab._engineVariables["DOCKERD"] = dockerd;
+        if (overlay2Hosts is not null)
+            lab._engineVariables["LAB_OVERLAY2"] = string.Join(' ', overlay2Hosts);
         try
         {
             await lab.ScriptAsync(ct, "down"); // cleans up after a killed test run
@@ -242,8 +248,8 @@ public sealed class Lab : IAsyncDisposable
         start.Environment["LAB"] = Directory;
         start.Environment["LAB_ID"] = _id;
         start.Environment["LAB_NET"] = Network;
-        if (_dockerd is not null)
-            start.Environment["DOCKERD"] = _dockerd;
+        foreach (var (name, value) in _engineVariables)
+            start.Environment[name] = value;
         return start;
     }
 
