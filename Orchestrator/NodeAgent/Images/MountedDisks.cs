@@ -1,4 +1,4 @@
-using System.Text;
+using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Processes;
 using Orchestrator.NodeAgent.Tasks;
 
@@ -33,8 +33,7 @@ internal static class MountedDisks
                 .Select(mount => mount.Target.TrimEnd('/')).ToList();
             if (targets.Count == 0 || task.Status is not { State: TaskState.Running, Container.Pid: > 0 and var pid })
                 continue;
-            // ID PARENT DEVICE ROOT TARGET OPTIONS [TAG...] - TYPE SOURCE OPTIONS
-            foreach (var fields in Parse(readMounts(pid)))
+            foreach (var fields in MountInfo.Parse(readMounts(pid)))
                 if (fields is [_, _, var device, _, var target, .., "-", var type, _, _]
                     && targets.Contains(target) && LocalTypes.Contains(type) && devices.Add(device))
                     yield return new($"/proc/{pid}/root{target}", $"{target} in {task.Assignment.TaskName}")
@@ -54,17 +53,10 @@ internal static class MountedDisks
         var services = tasks.Select(task => task.Assignment.ServiceId).ToHashSet();
         var idle = from disk in earlier.ExceptBy(current.Select(one => one.Device), one => one.Device)
                    where services.Contains(disk.Service)
-                   let mount = Parse(hostMounts())
+                   let mount = MountInfo.Parse(hostMounts())
                        .FirstOrDefault(fields => fields.Length > TargetField && fields[DeviceField] == disk.Device)
                    where mount is not null
                    select disk with { Path = mount[TargetField] };
         return [.. current, .. idle];
     }
-
-    private static IEnumerable<string[]> Parse(string mountInfo) =>
-        mountInfo.Split('\n').Select(line => line.Split(' ').Select(Unescape).ToArray());
-
-    /// <summary>Decodes the backslash last, so that it starts no further escape.</summary>
-    private static string Unescape(string field) => new StringBuilder(field)
-        .Replace(@"\040", " ").Replace(@"\011", "\t").Replace(@"\012", "\n").Replace(@"\134", @"\").ToString();
 }

@@ -68,7 +68,8 @@ public sealed class DockerRuntime(
 
     public async Task RestartAsync(string containerId, CancellationToken ct)
     {
-        TmpfsMountPoints.Repair(await FindAsync(containerId, ct) ?? throw NotFound(containerId));
+        var container = await FindAsync(containerId, ct) ?? throw NotFound(containerId);
+        await new TmpfsMountPoints(client, log).RepairAsync(container, ct);
         await StartAsync(containerId, ct);
     }
 

@@ -1,22 +1,32 @@
+using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.NodeAgent.Runtime.Processes;
 using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>Keeps a tmpfs writable when its container starts again. runc gives a tmpfs the mode of an existing mount
 /// point, and the first start has created a missing one with the mode 755.</summary>
-internal static class TmpfsMountPoints
+/// <remarks>A default mode at creation would override the mode of an image's directory, and runc 1.1.5 ignores it at
+/// the second start.</remarks>
+internal sealed partial class TmpfsMountPoints(EngineClient client, ILogger log)
 {
     private const int DefaultMode = 0b1_111_111_111; // 1777
+    private const string LayerOption = "upperdir=";
 
     /// <summary>Sets the mode of the mount points in the container's own layer. Those of the image keep theirs, as at
     /// the first start. The container must be stopped, so that it cannot replace a directory with a link.</summary>
-    public static void Repair(Engine.ContainerInspectResponse container)
+    public async Task RepairAsync(Engine.ContainerInspectResponse container, CancellationToken ct)
     {
-        if (container.State is not { Status: "exited" } || container.GraphDriver?.Data is not { } storage
-            || !storage.TryGetValue("UpperDir", out var layer))
+        var mounts = (container.HostConfig?.Mounts ?? []).Where(mount => mount.Type == "tmpfs").ToList();
+        if (container.State is not { Status: "exited" } || mounts.Count == 0)
             return;
-        foreach (var mount in (container.HostConfig?.Mounts ?? []).Where(mount => mount.Type == "tmpfs"))
+        if (await FindLayerAsync(container, ct) is not { } layer)
+        {
+            LogLayerNotFound(container.Name);
+            return;
+        }
+        foreach (var mount in mounts)
         {
             if (DirectoryIn(layer, mount.Target!) is not { } path)
                 continue;
@@ -24,6 +34,29 @@ internal static class TmpfsMountPoints
             File.SetUnixFileMode(path, (UnixFileMode)(mode == 0 ? DefaultMode : mode & DefaultMode));
         }
     }
+
+    private async Task<string?> FindLayerAsync(Engine.ContainerInspectResponse container, CancellationToken ct)
+    {
+        if (container.GraphDriver?.Data is { } storage && storage.TryGetValue("UpperDir", out var reported))
+            return reported;
+        try
+        {
+            // The containerd image store reports no directory. The engine mounts the container's root for a download,
+            // and keeps it mounted while the response is unread. An upload would fail on a read-only root.
+            await using var download = await client.OpenAsync($"containers/{container.ID}/archive?path=/", ct);
+            return LayerIn(ProcFiles.TryRead("/proc/self/mountinfo"), container.ID);
+        }
+        catch (RuntimeException e) when (e.Failure != RuntimeFailure.Unavailable)
+        {
+            return null;
+        }
+    }
+
+    private static string? LayerIn(string mountInfo, string containerId) => MountInfo.Parse(mountInfo)
+        .Where(fields => fields is [_, _, _, _, var target, .., "-", "overlay", _, _]
+            && Path.GetFileName(target) == containerId)
+        .SelectMany(fields => fields[^1].Split(','))
+        .FirstOrDefault(option => option.StartsWith(LayerOption, StringComparison.Ordinal))?[LayerOption.Length..];
 
     /// <returns>null unless each component is a real directory</returns>
     private static string? DirectoryIn(string layer, string target)
@@ -37,4 +70,8 @@ internal static class TmpfsMountPoints
         }
         return path;
     }
+
+    [LoggerMessage(LogLevel.Warning,
+        "Cannot find the writable layer of container {Name}: its tmpfs mounts may be writable only for root")]
+    private partial void LogLayerNotFound(string name);
 }
