@@ -61,8 +61,11 @@ trap 'rm -rf "$work"' EXIT
 scripts/testing/build.sh $project
 rm -rf $project/{bin,obj}/Release/*/linux-* # MSBuild would not notice another C library or linker
 # The native compiler keeps gigabytes alive. A fixed nursery of 256 MB (hexadecimal) makes collections rare.
+# Each of its threads has a table of signatures whose cost is quadratic, so more threads than cores save time.
+cores=$(nproc)
 DOTNET_GCDynamicAdaptationMode=0 DOTNET_GCgen0size=10000000 DOTNET_gcConcurrent=0 \
-  dotnet publish $project -c Release -o "$work" -v q -p:BuildProjectReferences=false \
+  DOTNET_PROCESSOR_COUNT=$((cores < 12 ? 12 : cores)) DOTNET_GCHeapCount=$(printf %x "$cores") \
+  dotnet publish $project -c Release -o "$work" -v q -m:1 -p:BuildProjectReferences=false \
   "-p:CustomAfterDirectoryBuildProps=$PWD/scripts/packaging/publish.props" "${arguments[@]}"
 cp $project/obj/publish/project.assets.json "$work"
 products=("$work"/{swarmnet,project.assets.json})
