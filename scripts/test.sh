@@ -2,7 +2,7 @@
 # Builds and runs one tier of the tests (docs/internals/testing.md). The last line is "N passed, N failed, N skipped".
 #
 #   scripts/test.sh                  unit tests, a sample of seeds, a few real daemons; any user, installs nothing
-#   scripts/test.sh --all            adds lint, the native binary, real engines and networks, the browser and upgrades;
+#   scripts/test.sh --all            adds slow tests, lint, the native binary, real engines, the browser and upgrades;
 #                                    as root it installs the Debian packages that these need
 #   scripts/test.sh --long [PART]    adds many seeds, chaos, installations, real machines and benchmarks; needs root
 #   scripts/test.sh [TIER] FILTER    only the tests whose full name contains FILTER, on the managed build or on
@@ -16,7 +16,8 @@ export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 # idle threads would spin on
 export DOTNET_EnableWriteXorExecute=0 # slows the start of every managed process
 
 parts=(unit simulations seeds-1 seeds-2 raft-seeds integration labs-1 labs-2 load operations generated-1 generated-2
-  generated-3 soak chaos benchmarks database applications installation tutorial machines machine-stack reboots)
+  generated-3 soak chaos benchmarks database applications newest-engine installation tutorial machines machine-stack
+  reboots)
 tier=sample
 case ${1:-} in --all | --long) tier=${1#--}; shift ;; esac
 filter=${1:-}
@@ -148,9 +149,9 @@ when_idle() { setsid -w sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; e
 
 run_sample() {
   required_step build scripts/testing/build.sh Orchestrator.Tests/tests.slnf
-  run Unit $unit_workers unit &
+  run Unit $unit_workers unit 'TestCategory!=Slow' &
   # These daemons end before the JIT's optimization of hot methods would pay off (milliseconds, hexadecimal).
-  DOTNET_TC_CallCountingDelayMs=FFFF run Integration 0 smoke 'TestCategory=Smoke&TestCategory!=Lab'
+  DOTNET_TC_CallCountingDelayMs=FFFF run Integration 0 smoke 'TestCategory=Smoke&TestCategory!=Lab&TestCategory!=Slow'
 }
 
 run_filtered() {
@@ -187,6 +188,16 @@ try_package() { scripts/package.sh --published && scripts/machines/try-package.s
 
 try_tutorial() { scripts/release.sh --published && scripts/machines/try-tutorial.sh artifacts/packages; }
 
+# The main path again: build, deploy, update, rollback, prune, logs, exec, cp, volume move, backup and restore.
+run_on_newest_engine() {
+  local name condition=FullyQualifiedName~.LabTests.A_host_is_set_up
+  for name in Tutorial PushedImageLab TaskAccessLab PodLab VolumeMoveLab ContainerBackup; do
+    condition+="|FullyQualifiedName~.${name}Tests"
+  done
+  required_step newest-engine-download scripts/lab-cache newest-engine
+  LAB_ENGINE=newest run_integration newest-engine "($condition)&TestCategory!=Long"
+}
+
 run_part() {
   local other_seeds='TestCategory!=Seeds1&TestCategory!=Seeds2'
   case $1 in
@@ -218,6 +229,7 @@ run_native_part() {
         run_integration "$1" "$quiet&FullyQualifiedName~.Generated." ;;
     database) run_integration "$1" "$quiet&($database)" ;;
     applications) run_integration "$1" "$quiet&FullyQualifiedName~.Integration.Applications." ;;
+    newest-engine) run_on_newest_engine ;;
     soak) run_integration "$1" "$quiet&FullyQualifiedName~.Soak." ;;
     chaos)
       script_test chaos scripts/chaos.sh

@@ -50,10 +50,7 @@ jobs:
           run() { echo "To reproduce: $*"; env "$@"; }
           case $SIMULATION in
             raft) run scripts/simulation/simulate.sh --from "$SEED" --seeds "$SEEDS" ;;
-            cluster) # this test takes only one seed
-              for ((seed = SEED; seed < SEED + SEEDS; seed++)); do
-                run "SEED=$seed" scripts/test.sh ClusterSimulationTests.No_seed_breaks
-              done ;;
+            cluster) run "SEED=$SEED" "SEEDS=$SEEDS" scripts/test.sh ClusterSimulationTests.Every_seed ;;
             data) run "SEED=$SEED" "SEEDS=$SEEDS" scripts/test.sh DataSimulationTests.No_operation ;;
             deployment) run "SEED=$SEED" "SEEDS=$SEEDS" scripts/test.sh DeploymentSimulationTests.Every_guarantee ;;
           esac 2>&1 | tee artifacts/simulation.txt

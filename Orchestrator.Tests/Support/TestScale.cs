@@ -3,6 +3,8 @@ namespace Orchestrator.Tests.Support;
 /// <summary>Sizes expensive tests by <c>SWARMNET_TEST_SCALE</c>, which <c>scripts/test.sh</c> sets per tier.</summary>
 internal static class TestScale
 {
+    public static bool IsSample => Choose(sample: 1, all: 0, longRun: 0) == 1;
+
     public static int Choose(int sample, int all, int longRun) =>
         Environment.GetEnvironmentVariable("SWARMNET_TEST_SCALE") switch
         {

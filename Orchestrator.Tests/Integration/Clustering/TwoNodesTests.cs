@@ -67,6 +67,7 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Top_shows_the_resource_usage_of_tasks_on_every_node()
     {
         await CreateWebAsync(2, serves: true);
@@ -78,6 +79,7 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_worker_that_restarts_keeps_its_tasks_and_logs_of_both_nodes_merge()
     {
         // However long the restart takes, the worker must not be marked as down.
@@ -96,6 +98,7 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_manager_that_restarts_finds_its_worker_again()
     {
         var before = await CreateWebAsync(4);
@@ -109,6 +112,7 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_removed_node_stops_its_tasks_and_is_refused_until_it_rejoins()
     {
         await CreateWebAsync(4);
@@ -125,6 +129,7 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_worker_that_leaves_is_down_and_can_be_removed()
     {
         await CreateWebAsync(4);
@@ -137,6 +142,7 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_rotated_token_replaces_the_old_one_without_affecting_members()
     {
         var old = (await _manager.SwarmnetAsync("join-token", "-q", "worker")).Succeeded();

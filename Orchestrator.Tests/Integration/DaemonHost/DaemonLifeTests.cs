@@ -38,6 +38,7 @@ internal sealed class DaemonLifeTests
 
     [TestCase(7, "failed")]
     [TestCase(0, "complete")]
+    [Category("Slow")]
     public async Task A_task_that_exits_while_the_daemon_is_down_reports_its_real_exit_code(int code, string state)
     {
         var daemon = await _daemon.GetAsync();
@@ -57,6 +58,7 @@ internal sealed class DaemonLifeTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_task_killed_while_the_daemon_is_down_is_replaced_after_the_restart()
     {
         var daemon = await _daemon.GetAsync();
@@ -76,6 +78,7 @@ internal sealed class DaemonLifeTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task SIGTERM_stops_the_daemon_promptly_despite_open_streams_and_leaves_tasks_running()
     {
         var daemon = await _daemon.GetAsync();
@@ -97,6 +100,7 @@ internal sealed class DaemonLifeTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Leaving_with_force_leaves_no_process_and_no_file()
     {
         await using var daemon = await DaemonProcess.StartAsync();

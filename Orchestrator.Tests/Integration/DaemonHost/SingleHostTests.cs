@@ -49,6 +49,7 @@ internal sealed class SingleHostTests(ClientKind client)
     }
 
     [Test]
+    [Category("Slow")]
     public async Task An_update_of_the_image_replaces_the_tasks()
     {
         await _daemon.InitAsync();
@@ -66,6 +67,7 @@ internal sealed class SingleHostTests(ClientKind client)
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Service_create_waits_until_the_service_converges()
     {
         await _daemon.InitAsync();

@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Integration.Raft;
 internal sealed class DurabilityTests
 {
     private const int Clients = 4;
-    private static readonly int Kills = TestScale.Choose(sample: 6, all: 20, longRun: 200);
+    private static readonly int Kills = TestScale.Choose(sample: 1, all: 20, longRun: 200);
 
     /// <summary>Two daemons side by side, each with half of the kills: most of the time goes into starting them.</summary>
     [Test]

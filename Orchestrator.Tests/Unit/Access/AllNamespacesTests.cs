@@ -40,6 +40,7 @@ public sealed class AllNamespacesTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_drain_does_not_report_success_for_tasks_that_the_caller_cannot_see()
     {
         await _host.CreateRoleAsync("drainer", "read:node", "update:node");

@@ -25,6 +25,7 @@ public sealed class ImagePolicyTests
     [TestCase("docker.io", "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef", 403)]
     [TestCase("docker.io", "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef", 403)]
     [TestCase("docker.io", "3f57d9401f8d", 403), TestCase("docker.io", "sha256:3f57d9", 403), TestCase("docker.io", "cafe:1", 201)]
+    [Category("Slow")]
     public async Task An_entry_matches_whole_parts_of_the_name(string entry, string image, int status)
     {
         Expect(200, await AllowAsync(entry));

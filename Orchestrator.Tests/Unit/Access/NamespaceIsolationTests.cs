@@ -57,6 +57,7 @@ public sealed class NamespaceIsolationTests(string owner, string other)
     public async Task StopAsync() => await _host.DisposeAsync();
 
     [Test]
+    [Category("Slow")]
     public async Task No_namespaced_route_reveals_or_changes_anything_of_another_namespace()
     {
         var before = _host.State.Index;
@@ -94,6 +95,7 @@ public sealed class NamespaceIsolationTests(string owner, string other)
     [TestCase("/swarmnet/v1/volumes")]
     [TestCase("/swarmnet/v1/volumes/{name}")]
     [TestCase("/swarmnet/v1/explain/nodes/{id}")]
+    [Category("Slow")]
     public async Task The_same_calls_show_the_objects_to_their_own_namespace(string pattern) =>
         Assert.That((await CallAsync(_owner, "GET", pattern, Canary)).Body, Does.Contain(Canary));
 
@@ -151,6 +153,7 @@ public sealed class NamespaceIsolationTests(string owner, string other)
     [TestCase("""{"Name":"n","Driver":"macvlan","Scope":"swarm","ConfigFrom":{"Network":"lan"}}""")]
     [TestCase("""{"Name":"n","Ingress":true}""")]
     [TestCase("""{"Name":"n","IPAM":{"Config":[{"Subnet":"192.0.2.0/24"}]}}""")]
+    [Category("Slow")]
     public async Task A_network_that_affects_hosts_needs_a_cluster_wide_permission(string body) =>
         Expect(403, await _other.PostAsync("/networks/create", body));
 

@@ -55,6 +55,7 @@ public sealed class RoutePermissionTests
 
     /// <summary>The requests select the namespace blue. A column with * has its role in the whole cluster.</summary>
     [Test]
+    [Category("Slow")]
     public async Task Remote_routes_match_their_table()
     {
         await using var app = Create(new RemoteAuthenticator(_host.Context));
@@ -86,6 +87,7 @@ public sealed class RoutePermissionTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Web_UI_routes_match_their_table()
     {
         await using var app = WebUiServer.Create(_context, _host.Context, Listen);

@@ -63,6 +63,7 @@ public sealed class TlsListenerTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Losing_a_permission_ends_a_stream_and_gaining_one_does_not()
     {
         await _host.CreateRoleAsync("watcher", "read:event,node");
@@ -112,6 +113,7 @@ public sealed class TlsListenerTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_browser_cannot_use_an_installed_certificate_and_the_local_token_header_is_ignored()
     {
         using var browser = TlsClient.For(Port, await CreateAsync("dev", "certificate"));
@@ -121,6 +123,7 @@ public sealed class TlsListenerTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Failed_logins_are_rate_limited_without_locking_out_valid_credentials()
     {
         using var valid = TlsClient.For(Port, await CreateAsync("dev", "token"));
@@ -133,6 +136,7 @@ public sealed class TlsListenerTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Slow_and_oversized_requests_are_cut_off_while_others_are_served()
     {
         var issued = await CreateAsync("dev", "token");

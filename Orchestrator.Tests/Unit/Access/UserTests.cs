@@ -202,6 +202,7 @@ public sealed class UserTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Any_text_is_a_rule_or_binding_or_a_client_error()
     {
         var texts = Gen.Elements("read", "use", "*", ":", ",", " ", "service", "device", "admin", "blue", "-", "\0", "é")

@@ -14,7 +14,7 @@ internal sealed class BackupHistoryProperties
     public void No_good_snapshot_is_lost_and_no_guess_chooses_data([Values] BackupConsistency consistency)
     {
         var seen = new HashSet<string>();
-        foreach (var seed in Enumerable.Range(1, TestScale.Choose(sample: 4, all: 10, longRun: 100)))
+        foreach (var seed in Enumerable.Range(1, TestScale.Choose(sample: 1, all: 10, longRun: 100)))
             Assert.DoesNotThrow(() => new History(new Random(seed), consistency, seen).Run(), $"seed {seed}");
         Assert.That(seen, Is.EquivalentTo(["deleted", "restored", "refused", "rehearsed", "recovered", "suspected"]));
     }

@@ -26,7 +26,7 @@ internal sealed class BackupPlannerTests
     private readonly VolumeCluster _cluster = new(Formats.Pods);
     private ServiceId _db;
 
-    private static IEnumerable<int> Seeds => Enumerable.Range(1, TestScale.Choose(4, 40, 1000));
+    private static IEnumerable<int> Seeds => Enumerable.Range(1, TestScale.Choose(1, 40, 1000));
 
     private StateSnapshot State => _cluster.State;
 

@@ -33,6 +33,7 @@ internal sealed class NodeReplaceTests
     [TestCase("Command", "Live")]
     [TestCase("Stop", "Command")]
     [TestCase("Command", "Command")]
+    [Category("Slow")]
     public async Task The_task_serves_only_once_all_its_volumes_are_restored(params string[] kinds)
     {
         await StartAsync(kinds);

@@ -37,6 +37,7 @@ public sealed class CertificateLoopTests : IAsyncDisposable
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Many_hosts_share_one_account_and_a_limited_number_of_orders_run_at_once()
     {
         var release = new TaskCompletionSource();
@@ -86,6 +87,7 @@ public sealed class CertificateLoopTests : IAsyncDisposable
     [TestCase("directory")]
     [TestCase("nonce")]
     [TestCase("new-order")]
+    [Category("Slow")]
     public async Task A_request_that_the_CA_throttles_briefly_is_no_failure(string throttled)
     {
         _ca.Intercept = (step, _) => step == throttled && _ca.Count(step) < 3 ? FakeAcme.Problem(503, "rateLimited", 1) : null;
@@ -373,6 +375,7 @@ public sealed class CertificateLoopTests : IAsyncDisposable
     [TestCase("pending", true, 2)]
     [TestCase("processing", true, null)]
     [TestCase("processing", false, null)]
+    [Category("Slow")]
     public async Task A_validation_fails_although_the_authorization_stays_pending(string status, bool hasError, int? fetches)
     {
         _ca.Intercept = (step, _) => step != "authorization" || _ca.Count("challenge") == 0 ? null : FakeAcme.Json(new

@@ -157,6 +157,7 @@ public sealed class DnsDomainTests : IAsyncDisposable
     [TestCase(Add + "domain=*.example.com,provider=a,secret=dns", "", "includes its wildcards")]
     [TestCase(Add + "domain=example.com,provider=a,secret=A=hidden", "", "the name of a secret")]
     [TestCase(Add + "domain=example.com", "", "exactly one provider")]
+    [Category("Slow")]
     public async Task A_change_that_would_break_orders_is_refused(string command, string input, string message)
     {
         await _rig.DeployAsync(Spec(Wildcard));

@@ -81,6 +81,7 @@ internal sealed class JoinClientTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task An_unresponsive_host_times_out_after_four_seconds()
     {
         using var socket = new TcpListener(IPAddress.Loopback, 0);

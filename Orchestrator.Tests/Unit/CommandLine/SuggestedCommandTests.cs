@@ -62,6 +62,7 @@ public sealed class SuggestedCommandTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Every_suggested_command_and_flag_exists()
     {
         var suggestion = new Regex(@"(?:: |[Ss]ee |[Rr]un |with |use |\()'?swarmnet ([a-z][^"";,()'|\\\n]*)");

@@ -187,6 +187,7 @@ public sealed class ContainerPlannerTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Any_value_in_any_field_is_placed_or_refused()
     {
         string[] keys =

@@ -217,6 +217,7 @@ internal sealed class ContextCommandsTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_damaged_archive_is_imported_or_refused_with_a_message()
     {
         var (random, archive, refused) = (new Random(1), Archive, 0);

@@ -38,6 +38,7 @@ internal sealed class FailoverTests
     [TestCase("rm r", "crash", 1, ExitCode.Unreachable)]
     [TestCase("create r", "crash", 1, ExitCode.Unreachable)]
     [TestCase("create r", "no_leader", 1, ExitCode.Unreachable)]
+    [Category("Slow")]
     public async Task Only_a_request_without_effect_is_repeated(string command, string fault, int attempts, int exitCode)
     {
         var failedPort = 0;

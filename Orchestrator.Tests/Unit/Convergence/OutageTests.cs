@@ -43,6 +43,7 @@ public sealed class OutageTests
     [TestCase("plugin enable policy")]
     [TestCase("ca --rotate")]
     [TestCase("-H ssh://manager.test service wait job")]
+    [Category("Slow")]
     public async Task A_wait_survives_a_restart_at_any_request(string line)
     {
         await using var daemon = await FakeDaemon.StartAsync();
@@ -116,6 +117,7 @@ public sealed class OutageTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_wait_with_its_own_limit_keeps_its_exit_code_during_a_long_outage()
     {
         await using var daemon = await FakeDaemon.StartAsync();

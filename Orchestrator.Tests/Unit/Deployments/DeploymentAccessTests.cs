@@ -65,6 +65,7 @@ public sealed class DeploymentAccessTests
         Assert.That(Requests.Select(request => request.Action), Is.EquivalentTo(DeploymentRoutes.Actions.Keys));
 
     [Test]
+    [Category("Slow")]
     public async Task A_request_has_the_status_effect_and_audit_entry_of_its_own_route(
         [Values("admin", "operator", "deployer:blue", "releaser:blue", "reviewer:blue", "viewer:blue", "viewer:default")] string role)
     {

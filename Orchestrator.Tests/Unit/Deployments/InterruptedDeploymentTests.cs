@@ -9,6 +9,7 @@ namespace Orchestrator.Tests.Unit.Deployments;
 public sealed class InterruptedDeploymentTests
 {
     [Test]
+    [Category("Slow")]
     public async Task The_same_command_completes_it(
         [Values("compose", "manifests", "apply")] string kind, [Values] bool losesLeader, [Values] bool isStepwise)
     {

@@ -40,6 +40,7 @@ public sealed class RefusedDeploymentTests
     private static IEnumerable<string> Kinds => Faults.Keys;
 
     [TestCaseSource(nameof(Kinds))]
+    [Category("Slow")]
     public async Task A_refused_Compose_stack_changes_nothing(string kind)
     {
         await using var rig = await StartGuardedAsync();

@@ -15,6 +15,7 @@ internal sealed class GatewayPlacementTests : RouteFixture
     public Task UpgradeAsync() => PutNodeAsync("manager1");
 
     [Test]
+    [Category("Slow")]
     public async Task Other_ports_free_the_standard_ones_and_appear_in_URLs()
     {
         await SucceedAsync(Create("traefik", "-p 80:80 -p 443:443"));

@@ -43,6 +43,7 @@ internal sealed class RouteCommandTests : RouteFixture
     }
 
     [Test]
+    [Category("Slow")]
     public async Task An_update_ends_with_the_reason_why_a_URL_does_not_work()
     {
         await SucceedAsync(Create("shop", "--domain shop.test --domain-tls off"));

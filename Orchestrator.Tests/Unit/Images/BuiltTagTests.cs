@@ -58,6 +58,7 @@ public sealed class BuiltTagTests
     [TestCase("registry:1 build:2 expire staging:3 deploy:2 registry:4 deploy:4")]
     [TestCase("private build:1 staging:2 deploy:1 registry:3 deploy:3 push:4 deploy:4")]
     [TestCase("older build:1 staging:2 forget deploy:1 push:3 deploy:3")]
+    [Category("Slow")]
     public Task Only_a_later_push_or_registry_change_replaces_a_build(string story) => RunAsync(story);
 
     [Test]

@@ -53,6 +53,7 @@ public sealed class ApplyTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Files_give_the_same_result_in_any_order([Values("012", "021", "102", "120", "201", "210")] string order)
     {
         string[] files = [Deployment("web", container: UsesSecret), NodePort, Ingress];
@@ -238,6 +239,7 @@ public sealed class ApplyTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task An_apply_that_fails_at_any_write_is_completed_by_running_it_again([Range(1, 9)] int failing)
     {
         var objects = Deployment("web", container: UsesSecret) + NodePort + Secret("db", "a: x") + Ingress;

@@ -23,6 +23,7 @@ public sealed class ConcatenatedFilesTests
     [TestCase("")]
     [TestCase("---\n")]
     [TestCase("\n---\n")]
+    [Category("Slow")]
     public void Joined_files_give_the_objects_of_the_single_files(string separator)
     {
         foreach (var first in Saved("a"))

@@ -73,6 +73,7 @@ public sealed class ManifestSchemaTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_damaged_manifest_gives_problems_with_a_place_or_a_plan([Range(1, 2)] int seed)
     {
         string[] values =

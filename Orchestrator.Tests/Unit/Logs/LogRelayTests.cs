@@ -47,6 +47,7 @@ public sealed class LogRelayTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task An_unavailable_node_is_reported(CancellationToken ct) => Assert.That(
         await CollectAsync(Relay(leader.Address.Authority), ct),
         Is.EqualTo(new[] { "System its node is not available\n" }));

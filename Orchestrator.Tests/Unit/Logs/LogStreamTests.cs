@@ -99,6 +99,7 @@ internal sealed class LogStreamTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_thousand_abandoned_streams_leave_no_open_file()
     {
         var before = await OpenFilesAfterAsync(100, "warm");

@@ -18,6 +18,7 @@ public sealed class LongLinesTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_line_that_is_too_long_is_cut_between_characters()
     {
         var text = Encoding.UTF8.GetBytes("x" + new string('é', 1 << 20) + "\n");

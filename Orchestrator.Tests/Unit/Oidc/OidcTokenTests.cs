@@ -196,6 +196,7 @@ internal sealed class OidcTokenTests : IDisposable
     [TestCase("repository=*/shop,role=viewer", "only allowed at the end")]
     [TestCase("repository=,role=viewer", "expected 1 to")]
     [TestCase("repository=acme/shop", "a role is missing")]
+    [Category("Slow")]
     public async Task A_rule_must_name_an_owner(string rule, string message) =>
         Assert.That((await _home.RunAsync("identity-provider", "update", "sso", "--rule-add", rule)).Error, Does.Contain(message));
 

@@ -54,6 +54,7 @@ public sealed class LogSinkTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_restart_resumes_after_the_last_accepted_line()
     {
         var id = await RunTaskAsync($"echo before; {AwaitGate}; echo after >&2");

@@ -64,6 +64,7 @@ public sealed class QueueProperties
 
     /// <summary><see cref="QueueRig"/> also checks throughout that events and timers miss no decision.</summary>
     [Test]
+    [Category("Slow")]
     public void Reclaiming_keeps_its_floors_and_comes_to_an_end()
     {
         var reclaimed = 0;

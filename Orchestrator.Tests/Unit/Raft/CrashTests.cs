@@ -9,7 +9,7 @@ public sealed class CrashTests
 {
     private const int Lives = 8;
 
-    private static readonly int[] Seeds = [.. Enumerable.Range(1, TestScale.Choose(sample: 10, all: 25, longRun: 600))];
+    private static readonly int[] Seeds = [.. Enumerable.Range(1, TestScale.Choose(sample: 3, all: 25, longRun: 600))];
 
     private TemporaryDirectory _directory = null!;
 
@@ -24,6 +24,7 @@ public sealed class CrashTests
         CrashAsync(seed, static (_, _) => Task.CompletedTask);
 
     [Test]
+    [Category("Slow")]
     public Task No_command_is_lost_during_key_rotation([Range(31, 36)] int seed) => CrashAsync(seed, RotateAsync);
 
     /// <param name="background">Runs concurrently with the proposals until the node fails.</param>

@@ -51,6 +51,7 @@ public sealed class NewGroupTests
     }
 
     [TestCase(1), TestCase(2)]
+    [Category("Slow")]
     public async Task After_a_crash_at_any_operation_it_is_the_old_member_or_the_new_one_with_everything(int seed)
     {
         await MakeMemberOfThreeAsync(Options);

@@ -81,6 +81,7 @@ public sealed class RaftNodeAloneTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_large_state_is_written_again_when_the_log_has_grown_by_a_quarter_of_it([Values(1, 64)] int limitMegabytes)
     {
         // A slow flush must not trigger an election, which would put a command in the log twice.

@@ -194,6 +194,7 @@ public sealed class RaftNodeGroupTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_large_command_reaches_all()
     {
         _group = await NodeGroup.StartAsync(3);

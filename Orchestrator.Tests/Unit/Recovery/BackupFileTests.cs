@@ -19,6 +19,7 @@ public sealed class BackupFileTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_backup_uses_enough_key_derivation_rounds_and_contains_no_plaintext()
     {
         var content = new byte[1000];
@@ -61,6 +62,7 @@ public sealed class BackupFileTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Missing_duplicate_reordered_or_foreign_frames_are_detected()
     {
         var content = Content(4 * BackupFrame.Size);

@@ -35,6 +35,7 @@ public sealed class RecoveryEndpointTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Without_a_leader_only_a_stale_backup_is_possible()
     {
         await _host.AsManagerAsync();

@@ -75,6 +75,7 @@ public sealed class UsagePlacementProperties
     }
 
     [Test]
+    [Category("Slow")]
     public void On_a_skewed_workload_the_hottest_node_is_a_quarter_cooler_than_with_spread()
     {
         double Hottest(SchedulingStrategy strategy) => Enumerable.Range(1, 2)

@@ -73,6 +73,7 @@ public sealed class FileVersionTests
 
     /// <summary>The rotation is a single log entry, whose size is limited.</summary>
     [Test]
+    [Category("Slow")]
     public void Thousands_of_services_follow_at_once()
     {
         const int services = 3000;
@@ -91,6 +92,7 @@ public sealed class FileVersionTests
 
     /// <summary>After any sequence of user operations, a rollback to any kept revision must be possible.</summary>
     [Test]
+    [Category("Slow")]
     public void A_version_referenced_by_a_kept_revision_is_never_deleted([Seeds(20)] int seed)
     {
         var cluster = new ControlPlane(seed);

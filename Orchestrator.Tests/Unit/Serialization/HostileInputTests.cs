@@ -33,6 +33,7 @@ public sealed class HostileInputTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Damaged_values_are_refused_or_read_as_others()
     {
         var random = new Random(Seed);
@@ -47,6 +48,7 @@ public sealed class HostileInputTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Every_truncated_value_is_rejected()
     {
         foreach (var (bytes, reader) in Valid())

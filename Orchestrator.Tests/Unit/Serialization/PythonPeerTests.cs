@@ -32,6 +32,7 @@ public sealed class PythonPeerTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Strings_and_arrays_of_every_size_mean_the_same_to_both()
     {
         AssertSame(ImmutableArray.Create(0, 31, 32, 255, 256, 65_535, 65_536)

@@ -103,6 +103,7 @@ public sealed class SpecBytesTests
     [TestCase(16, "dc0010")]
     [TestCase(65_535, "dcffff")]
     [TestCase(65_536, "dd00010000")]
+    [Category("Slow")]
     public void Arrays_begin_with_the_shortest_count(int count, string header) =>
         AssertBytes(
             ImmutableArray.CreateRange(new bool[count]),

@@ -24,6 +24,7 @@ public sealed class UnfitTypeTests
     [TestCase("[Key(0)] public ImmutableArray<Plain> One { get; init; }", "Unfit.One has a type that cannot be written")]
     [TestCase("[Key(0)] public required Hierarchy One { get; init; }", "Unfit.One cannot be required")]
     [TestCase("public Unfit(int one) { }", "Unfit needs a public constructor without parameters")]
+    [Category("Slow")]
     public void A_record_whose_data_would_get_lost_does_not_compile(string members, string reason) =>
         Assert.That(
             ErrorsOf($"[MessagePackObject] public sealed record Unfit {{ {members} }}"),
@@ -31,6 +32,7 @@ public sealed class UnfitTypeTests
 
     [TestCase("public record Case : Open;")]
     [TestCase("[MessagePackObject] public record Case : Open;")]
+    [Category("Slow")]
     public void A_member_of_a_union_is_a_sealed_record(string member) =>
         Assert.That(
             ErrorsOf($"{member} [Union(0, typeof(Case))] public abstract record Open;"),

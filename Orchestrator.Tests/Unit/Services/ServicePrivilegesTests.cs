@@ -76,6 +76,7 @@ public sealed class ServicePrivilegesTests
     public async Task TearDown() => await _host.DisposeAsync();
 
     [TestCaseSource(nameof(Ways))]
+    [Category("Slow")]
     public async Task Host_access_needs_its_permission_to_create_change_enter_or_remove(string kind, string setting, string spec)
     {
         Expect(201, await _host.PostAsync("/networks/create", """{"Name":"net","Driver":"overlay"}"""));

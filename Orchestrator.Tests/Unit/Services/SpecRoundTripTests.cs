@@ -34,6 +34,7 @@ public sealed class SpecRoundTripTests
 
     /// <summary>Omits random members. Absent members stay absent, and present ones are unchanged.</summary>
     [Test]
+    [Category("Slow")]
     public void A_partial_spec_round_trips()
     {
         for (var seed = 0; seed < 300; seed++)

@@ -6,6 +6,7 @@ namespace Orchestrator.Tests.Unit.Sessions;
 public sealed class HeartbeatTests
 {
     [Test]
+    [Category("Slow")]
     public async Task A_heartbeat_timeout_marks_a_node_down_until_it_reconnects(CancellationToken ct)
     {
         // Three heartbeats must leave a busy machine time to complete the start of a session.

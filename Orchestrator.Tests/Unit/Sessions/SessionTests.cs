@@ -85,6 +85,7 @@ public sealed class SessionTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task An_idle_session_keeps_no_old_state_in_memory(CancellationToken ct)
     {
         var service = manager.AddService();

@@ -19,7 +19,7 @@ public sealed class ControlPlaneSimulationTests
     private const int Hundred = 100;
     private const string Full = "addresses of network small";
 
-    private static readonly int SeedsPerHundred = TestScale.Choose(sample: 10, all: 20, longRun: Hundred);
+    private static readonly int SeedsPerHundred = TestScale.Choose(sample: 2, all: 20, longRun: Hundred);
 
     [Test]
     public void Random_events_never_overcommit_a_node_and_the_cluster_converges([Seeds(Long)] int seed)

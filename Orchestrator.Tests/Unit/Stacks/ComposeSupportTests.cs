@@ -58,6 +58,7 @@ public sealed class ComposeSupportTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Every_section_that_the_planner_reads_is_sampled()
     {
         var sections = ReadSections();

@@ -59,6 +59,7 @@ public sealed class StackHistoryTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task The_same_command_completes_an_interrupted_rollback([Range(1, 6)] int writes)
     {
         await UseOlderManagerAsync();
@@ -70,6 +71,7 @@ public sealed class StackHistoryTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task An_interrupted_deployment_is_never_the_target([Values(4, 7)] int writes, [Values] bool isRepeated)
     {
         await UseOlderManagerAsync();
@@ -84,6 +86,7 @@ public sealed class StackHistoryTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task The_last_successful_deployment_outlives_any_number_of_failed_ones([Values] bool rollsBack, [Values] bool isOlder)
     {
         if (isOlder)

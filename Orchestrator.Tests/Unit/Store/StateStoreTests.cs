@@ -157,6 +157,7 @@ public sealed class StateStoreTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_lagging_watcher_gets_the_changed_keys_if_it_has_an_earlier_state()
     {
         await using var watch = plane.Store.WatchAsync(1, CancellationToken.None).GetAsyncEnumerator();

@@ -104,6 +104,7 @@ internal sealed class NodeStreamTests(bool isLocal)
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_stalled_reader_stops_its_writer_and_no_other_stream(CancellationToken ct)
     {
         var written = 0L;
@@ -183,6 +184,7 @@ internal sealed class NodeStreamTests(bool isLocal)
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_lost_invitation_is_repeated_and_a_duplicate_is_ignored(CancellationToken ct)
     {
         var outcomes = new Queue<DialBackOutcome>([DialBackOutcome.NoLeader, DialBackOutcome.NoSession, DialBackOutcome.Sent]);
@@ -215,6 +217,7 @@ internal sealed class NodeStreamTests(bool isLocal)
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Abandoned_streams_end_their_handlers(CancellationToken ct)
     {
         var ended = Channel.CreateUnbounded<Exception?>();
@@ -229,6 +232,7 @@ internal sealed class NodeStreamTests(bool isLocal)
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Abandoned_streams_end_handlers_that_only_write([Values] bool startsAfterReset, CancellationToken ct)
     {
         var ended = Channel.CreateUnbounded<Exception?>();

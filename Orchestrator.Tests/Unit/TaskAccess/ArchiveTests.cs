@@ -141,6 +141,7 @@ public sealed class ArchiveTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_truncated_archive_is_an_error_and_keeps_the_previous_file()
     {
         var whole = Archive(["f file"]);
@@ -154,6 +155,7 @@ public sealed class ArchiveTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Random_and_damaged_archives_change_nothing_outside()
     {
         string[] names = ["a", "b", "a/b", "a/file", "b/a", ".", "..", "../outside", "../outside/file", "OUTSIDE", "OUTSIDE/file"];

@@ -239,6 +239,7 @@ public sealed class CanaryLoopTests
     [TestCase(FailureAction.Pause, "Paused: canary not promoted: ", "app:1 app:2")]
     [TestCase(FailureAction.Rollback, "RollbackCompleted: rollback completed: canary rolled back: ", "app:1")]
     [TestCase(FailureAction.Continue, "Completed: update completed: canary promoted: ", "app:2")]
+    [Category("Slow")]
     public async Task Without_traffic_it_waits_quietly_until_the_deadline(FailureAction? action, string status, string images)
     {
         Start(replicas: 1, spec => spec with { Update = new UpdatePolicy { FailureAction = action } });

@@ -23,7 +23,7 @@ public sealed class TreeSyncTests
 
     private string Target => _folder.Child("target");
 
-    private static IEnumerable<int> Seeds => Enumerable.Range(1, TestScale.Choose(12, 40, 1000));
+    private static IEnumerable<int> Seeds => Enumerable.Range(1, TestScale.Choose(3, 40, 1000));
 
     [SetUp]
     public void Begin()

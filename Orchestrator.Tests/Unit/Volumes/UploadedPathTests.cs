@@ -160,6 +160,7 @@ public sealed class UploadedPathTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Another_umask_replaces_no_task([Values("022", "002", "077")] string first, [Values("022", "002", "027")] string second)
     {
         _umask = Convert.ToInt32(first, 8);
@@ -278,6 +279,7 @@ public sealed class UploadedPathTests
     [TestCase("admin", false, "./static:/s:ro")]
     [TestCase("deployer", true, "./static:/s:ro")]
     [TestCase("admin", true, ".:/app:ro ./data:/d")]
+    [Category("Slow")]
     public async Task An_oversized_path_is_refused_without_a_copy_that_may_be_mounted(string role, bool nodeHasIt, string mounts)
     {
         _user = await _host.CreateUserAsync("builder", role);

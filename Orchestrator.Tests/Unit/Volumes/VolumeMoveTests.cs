@@ -16,7 +16,7 @@ public sealed class VolumeMoveTests
 
     private VolumeCluster Cluster => _moves.Cluster;
 
-    private static IEnumerable<int> Seeds => Enumerable.Range(1, TestScale.Choose(30, 60, 5000));
+    private static IEnumerable<int> Seeds => Enumerable.Range(1, TestScale.Choose(6, 60, 5000));
 
     [SetUp]
     public void Begin() => _moves = new();

@@ -41,6 +41,7 @@ public sealed class VolumeRecoveryTests
     }
 
     [Test]
+    [Category("Slow")]
     public void The_newest_copy_wins_in_any_order(
         [Values("a", "b", "bc", "ba")] string moves, [Values("abc", "cba", "bac")] string order, [Values] bool areSourcesLost)
     {

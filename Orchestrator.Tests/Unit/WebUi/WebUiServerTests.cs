@@ -206,6 +206,7 @@ public sealed class WebUiServerTests
     [TestCase("log-level debug")]
     [TestCase("hook ls")]
     [TestCase("network prune --force")]
+    [Category("Slow")]
     public async Task A_command_has_only_the_permissions_of_its_token(string line)
     {
         var response = await RunAsync(line);
@@ -223,6 +224,7 @@ public sealed class WebUiServerTests
     [TestCase("port-forward web :80", "not allowed to use the host")]
     [TestCase("exec -i web cat", "not allowed to use the host")]
     [TestCase("daemon --help", "unknown command")]
+    [Category("Slow")]
     public async Task A_command_has_no_access_to_the_host(string line, string error)
     {
         await File.WriteAllTextAsync(HostPath("private"), "content");

@@ -63,6 +63,7 @@ public sealed class OpenApiTests
     }
 
     [TestCaseSource(nameof(JsonReads))]
+    [Category("Slow")]
     public async Task A_read_responds_as_described(string route)
     {
         await PopulateAsync();

@@ -9,6 +9,7 @@ internal sealed class PredictiveScalingTests
 
     [TestCase("daily_ramp")]
     [TestCase("scheduled_bursts")]
+    [Category("Slow")]
     public void Prediction_halves_the_time_under_provisioned_on_periodic_load(string shape)
     {
         var (hpa, predictive, _) = ReplayComparison.Of(LoadShapes.Generate(shape, seed: 11, days: 4), StartDelay, 3);
@@ -19,6 +20,7 @@ internal sealed class PredictiveScalingTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Prediction_is_no_worse_on_random_bursts()
     {
         var (hpa, predictive, _) =

@@ -71,6 +71,7 @@ internal sealed class ProxyLimitsTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_stalled_upload_times_out_and_does_not_count_against_the_task()
     {
         var limits = new ProxyLimits { BodyIdleTimeout = TimeSpan.FromSeconds(7) };

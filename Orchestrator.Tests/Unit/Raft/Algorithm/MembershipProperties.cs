@@ -22,6 +22,7 @@ public sealed class MembershipProperties
     }
 
     [Test]
+    [Category("Slow")]
     public void Exactly_the_single_step_changes_are_accepted_and_their_quorums_overlap()
     {
         var all = Enumerable.Range(0, 243).Select(OfMembers).Where(membership => membership.Voters() > 0).ToArray();
@@ -61,6 +62,7 @@ public sealed class MembershipProperties
     }
 
     [ForAll(MaxTest = 2000, Replay = SeededProperties.Replay)]
+    [Category("Slow")]
     public void Corrupted_bytes_are_rejected_or_round_trip(ushort shape, ushort at, byte value)
     {
         var bytes = MembershipCodec.Encode(Of(shape));

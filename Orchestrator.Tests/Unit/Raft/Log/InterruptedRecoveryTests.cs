@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Unit.Raft.Log;
 /// <summary>A kill at each disk operation of an append, and then a power cut at each operation of the recovery.</summary>
 public sealed class InterruptedRecoveryTests
 {
-    private static readonly int Seeds = TestScale.Choose(sample: 10, all: 10, longRun: 300);
+    private static readonly int Seeds = TestScale.Choose(sample: 3, all: 10, longRun: 300);
 
     [Test]
     public void The_log_opens_with_every_acknowledged_entry([Values] bool beginsSegment)

@@ -89,6 +89,7 @@ public sealed class SnapshotTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_corrupt_or_truncated_snapshot_falls_back_to_the_previous_one()
     {
         using (var bench = StorageBench.Open(_options))

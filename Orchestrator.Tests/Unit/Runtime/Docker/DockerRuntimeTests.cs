@@ -128,6 +128,7 @@ public sealed class DockerRuntimeTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task An_engine_that_is_busy_with_a_registry_is_described_as_before()
     {
         var busy = false;

@@ -72,6 +72,7 @@ public sealed class ProcessAdoptionTests
     [TestCase(15)]
     [TestCase(1)]
     [TestCase(2)]
+    [Category("Slow")]
     public async Task Signals_that_end_daemons_do_not_end_a_shim(int signal)
     {
         var id = await _host.StartAsync(ProcessHost.Shell("echo up; sleep 1000"));

@@ -362,6 +362,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_manager_that_freezes_is_noticed_by_pings()
     {
         _manager.Settings = new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(1) };
@@ -376,6 +377,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Heartbeats_continue_when_the_clock_is_set_back()
     {
         _manager.Settings = new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(1) };

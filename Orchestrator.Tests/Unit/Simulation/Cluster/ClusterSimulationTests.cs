@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
 /// <summary>
@@ -8,16 +6,14 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 /// </summary>
 public sealed class ClusterSimulationTests
 {
-    private static readonly int Seeds = TestScale.Choose(sample: 15, all: 60, longRun: 300);
+    private static readonly int Seeds = TestScale.Choose(sample: 4, all: 60, longRun: 300);
 
     [Test]
-    public void Every_seed_keeps_the_invariants_and_converges() =>
-        Run(Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } seed
-            ? [int.Parse(seed, CultureInfo.InvariantCulture)]
-            : Enumerable.Range(1, Seeds));
+    public void Every_seed_keeps_the_invariants_and_converges() => Run(SeedRuns.Selected ?? Enumerable.Range(1, Seeds));
 
     /// <summary>These found a start of a canceled task, stuck updates, overcommitted hosts and a hung disk.</summary>
     [Test]
+    [Category("Slow")]
     public void Seeds_that_once_found_cluster_bugs_pass() =>
         Run([2312, 4230, 5209, 7562, 8044, 9063, 10794, 12632, 13347, 14239]);
 
@@ -28,10 +24,5 @@ public sealed class ClusterSimulationTests
     private static IEnumerable<TestCaseData> Thousands() => Enumerable.Range(1, 20)
         .Select(thousand => new TestCaseData(thousand).SetCategory(thousand <= 10 ? "Seeds1" : "Seeds2"));
 
-    private static void Run(IEnumerable<int> seeds)
-    {
-        string[] failures = [.. seeds.Select(seed => ClusterSimulation.Failure(seed)).OfType<string>().Take(5)];
-        if (failures.Length > 0)
-            Assert.Fail(string.Join("\n\n", failures));
-    }
+    private static void Run(IEnumerable<int> seeds) => SeedRuns.AssertPass(seeds, seed => ClusterSimulation.Failure(seed));
 }

@@ -10,7 +10,7 @@ namespace Orchestrator.Tests.Unit.Simulation.Raft;
 [TestFixture(5)]
 public sealed class ConsensusSimulationTests(int size)
 {
-    private static readonly int Seeds = TestScale.Choose(sample: 50, all: 300, longRun: 1000);
+    private static readonly int Seeds = TestScale.Choose(sample: 15, all: 300, longRun: 1000);
 
     [Test]
     public void No_seed_breaks_a_rule_and_every_group_recovers()

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 
 /// <summary>
@@ -11,17 +9,15 @@ public sealed class DataSimulationTests
     private const int Hosts = 4;
     private const int MaxSeeds = 100;
 
-    private static readonly int Seeds = TestScale.Choose(sample: 5, all: 15, longRun: MaxSeeds);
+    private static readonly int Seeds = TestScale.Choose(sample: 2, all: 15, longRun: MaxSeeds);
 
     [Test]
     public void No_operation_loses_data_or_takes_a_replicated_service_down()
     {
-        if (NumberIn("SEED") is { } first)
-        {
-            Run(Enumerable.Range(first, NumberIn("SEEDS") ?? 1));
+        var effects = Run(SeedRuns.Selected ?? Enumerable.Range(1, Seeds));
+        if (SeedRuns.Selected is not null || TestScale.IsSample)
             return;
-        }
-        var missing = Enum.GetValues<Effect>().Except(Run(Enumerable.Range(1, Seeds))).ToHashSet();
+        var missing = Enum.GetValues<Effect>().Except(effects).ToHashSet();
         // Any change of the product changes what a seed does, so a rare effect may need further seeds.
         for (var next = Seeds + 1; missing.Count > 0 && next <= MaxSeeds; next++)
             missing.ExceptWith(Run([next]));
@@ -29,6 +25,7 @@ public sealed class DataSimulationTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_seed_repeats_exactly()
     {
         var first = Run([1]);
@@ -39,24 +36,11 @@ public sealed class DataSimulationTests
     public void No_seed_of_many_breaks_a_rule([Range(0, 3)] int hundred) =>
         Run(Enumerable.Range((hundred * 100) + 1, 100));
 
-    private static int? NumberIn(string variable) => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
-        ? int.Parse(text, CultureInfo.InvariantCulture)
-        : null;
-
-    /// <summary>Reports each failing seed in one line, and the events of the first.</summary>
     private static List<Effect> Run(IEnumerable<int> seeds)
     {
         var effects = new List<Effect>();
-        var failures = new List<string>();
-        foreach (var seed in seeds)
-            if (ClusterSimulation.Failure(seed, cluster => _ = new DataScenario(cluster, effects), Hosts) is { } text)
-            {
-                TestContext.Progress.WriteLine(text[..text.IndexOf('\n', StringComparison.Ordinal)]);
-                failures.Add(text);
-            }
+        SeedRuns.AssertPass(seeds, seed => ClusterSimulation.Failure(seed, cluster => _ = new DataScenario(cluster, effects), Hosts));
         TestContext.Out.WriteLine(string.Join(", ", effects.Order().CountBy(effect => effect)));
-        if (failures.Count > 0)
-            Assert.Fail($"{failures.Count} seeds failed. The first is {failures[0]}");
         return effects;
     }
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Stacks;
 
@@ -19,26 +18,12 @@ public sealed class DeploymentSimulationTests
     [Test]
     public void Every_guarantee_holds_after_every_event()
     {
-        if (NumberIn("SEED") is { } first)
-            Run(first, NumberIn("SEEDS") ?? 1);
-        else
-            Assert.That(Effects, Is.SubsetOf(Run(1, TestScale.Choose(sample: 12, all: 20, longRun: 400))), "effects of the seeds");
-    }
-
-    private static int? NumberIn(string variable) => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
-        ? int.Parse(text, CultureInfo.InvariantCulture)
-        : null;
-
-    private static HashSet<string> Run(int first, int count)
-    {
         var effects = new HashSet<string>();
-        var failures = Enumerable.Range(first, count)
-            .Select(seed => ClusterSimulation.Failure(seed, cluster => SetUp(cluster, effects), hosts: 3)).OfType<string>().ToList();
-        foreach (var failure in failures)
-            TestContext.Out.WriteLine(failure[..failure.IndexOf('\n', StringComparison.Ordinal)]);
-        if (failures.Count > 0)
-            Assert.Fail($"{failures.Count} seeds failed. The first is {failures[0]}");
-        return effects;
+        SeedRuns.AssertPass(
+            SeedRuns.Selected ?? Enumerable.Range(1, TestScale.Choose(sample: 1, all: 20, longRun: 400)),
+            seed => ClusterSimulation.Failure(seed, cluster => SetUp(cluster, effects), hosts: 3));
+        if (SeedRuns.Selected is null && !TestScale.IsSample)
+            Assert.That(Effects, Is.SubsetOf(effects), "effects of the seeds");
     }
 
     private static void SetUp(SimulatedCluster cluster, ICollection<string> effects)
