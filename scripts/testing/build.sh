@@ -8,8 +8,6 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 # The compiler runs too briefly to repay the JIT's profiling or a background collector.
 # With a nursery of 256 MB (hexadecimal), it rarely collects.
 export DOTNET_TieredPGO=0 DOTNET_gcConcurrent=0 DOTNET_gcServer=0 DOTNET_GCgen0size=10000000
-# The JIT otherwise takes a seventh of the build, to optimize code that the compiler rarely calls.
-export DOTNET_TC_CallCountThreshold=400 DOTNET_EnableWriteXorExecute=0
 
 project=${1:?usage: build.sh PROJECT}
 stamp=Orchestrator/Executable/obj/restored-${project##*/} # cleaning the build output removes it too

@@ -1,11 +1,10 @@
 namespace Orchestrator.Tests.Integration.Raft;
 
 /// <summary>Acknowledged writes survive repeated kills of a real daemon under write load.</summary>
-[Category("Smoke")]
 internal sealed class DurabilityTests
 {
     private const int Clients = 4;
-    private static readonly int Kills = TestScale.Choose(sample: 1, all: 20, longRun: 200);
+    private static readonly int Kills = TestScale.Choose(sample: 6, all: 20, longRun: 200);
 
     /// <summary>Two daemons side by side, each with half of the kills: most of the time goes into starting them.</summary>
     [Test]

@@ -21,7 +21,7 @@ public sealed class ProblemSimulationTests
     [Test]
     public void A_service_that_stays_below_its_replicas_has_a_problem_and_a_healthy_cluster_has_none()
     {
-        var seeds = Enumerable.Range(1, TestScale.Choose(sample: 2, all: 20, longRun: 300));
+        var seeds = Enumerable.Range(1, TestScale.Choose(sample: 10, all: 20, longRun: 300));
         Assert.That(seeds.Select(seed => ClusterSimulation.Failure(seed, Watch)).OfType<string>().Take(3), Is.Empty);
         Assert.That((_outages, _healthy), Is.Not.EqualTo((0, _healthy)).And.Not.EqualTo((_outages, 0)));
     }
