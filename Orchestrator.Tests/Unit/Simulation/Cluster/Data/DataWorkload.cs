@@ -158,7 +158,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         // A restore of one volume to another node warns that its task needs the other one there too.
         foreach (var task in State.Tasks.Values.Where(State.IsUnscheduled))
             if (VolumeMounts.Of(State, task).SelectMany(mount => CurrentCopies.Of(State, mount.Name)).ToList() is [var first, var second]
-                && first.NodeId != second.NodeId && State.All(StoredKinds.VolumeMoves).Values.All(move => move.IsFinished))
+                && first.NodeId != second.NodeId && !IsMoving(first) && !IsMoving(second))
                 yield return () => new VolumeCommands(scenario, second.Name).Move(scenario.HostOf(first.NodeId));
         foreach (var service in State.Services.Values)
         {
@@ -170,6 +170,9 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
                 yield return () => team.Deploy(spec.Name, image);
         }
     }
+
+    private bool IsMoving(Volume copy) =>
+        State.All(StoredKinds.VolumeMoves).Values.Any(move => !move.IsFinished && move.Volumes.Contains(copy.Name));
 
     /// <summary>The first host has it, unless a path that was not bound in time follows its service's first task.</summary>
     private bool HasProjectFolder(Host host) => host == Cluster.Hosts[0]
