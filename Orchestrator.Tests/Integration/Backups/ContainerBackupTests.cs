@@ -8,22 +8,24 @@ internal sealed class ContainerBackupTests : ManualTests
     [Test]
     public async Task A_backup_keeps_the_modes_of_tmpfs_mounts_and_can_be_restored([Values] bool usesOverlay2)
     {
-        const string Modes = "swarmnet exec app stat -c %a /new/cache /private /www";
+        const string Modes = "swarmnet exec app stat -c %a /new/cache /private /www /var/run/app";
         await StartClusterAsync(hosts: 1, overlay2Hosts: usesOverlay2 ? [1] : []);
         Assert.That(await RunAsync("docker info -f '{{.Driver}}'"), Is.EqualTo(usesOverlay2 ? "overlay2" : "overlayfs"));
         await RunAsync($"""
+            docker run --name base busybox:local sh -c 'mkdir -p /var /run && ln -s /run /var/run'
+            docker commit --change 'CMD ["sleep", "3600"]' base linked:local
             {Create} --name app --user 1000 --read-only --stop-grace-period 0s --update-monitor 1s \
               --mount src=data,dst=/data --mount type=tmpfs,dst=/new/cache --mount type=tmpfs,dst=/www \
-              --mount type=tmpfs,dst=/private,tmpfs-mode=770 busybox:local
+              --mount type=tmpfs,dst=/private,tmpfs-mode=770 --mount type=tmpfs,dst=/var/run/app linked:local
             swarmnet exec -u root app sh -c 'echo first >/data/rows'
             echo password | swarmnet secret create restic -
             swarmnet volume backup --repository {Repository} --password-secret restic data
             """);
-        Assert.That(await RunAsync(Modes), Is.EqualTo("1777\n770\n755"), "the image has only /www");
+        Assert.That(await RunAsync(Modes), Is.EqualTo("1777\n770\n755\n1777"), "the image has only /www");
 
         await RunAsync("swarmnet volume backup data");
         await AwaitAsync("swarmnet exec app cat /data/rows", "first");
-        Assert.That(await RunAsync(Modes), Is.EqualTo("1777\n770\n755"));
+        Assert.That(await RunAsync(Modes), Is.EqualTo("1777\n770\n755\n1777"));
 
         await RunAsync("swarmnet exec -u root app rm /data/rows; swarmnet volume restore data");
         await AwaitAsync("swarmnet exec app cat /data/rows", "first");

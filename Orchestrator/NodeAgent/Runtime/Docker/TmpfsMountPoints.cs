@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Orchestrator.Core.Primitives.Archives;
 using Orchestrator.NodeAgent.Runtime.Processes;
 using Engine = Docker.DotNet.Models;
 
@@ -12,7 +11,6 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 internal sealed partial class TmpfsMountPoints(EngineClient client, ILogger log)
 {
     private const int DefaultMode = 0b1_111_111_111; // 1777
-    private const string LayerOption = "upperdir=";
 
     /// <summary>Sets the mode of the mount points in the container's own layer. Those of the image keep theirs, as at
     /// the first start. The container must be stopped, so that it cannot replace a directory with a link.</summary>
@@ -21,30 +19,31 @@ internal sealed partial class TmpfsMountPoints(EngineClient client, ILogger log)
         var mounts = (container.HostConfig?.Mounts ?? []).Where(mount => mount.Type == "tmpfs").ToList();
         if (container.State is not { Status: "exited" } || mounts.Count == 0)
             return;
-        if (await FindLayerAsync(container, ct) is not { } layer)
+        if (await FindLayersAsync(container, ct) is not { } layers)
         {
             LogLayerNotFound(container.Name);
             return;
         }
         foreach (var mount in mounts)
         {
-            if (DirectoryIn(layer, mount.Target!) is not { } path)
+            if (layers.FindAddedDirectory(mount.Target!) is not { } path)
                 continue;
             var mode = (int)(mount.TmpfsOptions?.Mode ?? 0);
             File.SetUnixFileMode(path, (UnixFileMode)(mode == 0 ? DefaultMode : mode & DefaultMode));
         }
     }
 
-    private async Task<string?> FindLayerAsync(Engine.ContainerInspectResponse container, CancellationToken ct)
+    private async Task<ContainerLayers?> FindLayersAsync(
+        Engine.ContainerInspectResponse container, CancellationToken ct)
     {
-        if (container.GraphDriver?.Data is { } storage && storage.TryGetValue("UpperDir", out var reported))
-            return reported;
+        if (container.GraphDriver?.Data is { } storage && storage.TryGetValue("UpperDir", out var upper))
+            return new(upper, storage.TryGetValue("LowerDir", out var lower) ? lower : "");
         try
         {
             // The containerd image store reports no directory. The engine mounts the container's root for a download,
             // and keeps it mounted while the response is unread. An upload would fail on a read-only root.
             await using var download = await client.OpenAsync($"containers/{container.ID}/archive?path=/", ct);
-            return LayerIn(ProcFiles.TryRead("/proc/self/mountinfo"), container.ID);
+            return LayersIn(ProcFiles.TryRead("/proc/self/mountinfo"), container.ID);
         }
         catch (RuntimeException e) when (e.Failure != RuntimeFailure.Unavailable)
         {
@@ -52,23 +51,17 @@ internal sealed partial class TmpfsMountPoints(EngineClient client, ILogger log)
         }
     }
 
-    private static string? LayerIn(string mountInfo, string containerId) => MountInfo.Parse(mountInfo)
-        .Where(fields => fields is [_, _, _, _, var target, .., "-", "overlay", _, _]
-            && Path.GetFileName(target) == containerId)
-        .SelectMany(fields => fields[^1].Split(','))
-        .FirstOrDefault(option => option.StartsWith(LayerOption, StringComparison.Ordinal))?[LayerOption.Length..];
-
-    /// <returns>null unless each component is a real directory</returns>
-    private static string? DirectoryIn(string layer, string target)
+    private static ContainerLayers? LayersIn(string mountInfo, string containerId)
     {
-        var path = layer;
-        foreach (var name in target.Split('/', StringSplitOptions.RemoveEmptyEntries))
-        {
-            path = Path.Join(path, name);
-            if (name == ".." || PortableFiles.Stat(path, followsLink: false) is not { Kind: PathKind.Directory })
-                return null;
-        }
-        return path;
+        var options = MountInfo.Parse(mountInfo)
+            .Where(fields => fields is [_, _, _, _, var target, .., "-", "overlay", _, _]
+                && Path.GetFileName(target) == containerId)
+            .SelectMany(fields => fields[^1].Split(','))
+            .ToList();
+        return Option("upperdir=") is { } upper ? new(upper, Option("lowerdir=") ?? "") : null;
+
+        string? Option(string prefix) =>
+            options.Find(option => option.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..];
     }
 
     [LoggerMessage(LogLevel.Warning,
