@@ -60,10 +60,12 @@ trap 'rm -rf "$work"' EXIT
 # The libraries do not depend on the platform, so those of the ordinary build are used.
 scripts/testing/build.sh $project
 rm -rf $project/{bin,obj}/Release/*/linux-* # MSBuild would not notice another C library or linker
-# The native compiler keeps gigabytes alive. A fixed nursery of 256 MB (hexadecimal) makes collections rare.
+# The native compiler keeps gigabytes alive. Nurseries of up to an eighth of the memory make collections rare.
 # Each of its threads has a table of signatures whose cost is quadratic, so more threads than cores save time.
 cores=$(nproc)
-DOTNET_GCDynamicAdaptationMode=0 DOTNET_GCgen0size=10000000 DOTNET_gcConcurrent=0 \
+nursery_mib=$(awk -v cores="$cores" '/^MemAvailable:/ { print int($2 / 1024 / 8 / cores) }' /proc/meminfo)
+((nursery_mib < 1024)) || nursery_mib=1024
+DOTNET_GCDynamicAdaptationMode=0 DOTNET_GCgen0size=$(printf %x $((nursery_mib << 20))) DOTNET_gcConcurrent=0 \
   DOTNET_PROCESSOR_COUNT=$((cores < 12 ? 12 : cores)) DOTNET_GCHeapCount=$(printf %x "$cores") \
   dotnet publish $project -c Release -o "$work" -v q -m:1 -p:BuildProjectReferences=false \
   "-p:CustomAfterDirectoryBuildProps=$PWD/scripts/packaging/publish.props" "${arguments[@]}"
