@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds and runs one tier of the tests (docs/internals/testing.md). The last line is "N passed, N failed, N skipped".
 #
-#   scripts/test.sh                  unit tests, a sample of seeds, a few real daemons; any user, installs nothing
+#   scripts/test.sh                  unit tests, a sample of seeds, two real daemons; any user, installs nothing
 #   scripts/test.sh --all            adds slow tests, lint, the native binary, real engines, the browser and upgrades;
 #                                    as root it installs the Debian packages that these need
 #   scripts/test.sh --long [PART]    adds many seeds, chaos, installations, real machines and benchmarks; needs root
@@ -114,6 +114,9 @@ run() { # run PROJECT WORKERS LANE [CONDITION]
   local wrapper=(timeout --foreground 30m) options=()
   # The upper tiers download everything beforehand. Naming a test that hangs costs a message for every test.
   [[ $tier == sample ]] || wrapper=(scripts/isolated.sh) options=(--blame-hang-timeout "$hang_timeout")
+  # No test reaches a public server, and each process that uses TLS would parse the public root certificates.
+  [[ $tier != all && $1 != Unit ]] || wrapper+=(env SSL_CERT_FILE=/dev/null SSL_CERT_DIR=/nonexistent)
+  [[ $3 != idle-* ]] || wrapper=(when_idle "${wrapper[@]}") options=() # waiting for the CPU is no hang
   if [[ $1 == Unit && -z $filter ]]; then options+=(--logger 'console;verbosity=minimal')
   else options+=(--logger 'console;verbosity=normal'); fi
   [[ $1 != Unit ]] || options+=(--settings Orchestrator.Tests/Unit/unit.runsettings)
@@ -147,12 +150,7 @@ run_lanes() { # run_lanes GROUP CONDITION COUNT [FIRST LAST]: concurrently, all 
 # Linux shares the cores equally between sessions, whatever the priorities in them, so this needs a session of its own.
 when_idle() { setsid -w sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec chrt --idle 0 "$@"' sh "$@"; }
 
-run_sample() {
-  required_step build scripts/testing/build.sh Orchestrator.Tests/tests.slnf
-  run Unit $unit_workers unit 'TestCategory!=Slow' &
-  # These daemons end before the JIT's optimization of hot methods would pay off (milliseconds, hexadecimal).
-  DOTNET_TC_CallCountingDelayMs=FFFF run Integration 0 smoke 'TestCategory=Smoke&TestCategory!=Lab&TestCategory!=Slow'
-}
+run_sample() { run_unit unit 'TestCategory!=Slow'; }
 
 run_filtered() {
   local files condition="FullyQualifiedName~$filter"
@@ -173,12 +171,16 @@ run_all() {
   step lint when_idle scripts/lint.sh &
   run_lanes component "$concurrent&TestCategory=Component" 2 &
   busy+=($!)
-  [[ $tier == long ]] || run_unit unit # a long run has separate parts for them
+  if [[ $tier != long ]]; then # a long run has separate parts for these
+    run_unit unit 'FullyQualifiedName!~.Simulation.'
+    # Simulations have no timeouts, so they can use the time in which the clusters wait.
+    run_unit idle-simulations 'FullyQualifiedName~.Simulation.' &
+  fi
   build_releases
   use_native_build
   wait "${busy[@]}"
   # CPU-bound work has ended before clusters of real daemons start, whose timeouts it would overrun.
-  # As in the smoke lane, the JIT's optimization would not pay off for the released versions and the test hosts.
+  # The JIT's optimization would not pay off for the released versions and the test hosts (milliseconds, hexadecimal).
   DOTNET_TC_CallCountingDelayMs=FFFF run_lanes cluster "$concurrent&TestCategory!=Component" 4
   run_integration quiet 'TestCategory!=Long&TestCategory=Quiet'
 }

@@ -1,7 +1,6 @@
 namespace Orchestrator.Tests.Integration.Chaos;
 
 /// <summary>The consistency checkers of the chaos tests detect the anomalies they are meant to.</summary>
-[Category("Smoke")]
 internal sealed class LedgerTests
 {
     [Test]

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 namespace Orchestrator.Tests.Integration.Clustering;
 
 /// <summary>A manager and a worker on one host, each a daemon of its own.</summary>
-[Category("Smoke")]
 internal sealed class TwoNodesTests
 {
     private readonly ReusedDaemon _first = new(new DaemonSetup { Hostname = "manager" });
@@ -67,7 +66,6 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task Top_shows_the_resource_usage_of_tasks_on_every_node()
     {
         await CreateWebAsync(2, serves: true);
@@ -79,7 +77,6 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task A_worker_that_restarts_keeps_its_tasks_and_logs_of_both_nodes_merge()
     {
         // However long the restart takes, the worker must not be marked as down.
@@ -98,7 +95,6 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task A_manager_that_restarts_finds_its_worker_again()
     {
         var before = await CreateWebAsync(4);
@@ -112,7 +108,6 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task A_removed_node_stops_its_tasks_and_is_refused_until_it_rejoins()
     {
         await CreateWebAsync(4);
@@ -129,7 +124,6 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task A_worker_that_leaves_is_down_and_can_be_removed()
     {
         await CreateWebAsync(4);
@@ -142,7 +136,6 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task A_rotated_token_replaces_the_old_one_without_affecting_members()
     {
         var old = (await _manager.SwarmnetAsync("join-token", "-q", "worker")).Succeeded();

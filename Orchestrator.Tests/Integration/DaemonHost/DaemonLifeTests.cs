@@ -3,7 +3,6 @@ using System.Diagnostics;
 namespace Orchestrator.Tests.Integration.DaemonHost;
 
 /// <summary>Tasks keep running when their daemon stops, crashes or restarts.</summary>
-[Category("Smoke")]
 internal sealed class DaemonLifeTests
 {
     private readonly ReusedDaemon _daemon = new();
@@ -38,7 +37,6 @@ internal sealed class DaemonLifeTests
 
     [TestCase(7, "failed")]
     [TestCase(0, "complete")]
-    [Category("Slow")]
     public async Task A_task_that_exits_while_the_daemon_is_down_reports_its_real_exit_code(int code, string state)
     {
         var daemon = await _daemon.GetAsync();
@@ -58,7 +56,6 @@ internal sealed class DaemonLifeTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task A_task_killed_while_the_daemon_is_down_is_replaced_after_the_restart()
     {
         var daemon = await _daemon.GetAsync();
@@ -78,7 +75,6 @@ internal sealed class DaemonLifeTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task SIGTERM_stops_the_daemon_promptly_despite_open_streams_and_leaves_tasks_running()
     {
         var daemon = await _daemon.GetAsync();
@@ -100,7 +96,6 @@ internal sealed class DaemonLifeTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task Leaving_with_force_leaves_no_process_and_no_file()
     {
         await using var daemon = await DaemonProcess.StartAsync();

@@ -3,7 +3,7 @@ using System.Net;
 namespace Orchestrator.Tests.Integration.DaemonHost;
 
 /// <summary>The quick start and what follows it, on one host without an engine, as a user types it.</summary>
-[TestFixture(ClientKind.Swarmnet, Category = "Smoke")]
+[TestFixture(ClientKind.Swarmnet)]
 [TestFixture(ClientKind.Docker)]
 internal sealed class SingleHostTests(ClientKind client)
 {
@@ -49,7 +49,6 @@ internal sealed class SingleHostTests(ClientKind client)
     }
 
     [Test]
-    [Category("Slow")]
     public async Task An_update_of_the_image_replaces_the_tasks()
     {
         await _daemon.InitAsync();
@@ -67,7 +66,6 @@ internal sealed class SingleHostTests(ClientKind client)
     }
 
     [Test]
-    [Category("Slow")]
     public async Task Service_create_waits_until_the_service_converges()
     {
         await _daemon.InitAsync();

@@ -3,7 +3,6 @@ using Orchestrator.Tests.Integration.Chaos;
 namespace Orchestrator.Tests.Integration.Peers;
 
 /// <summary>The consistency checker for other products detects real anomalies and no false ones.</summary>
-[Category("Smoke")]
 internal sealed class PeerVerdictTests
 {
     private readonly History _history = new("peer");

@@ -193,7 +193,9 @@ internal sealed class ControlPlane(int seed = 1)
         if (ReferenceEquals(decision, Decision.Nothing) && context.State.Service(id) is { } service)
         {
             var reconciled = ServiceReconciler.Reconcile(context, service);
-            Assert.That((reconciled.Changes, reconciled.RequeueAt), Is.EqualTo((decision.Changes, decision.RequeueAt)), $"{service}");
+            // An NUnit constraint and its message would cost more than the decision.
+            if (!reconciled.Changes.IsEmpty || reconciled.RequeueAt is not null)
+                Assert.Fail($"the fast path missed {reconciled} for {service}");
         }
         return decision;
     }

@@ -173,7 +173,7 @@ public sealed class CertificatePlanTests
     }
 
     [Test]
-    public void Random_histories_settle_and_never_send_a_reserved_name_to_the_default_CA([Range(1, 10)] int seed)
+    public void Random_histories_settle_and_never_send_a_reserved_name_to_the_default_CA([Seeds(10)] int seed)
     {
         var random = new Random(seed);
         string[] hosts = [Host, $"*.{Host}", "app.test", "example.com", "app"], modes = ["auto", "acme", "internal", "off"];

@@ -165,7 +165,7 @@ public sealed class GatewayRoutesTests
     }
 
     [Test]
-    public void All_differences_together_give_the_complete_set([Range(1, 10)] int seed)
+    public void All_differences_together_give_the_complete_set([Seeds(10)] int seed)
     {
         var (random, mirror) = (new Random(seed), new NetworkMirror());
         for (var step = 0; step < 40; step++)

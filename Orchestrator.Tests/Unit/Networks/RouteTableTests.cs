@@ -199,7 +199,7 @@ public sealed class RouteTableTests
 
     /// <summary>For any sequence of changes, the deltas add up to the complete set that a new session gets.</summary>
     [Test]
-    public void All_differences_together_give_the_complete_set([Range(1, 40)] int seed)
+    public void All_differences_together_give_the_complete_set([Seeds(40)] int seed)
     {
         var random = new Random(seed);
         plane.AddNetwork("open", spec => spec with { Attachable = true });

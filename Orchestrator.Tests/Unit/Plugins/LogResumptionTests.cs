@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Unit.Plugins;
 public sealed class LogResumptionTests
 {
     [Test]
-    public void Resuming_at_any_line_yields_exactly_the_later_lines([Range(1, 20)] int seed)
+    public void Resuming_at_any_line_yields_exactly_the_later_lines([Seeds(20)] int seed)
     {
         var (log, positions) = Generate(seed);
         for (var at = 0; at < log.Count; at++)

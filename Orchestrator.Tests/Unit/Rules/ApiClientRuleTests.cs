@@ -5,6 +5,7 @@ using Orchestrator.Contracts;
 namespace Orchestrator.Tests.Unit.Rules;
 
 /// <summary>Keeps routes, JSON metadata and the text of server errors out of the commands.</summary>
+[Category("Slow")]
 public sealed class ApiClientRuleTests
 {
     private static IEnumerable<SourceFile> Cli => SourceTree.Product.Where(file =>

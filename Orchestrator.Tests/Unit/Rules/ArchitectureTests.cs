@@ -4,6 +4,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Orchestrator.Tests.Unit.Rules;
 
 /// <summary>The compiler enforces the layers between the parts. These tests enforce those inside a part.</summary>
+[Category("Slow")]
 public sealed class ArchitectureTests
 {
     /// <summary>Their records refer to each other freely, so their feature folders share one namespace.</summary>

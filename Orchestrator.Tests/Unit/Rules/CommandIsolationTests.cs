@@ -5,6 +5,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Orchestrator.Tests.Unit.Rules;
 
 /// <summary>The web UI runs commands inside the root daemon, so they may reach the host only through <c>CliContext</c>.</summary>
+[Category("Slow")]
 public sealed class CommandIsolationTests
 {
     /// <summary>Only the context of a real process leads to these files.</summary>

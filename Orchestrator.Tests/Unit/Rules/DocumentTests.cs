@@ -4,6 +4,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Orchestrator.Tests.Unit.Rules;
 
 /// <summary>Every path, type and test that the documentation mentions must exist.</summary>
+[Category("Slow")]
 public sealed class DocumentTests
 {
     private static readonly Regex Code = new("`([^`\n]+)`", RegexOptions.NonBacktracking);

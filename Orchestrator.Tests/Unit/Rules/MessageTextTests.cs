@@ -6,6 +6,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Orchestrator.Tests.Unit.Rules;
 
 /// <summary>No decision reads a message's text. Testing for an empty message or for a changed one is allowed.</summary>
+[Category("Slow")]
 public sealed class MessageTextTests
 {
     private static readonly string[] Conversions = ["Core/Model/Tasks/LegacyMessages.cs", "Client/Transport/LegacyErrors.cs"];

@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 namespace Orchestrator.Tests.Unit.Rules;
 
 /// <summary>Handlers read <c>ManagerContext.State</c>, which hides other namespaces. Each exception is listed here.</summary>
+[Category("Slow")]
 public sealed class NamespaceScopeTests
 {
     /// <summary>Folders without namespaced objects in their responses, or whose routes need a cluster-wide role.</summary>

@@ -3,6 +3,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Orchestrator.Tests.Unit.Rules;
 
 /// <summary>Restricts which folders may access system resources.</summary>
+[Category("Slow")]
 public sealed class OwnershipTests
 {
     private const string Lego = "Manager/Leader/Certificates/Lego";

@@ -2,6 +2,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Orchestrator.Tests.Unit.Rules;
 
+[Category("Slow")]
 public sealed class SharedMechanismTests
 {
     [Test]

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Tests.Unit.Rules;
 
+[Category("Slow")]
 public sealed class SystemCallTests
 {
     [Test]

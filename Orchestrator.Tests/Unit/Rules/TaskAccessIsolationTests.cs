@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 namespace Orchestrator.Tests.Unit.Rules;
 
 /// <summary>Extends <see cref="CommandIsolationTests"/> to the primitives that reach the host's files, ports and terminal.</summary>
+[Category("Slow")]
 public sealed class TaskAccessIsolationTests
 {
     [Test]

@@ -3,6 +3,7 @@ using System.Reflection;
 namespace Orchestrator.Tests.Unit.Rules;
 
 /// <summary>The compiler rejects any other way to stop a task than a StopPermit. These tests keep that error in force.</summary>
+[Category("Slow")]
 public sealed class TaskStopTests
 {
     private const string Error = "STOP001";

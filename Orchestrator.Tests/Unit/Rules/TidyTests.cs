@@ -6,6 +6,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Orchestrator.Tests.Unit.Rules;
 
 /// <summary>Habits that keep the code readable.</summary>
+[Category("Slow")]
 public sealed class TidyTests
 {
     private const int LongestLine = 120;

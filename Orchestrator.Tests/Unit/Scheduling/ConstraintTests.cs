@@ -195,7 +195,7 @@ public sealed class ConstraintTests
     }
 
     [Test]
-    public void Random_input_does_not_crash_the_constraint_parser([Range(1, 200)] int seed)
+    public void Random_input_does_not_crash_the_constraint_parser([Seeds(200)] int seed)
     {
         const string letters = "aZ09.=!<>~(),@/*in notexs[]\\";
         var chance = new Random(seed);

@@ -34,7 +34,7 @@ public sealed class PodSchedulingTests
     }
 
     [Test]
-    public void A_node_holds_as_many_pods_as_fit_at_their_peak([Range(1, 20)] int seed)
+    public void A_node_holds_as_many_pods_as_fit_at_their_peak([Seeds(20)] int seed)
     {
         var random = new Random(seed);
         PodContainer[] members =

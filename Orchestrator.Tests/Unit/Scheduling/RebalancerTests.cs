@@ -47,7 +47,7 @@ public sealed class RebalancerTests
     }
 
     [Test]
-    public void Where_all_nodes_are_equal_a_plan_of_enough_moves_makes_every_service_even([Range(1, 40)] int seed)
+    public void Where_all_nodes_are_equal_a_plan_of_enough_moves_makes_every_service_even([Seeds(40)] int seed)
     {
         var random = new Random(seed);
         var plane = new ControlPlane(seed);

@@ -57,7 +57,7 @@ public sealed class SchedulerProperties
     }
 
     [Test]
-    public void Where_all_nodes_are_equal_spread_differs_by_at_most_one([Range(1, 40)] int seed)
+    public void Where_all_nodes_are_equal_spread_differs_by_at_most_one([Seeds(40)] int seed)
     {
         var random = new Random(seed);
         var plane = new ControlPlane(seed);
@@ -74,7 +74,7 @@ public sealed class SchedulerProperties
     }
 
     [Test]
-    public void Spread_over_zones_and_racks_differs_by_at_most_one([Range(1, 40)] int seed)
+    public void Spread_over_zones_and_racks_differs_by_at_most_one([Seeds(40)] int seed)
     {
         var random = new Random(seed);
         var plane = new ControlPlane(seed);

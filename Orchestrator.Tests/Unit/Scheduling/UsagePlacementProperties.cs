@@ -51,7 +51,7 @@ public sealed class UsagePlacementProperties
     }
 
     [Test]
-    public void Other_strategies_never_read_the_snapshot([Range(1, 10)] int seed)
+    public void Other_strategies_never_read_the_snapshot([Seeds(10)] int seed)
     {
         var (cluster, scheduler) = (new GeneratedCluster(seed), new Scheduler());
         foreach (var state in cluster.Decisions())

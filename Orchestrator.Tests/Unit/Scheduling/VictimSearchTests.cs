@@ -7,7 +7,7 @@ public sealed class VictimSearchTests
 {
     /// <summary>Compares with an exhaustive search for the first of the smallest sufficient subsets.</summary>
     [Test]
-    public void The_smallest_victim_set_is_chosen_and_ties_go_by_order([Range(1, 300)] int seed)
+    public void The_smallest_victim_set_is_chosen_and_ties_go_by_order([Seeds(300)] int seed)
     {
         var random = new Random(seed);
         PlacedTask[] occupants = [.. Enumerable.Range(0, random.Next(1, 9)).Select(at => Holding(at, random.Next(5), random.Next(5)))];
@@ -32,7 +32,7 @@ public sealed class VictimSearchTests
 
     /// <summary>Too many tasks for an exhaustive search. The result must still have no unnecessary victim.</summary>
     [Test]
-    public void Among_hundreds_of_tasks_no_unnecessary_victim_is_chosen([Range(1, 20)] int seed)
+    public void Among_hundreds_of_tasks_no_unnecessary_victim_is_chosen([Seeds(20)] int seed)
     {
         var random = new Random(seed);
         PlacedTask[] occupants = [.. Enumerable.Range(0, 300).Select(at => Holding(at, random.Next(1, 9), random.Next(1, 9)))];

@@ -24,7 +24,7 @@ public sealed class RotationTests
     private ServiceId web;
 
     [Test]
-    public void A_task_listens_as_long_as_any_node_sends_to_it([Range(1, 20)] int seed)
+    public void A_task_listens_as_long_as_any_node_sends_to_it([Seeds(20)] int seed)
     {
         random = new Random(seed);
         plane = NetworkedPlane.Create();

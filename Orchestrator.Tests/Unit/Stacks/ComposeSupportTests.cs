@@ -42,6 +42,7 @@ public sealed class ComposeSupportTests
     private static readonly ConcurrentDictionary<string, Outcome> Outcomes = new();
 
     [Test]
+    [Category("Slow")]
     public void The_manual_lists_what_the_planner_does_with_each_key()
     {
         var path = Path.Combine(SourceTree.RootDirectory, "docs/reference/compose.md");

@@ -18,6 +18,7 @@ public sealed class DeployedManifestsTests
         select new TestCaseData(folder).SetArgDisplayNames($"{Path.GetFileName(Path.GetDirectoryName(parent))}/{Path.GetFileName(folder)}");
 
     [TestCaseSource(nameof(Sets))]
+    [Category("Slow")]
     public async Task A_set_is_deployed_once_and_removed_or_else_refused_with_its_reason(string folder)
     {
         await using var host = await ApiHost.StartManagerAsync();
@@ -33,6 +34,7 @@ public sealed class DeployedManifestsTests
     }
 
     [TestCaseSource(nameof(Sets))]
+    [Category("Slow")]
     public async Task A_set_is_applied_once_and_deleted(string folder)
     {
         await using var host = await ApiHost.StartManagerAsync();

@@ -10,6 +10,7 @@ public sealed class DeployedStacksTests
     private static IEnumerable<string> Cases => DockerStacksTests.ValidCases;
 
     [TestCaseSource(nameof(Cases))]
+    [Category("Slow")]
     public async Task Redeploying_a_stack_changes_nothing_and_removing_it_leaves_nothing(string name)
     {
         if (PublicStacks.Folder is not { } folder)

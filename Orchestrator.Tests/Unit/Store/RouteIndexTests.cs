@@ -10,7 +10,7 @@ public sealed class RouteIndexTests
     private static readonly string[] Paths = ["", "/a", "/a/b", "/ab"];
 
     [Test]
-    public void Apply_accepts_exactly_the_services_that_conflict_with_no_other([Range(1, 20)] int seed)
+    public void Apply_accepts_exactly_the_services_that_conflict_with_no_other([Seeds(20)] int seed)
     {
         var (random, plane) = (new Random(seed), new ControlPlane());
         plane.Propose(new Transaction { Format = Formats.Gateway });

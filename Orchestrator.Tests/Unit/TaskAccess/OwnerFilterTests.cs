@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Unit.TaskAccess;
 public sealed class OwnerFilterTests
 {
     [Test]
-    public void Only_the_owners_of_known_entries_change([Range(1, 20)] int seed)
+    public void Only_the_owners_of_known_entries_change([Seeds(20)] int seed)
     {
         var random = new Random(seed);
         var files = Enumerable.Range(0, 8).Select(index => (
@@ -34,7 +34,7 @@ public sealed class OwnerFilterTests
     }
 
     [Test]
-    public void Damaged_data_passes_at_its_length([Range(1, 20)] int seed)
+    public void Damaged_data_passes_at_its_length([Seeds(20)] int seed)
     {
         var data = new Random(seed).GetItems<byte>([0, 0, 0, 0, 0, 0, 48, 49, 76, 128, 255], 512 * 20);
         Assert.That(new OwnerFilter(_ => (1, 1)).Transform(data).Length, Is.EqualTo(data.Length));

@@ -214,7 +214,7 @@ public sealed class CanaryLoopTests
     }
 
     [Test]
-    public async Task A_canary_that_fails_as_often_as_the_old_revision_is_not_rolled_back([Range(1, 10)] int seed)
+    public async Task A_canary_that_fails_as_often_as_the_old_revision_is_not_rolled_back([Seeds(10)] int seed)
     {
         var random = new Random(seed);
         Start(replicas: 2);

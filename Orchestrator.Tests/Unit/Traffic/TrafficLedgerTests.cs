@@ -76,7 +76,7 @@ public sealed class TrafficLedgerTests
     }
 
     [Test]
-    public void Totals_never_fall_and_never_exceed_what_was_served([Range(1, 20)] int seed)
+    public void Totals_never_fall_and_never_exceed_what_was_served([Seeds(20)] int seed)
     {
         var (random, ledger) = (new Random(seed), new TrafficAccumulator(firstReadingIsBaseline: false));
         var (proxies, served, last) = (new Dictionary<string, long>(), 0L, 0L);

@@ -83,7 +83,7 @@ internal sealed class ForecasterTests
     }
 
     [Test]
-    public void Random_walks_do_not_beat_the_naive_forecast([Range(1, 10)] int seed)
+    public void Random_walks_do_not_beat_the_naive_forecast([Seeds(10)] int seed)
     {
         var (random, value) = (new Random(seed), 100f);
 

@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Unit.Primitives.Collections;
 public sealed class MapDifferenceTests
 {
     [Test]
-    public void The_difference_has_exactly_the_changed_keys([Range(1, 30)] int seed)
+    public void The_difference_has_exactly_the_changed_keys([Seeds(30)] int seed)
     {
         var random = new Random(seed);
         var before = Changed(SortedMap<object>.Empty, random, random.Next(2000));

@@ -11,7 +11,7 @@ public sealed class SortedMapTests
         ["", "a", "ab", "abcdefgh", "abcdefghi", "abcdefg\u00fe", "abcdefg\u00ff", "\u00ffa", "\u0100", "\u0101a", "a\0", "\uffff"];
 
     [Test]
-    public void The_map_behaves_like_a_SortedDictionary([Range(1, 60)] int seed)
+    public void The_map_behaves_like_a_SortedDictionary([Seeds(60)] int seed)
     {
         var random = new Random(seed);
         var expected = new SortedDictionary<string, int>(StringComparer.Ordinal);

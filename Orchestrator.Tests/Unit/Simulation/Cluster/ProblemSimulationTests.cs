@@ -19,6 +19,7 @@ public sealed class ProblemSimulationTests
     private int _healthy;
 
     [Test]
+    [Category("Slow")]
     public void A_service_that_stays_below_its_replicas_has_a_problem_and_a_healthy_cluster_has_none()
     {
         var seeds = Enumerable.Range(1, TestScale.Choose(sample: 10, all: 20, longRun: 300));

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 
-namespace Orchestrator.Tests.Integration.Harness;
+namespace Orchestrator.Tests.Support.Harness;
 
 /// <summary>A raw API response.</summary>
 internal sealed record ApiAnswer(int Status, string ContentType, string Body)

@@ -1,9 +1,8 @@
 using Orchestrator.Core.Primitives.Archives;
 using Orchestrator.NodeAgent.Runtime;
 
-namespace Orchestrator.Tests.Integration.Runtime;
+namespace Orchestrator.Tests.Unit.Runtime;
 
-[Category("Component"), Category("Smoke")]
 internal sealed class ScratchVolumesTests
 {
     [Test]

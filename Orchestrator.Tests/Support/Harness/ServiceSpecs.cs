@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Orchestrator.Tests.Integration.Harness;
+namespace Orchestrator.Tests.Support.Harness;
 
 /// <summary>Builds service specs and reads tasks, in the API's JSON.</summary>
 internal static class ServiceSpecs

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 
-namespace Orchestrator.Tests.Integration.Harness;
+namespace Orchestrator.Tests.Support.Harness;
 
 /// <summary>The startup options of a test daemon.</summary>
 internal sealed record DaemonSetup

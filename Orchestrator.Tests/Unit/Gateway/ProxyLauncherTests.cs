@@ -1,9 +1,9 @@
 using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.Tests.Support.Harness;
 
-namespace Orchestrator.Tests.Integration.Gateway;
+namespace Orchestrator.Tests.Unit.Gateway;
 
 /// <summary>Starting, replacing and stopping, with a shell script as the proxy.</summary>
-[Category("Component"), Category("Smoke")]
 internal sealed class ProxyLauncherTests
 {
     private const string Serves = """
