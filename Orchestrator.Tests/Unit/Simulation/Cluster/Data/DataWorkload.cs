@@ -82,19 +82,21 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
     /// <summary>Random requests would seldom hit the few seconds of a load.</summary>
     public void DumpIsLoading(ServiceTask task)
     {
-        var operation = scenario.Any([Operation.DeletePod, Operation.RemoveLabel, Operation.Constrain, Operation.Drain]);
-        if (Cluster.IsHealed || !scenario.Has(operation))
+        if (Cluster.IsHealed)
             return;
         var (spec, host) = (State.SpecOf(task), scenario.HostOf(task.NodeId!.Value));
+        // Loads are rare, so each one meets a deletion.
+        scenario.Later(0, 1, () => _teams[spec.Namespace].DeletePod(task));
+        var operation = scenario.Any([Operation.RemoveLabel, Operation.Constrain, Operation.Drain]);
+        if (!scenario.Has(operation))
+            return;
         scenario.Count(Effect.RequestDuringLoad);
         scenario.Later(0, 2, () =>
         {
-            switch (operation)
-            {
-                case Operation.DeletePod: _teams[spec.Namespace].DeletePod(task); break;
-                case Operation.Constrain: _teams[spec.Namespace].Constrain(spec.Name, Specs.NotOn(host.Id)); break;
-                default: UseCluster(operation, host); break;
-            }
+            if (operation == Operation.Constrain)
+                _teams[spec.Namespace].Constrain(spec.Name, Specs.NotOn(host.Id));
+            else
+                UseCluster(operation, host);
         });
     }
 
