@@ -3,6 +3,7 @@ using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Services;
 
@@ -147,13 +148,29 @@ public static class Revisions
     }
 
     /// <summary>The spec that a requested rollback restores; null if there is none. It is the whole previous spec if
-    /// that directly precedes the current one. Otherwise only the task settings are restored, so that later replica
-    /// counts and labels are kept.</summary>
+    /// that directly precedes the current one. Later scaling is kept. If the rollback replaces tasks, so are later
+    /// labels.</summary>
     public static ServiceSpec? PreviousSpec(StateSnapshot state, Service service)
     {
         if (service.PreviousRevision is not { } number || state.Revision(service.Id, number) is not { } before)
             return null;
-        return number + 1 == service.Revision ? before.Spec : WithTaskSettingsOf(state, before, service.Spec);
+        if (number + 1 == service.Revision)
+            return before.Spec;
+        return TemplateIdentity.Matches(service.Spec)(before.Spec)
+            ? before.Spec with { Mode = service.Spec.Mode, Rollback = service.Spec.Rollback }
+            : WithTaskSettingsOf(state, before, service.Spec);
+    }
+
+    /// <summary>Ignores what a rollback passes over: the scale, the rollback's own policy, and restrictions, which are
+    /// derived from the caller's permissions.</summary>
+    internal static bool AreSameForRollback(ServiceSpec first, ServiceSpec other)
+    {
+        var aligned = other with
+        {
+            Template = first.Template, Mode = first.Mode, Rollback = first.Rollback, Restrictions = first.Restrictions,
+        };
+        return TemplateIdentity.Matches(first)(other)
+            && Canonical.Same(SpecDefaults.Insert(first), SpecDefaults.Insert(aligned));
     }
 
     /// <summary>Restores a revision's task settings, and adjusts the ingress (domain) options to suit them.</summary>

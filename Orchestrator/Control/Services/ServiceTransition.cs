@@ -91,12 +91,9 @@ internal sealed class ServiceTransition(
         if (old.UpdateStatus is { State: UpdateState.Paused, From: not null })
             return true;
         // 2. After "deploy v1, deploy v2, scale", a rollback should still return to v1 and not just undo the scaling.
-        // So a change that keeps the task template also keeps a target that has another template.
-        if (IsRollback || ChangesTemplate)
+        if (IsRollback || ChangesTemplate || !Revisions.AreSameForRollback(old.Spec, next.Spec))
             return false;
-        if (old.PreviousRevision is not { } number || state.Revision(old.Id, number) is not { } target)
-            return false;
-        var templateRevisionOfTarget = TemplateIdentity.Find(state, old.Id, target.Spec)?.Number;
-        return templateRevisionOfTarget != old.TemplateRevision;
+        return old.PreviousRevision is { } number && state.Revision(old.Id, number) is { } target
+            && !Revisions.AreSameForRollback(target.Spec, old.Spec);
     }
 }
