@@ -110,7 +110,7 @@ public sealed class ServiceCreateTests
             """{"Parallelism":0,"Delay":1000000000,"FailureAction":"rollback","Monitor":2000000000,"MaxFailureRatio":0.2,"Order":"start-first"}""");
         yield return Case(
             "--rollback-delay 10ms", "RollbackConfig",
-            """{"Parallelism":1,"Delay":10000000,"FailureAction":"pause","MaxFailureRatio":0,"Order":"stop-first"}""");
+            """{"Parallelism":1,"Delay":10000000,"FailureAction":"pause","MaxFailureRatio":0,"Order":""}""");
         yield return Case(
             "--log-driver json-file --log-opt max-size=1m --log-opt max-file=2", "TaskTemplate.LogDriver",
             """{"Name":"json-file","Options":{"max-file":"2","max-size":"1m"}}""");

@@ -1,12 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;
 
 internal static class PolicyFlags
 {
-    private const string UpdateOrderNote = "\nDrains and rebalancing also follow this order. Without an update policy, "
+    private const string UpdateOrderNote = "\nDrains and rebalancing also follow this order. Without a stated order, "
         + "they start\nthe new task first, unless it is exclusive or has a writable mount.";
 
     public static IEnumerable<Option> Options() =>
@@ -42,10 +41,8 @@ internal static class PolicyFlags
     public static void Apply(Invocation cli, ServiceSpecDto spec)
     {
         ApplyRestart(cli, spec);
-        // Docker's CLI sets stop-first once any flag is given, which would override the default for domains.
-        var order = spec.Labels?.ContainsKey(GatewayOptions.Domains.Label) == true ? "" : "stop-first";
-        spec.UpdateConfig = Rollout(cli, "--update-", spec.UpdateConfig, order, ["pause", "continue", "rollback"]);
-        spec.RollbackConfig = Rollout(cli, "--rollback-", spec.RollbackConfig, order, ["pause", "continue"]);
+        spec.UpdateConfig = Rollout(cli, "--update-", spec.UpdateConfig, ["pause", "continue", "rollback"]);
+        spec.RollbackConfig = Rollout(cli, "--rollback-", spec.RollbackConfig, ["pause", "continue"]);
     }
 
     private static void ApplyRestart(Invocation cli, ServiceSpecDto spec)
@@ -59,13 +56,13 @@ internal static class PolicyFlags
         policy.Window = cli.Parse("--restart-window", DurationSyntax.ParseNanoseconds) ?? policy.Window;
     }
 
-    private static UpdateConfigDto? Rollout(
-        Invocation cli, string prefix, UpdateConfigDto? old, string order, string[] actions)
+    private static UpdateConfigDto? Rollout(Invocation cli, string prefix, UpdateConfigDto? old, string[] actions)
     {
         string[] names = ["parallelism", "delay", "monitor", "order", "failure-action", "max-failure-ratio"];
         if (!names.Any(name => cli.Has(prefix + name)))
             return old;
-        var config = old ?? new UpdateConfigDto { Parallelism = 1, FailureAction = "pause", Order = order };
+        // Docker's CLI also sets stop-first, which would override the defaults for domains and drains.
+        var config = old ?? new UpdateConfigDto { Parallelism = 1, FailureAction = "pause", Order = "" };
         config.Parallelism = cli.Count(prefix + "parallelism") ?? config.Parallelism;
         config.Delay = cli.Parse(prefix + "delay", DurationSyntax.ParseNanoseconds) ?? config.Delay;
         config.Monitor = cli.Parse(prefix + "monitor", DurationSyntax.ParseNanoseconds) ?? config.Monitor;
