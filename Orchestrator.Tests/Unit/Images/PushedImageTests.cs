@@ -238,24 +238,6 @@ public sealed class PushedImageTests
     }
 
     [Test]
-    public void A_global_rollout_passes_a_full_node_and_updates_it_after_its_recovery([Values("a", "b")] string full)
-    {
-        AddNode("a");
-        AddNode("b");
-        var service = _plane.AddService("web", 0, spec => spec with { Mode = new() { Kind = ModeKind.Global } });
-        _plane.Converge();
-        ChangeLabels(full, labels => labels.Add(LabelNames.DiskFull, "no space"));
-        _plane.UpdateService(service, spec => WithImage(spec, "app:2"));
-        _plane.Converge();
-        Assert.That(Images(), Is.EquivalentTo(new[] { "app:1", "app:2" }));
-        ChangeLabels(full, labels => labels.Remove(LabelNames.DiskFull));
-        _plane.Converge();
-        Assert.That(Images(), Is.EqualTo(new[] { "app:2", "app:2" }));
-
-        string[] Images() => [.. _plane.Running(service).Select(task => _plane.State.SpecOf(task).Template.Container.Image)];
-    }
-
-    [Test]
     public Task Nodes_that_never_reply_do_not_starve_the_collection_of_others()
     {
         foreach (var name in Enumerable.Range(0, 13).Select(number => $"n{number}"))

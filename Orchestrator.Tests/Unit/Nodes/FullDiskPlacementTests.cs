@@ -45,17 +45,43 @@ internal sealed class FullDiskPlacementTests
     }
 
     [Test]
-    public void A_new_job_runs([Values(ModeKind.ReplicatedJob, ModeKind.GlobalJob)] ModeKind mode)
+    public void A_new_job_runs(
+        [Values(ModeKind.ReplicatedJob, ModeKind.GlobalJob)] ModeKind mode,
+        [Values(LabelNames.DiskFull, LabelNames.MemoryPressure)] string condition)
     {
-        Set(LabelNames.DiskFull);
+        Set(condition);
         var job = _plane.AddService("clean", 1, spec => spec with { Mode = spec.Mode with { Kind = mode } });
         Run();
         Assert.That(_plane.State.TasksOf(job).Values.Select(task => task.NodeId?.Value), Is.EqualTo(["a"]));
     }
 
     [Test]
-    public void A_global_service_returns_after_a_drain_but_a_new_one_does_not_start()
+    public void A_job_prefers_a_node_without_pressure([Values(LabelNames.DiskFull, LabelNames.MemoryPressure)] string condition)
     {
+        Set(condition);
+        _plane.AddNode("b");
+        _plane.AddService("load", 3);
+        Run();
+        var job = _plane.AddService("clean", 1, spec => spec with { Mode = spec.Mode with { Kind = ModeKind.ReplicatedJob } });
+        Run();
+        Assert.That(_plane.State.TasksOf(job).Values.Select(task => task.NodeId?.Value), Is.EqualTo(["b"]));
+    }
+
+    [Test]
+    public void A_global_service_starts_and_is_updated()
+    {
+        var agent = AddGlobal("agent");
+        Set(LabelNames.DiskFull);
+        _plane.UpdateService(agent, spec => spec, template: true);
+        Run();
+        Assert.That(_plane.Running(agent).Single().Revision, Is.EqualTo(2));
+        Assert.That(_plane.Running(AddGlobal("new")), Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public void A_global_service_returns_after_a_drain([Values(0, 5)] int history)
+    {
+        _plane.ChangeCluster(cluster => cluster with { Spec = cluster.Spec with { TaskHistoryLimit = history } });
         var old = AddGlobal("old");
         Set(LabelNames.DiskFull);
         foreach (var availability in new[] { Availability.Drain, Availability.Active })
@@ -64,7 +90,6 @@ internal sealed class FullDiskPlacementTests
             Run();
             Assert.That(_plane.Running(old), Has.Length.EqualTo(availability == Availability.Active ? 1 : 0));
         }
-        Assert.That(_plane.Running(AddGlobal("new")), Is.Empty);
     }
 
     private ServiceId AddGlobal(string name)

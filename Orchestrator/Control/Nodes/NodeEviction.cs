@@ -148,7 +148,7 @@ public static class NodeEviction
 
     private static bool IsOfGlobalService(ServiceTask task) => task.PinnedNode is not null && !task.IsOfJob();
 
-    /// <summary>A global task's node accepts no new tasks: it is paused, full, unreachable or removed.</summary>
+    /// <summary>A global task's node accepts no new tasks: it is paused, unreachable or removed.</summary>
     public static bool IsNodeBlocked(StateSnapshot state, ServiceTask task) =>
-        task.PinnedNode is { } id && state.Node(id) is not { IsSchedulable: true };
+        task.PinnedNode is { } id && state.Node(id) is not { IsAvailable: true };
 }

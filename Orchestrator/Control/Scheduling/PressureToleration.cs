@@ -46,9 +46,13 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
         var limits = tolerances.Select(tolerance => tolerance.Node).OfType<Candidate>()
             .CountBy(candidate => candidate.Node.Key).ToDictionary();
         var tasksForAnyFullDisk = tolerances.Count(tolerance => tolerance.AnyFullDisk);
-        foreach (var candidate in table.All)
-            if (tasksForAnyFullDisk > 0 && candidate is { IsDiskFull: true, IsUnderMemoryPressure: false })
-                limits.Entry(candidate.Node.Key) += tasksForAnyFullDisk;
+        var tasksForAnyNode = tolerances.Count(tolerance => tolerance.AnyMemoryPressure);
+        foreach (var candidate in table.All.Where(candidate => candidate.IsDiskFull || candidate.IsUnderMemoryPressure))
+        {
+            var tasks = candidate.IsUnderMemoryPressure ? tasksForAnyNode : tasksForAnyFullDisk;
+            if (tasks > 0)
+                limits.Entry(candidate.Node.Key) += tasks;
+        }
         foreach (var (node, placedTasks) in state.TaskCountsByNode(group.Request.Service))
             if (limits.TryGetValue(node, out var pendingTasks))
                 limits[node] = pendingTasks + placedTasks;
@@ -66,17 +70,23 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
         if (previousNode is not null && IsTiedTo(previousNode.Node.Id, task))
             return new(previousNode, AnyFullDisk: false);
 
-        // 2. As a last resort, a replacement may use any node with only a full disk. It may also use its previous node
-        // under memory pressure. Jobs and services that scale to zero start without a predecessor, but may use a full
-        // disk too. Otherwise a cleanup job could not run, and an idle service could not start again.
+        // 2. A job runs under any pressure if it has no choice. It may be the cleanup, or the migration of a fix.
         var spec = group.Request.Spec;
-        var mayUseLastResort = predecessor is not null || spec.Mode.IsJob || ActivationOptions.ScalesToZero(spec);
+        var requiredNode = table.Find(task.PinnedNode ?? NodeOfBoundVolume(task));
+        var isRunnableJob = spec.Mode.IsJob && !MemoryPressure.HasEvicted(predecessor);
+        if (isRunnableJob && !HasHealthyAlternative(group))
+            return new(Node: null, AnyFullDisk: true, AnyMemoryPressure: true);
+        if (isRunnableJob)
+            return new(requiredNode, AnyFullDisk: false);
+
+        // 3. As a last resort, a replacement may use any node with only a full disk. It may also use its previous node
+        // under memory pressure. A service that scales to zero starts without a predecessor, but may use a full disk.
+        var mayUseLastResort = predecessor is not null || ActivationOptions.ScalesToZero(spec);
         if (mayUseLastResort && !HasHealthyAlternative(group))
             return new(previousNode is { IsUnderMemoryPressure: true } ? previousNode : null, AnyFullDisk: true);
 
-        // 3. A task that only one node can run tolerates a full disk there, but not memory pressure. An example is a
+        // 4. A task that only one node can run tolerates a full disk there, but not memory pressure. An example is a
         // database that was scaled to 0: its volume is bound, which means that all its tasks run on one node.
-        var requiredNode = table.Find(task.PinnedNode ?? NodeOfBoundVolume(task));
         return new(requiredNode is { IsUnderMemoryPressure: false } ? requiredNode : null, AnyFullDisk: false);
     }
 
@@ -114,5 +124,6 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
     /// <summary>The nodes under pressure that one pending task may use.</summary>
     /// <param name="Node">one such node, or null</param>
     /// <param name="AnyFullDisk">also every node that has a full disk, but no memory pressure</param>
-    private readonly record struct Tolerance(Candidate? Node, bool AnyFullDisk);
+    /// <param name="AnyMemoryPressure">also every node under memory pressure</param>
+    private readonly record struct Tolerance(Candidate? Node, bool AnyFullDisk, bool AnyMemoryPressure = false);
 }

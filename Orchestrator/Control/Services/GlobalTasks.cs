@@ -6,7 +6,8 @@ namespace Orchestrator.Control.Services;
 /// <summary>Keeps one task on each eligible node for global services and jobs, like a DaemonSet. An unreachable node
 /// keeps its task, which cannot move elsewhere and may still be running.</summary>
 /// <remarks>A node is eligible if it is not drained, and meets the spec's constraints, platforms and security
-/// restrictions. To get a new task, it must also be schedulable: ready, not paused, and with free disk space.</remarks>
+/// restrictions. To get a new task, it must also be ready and not paused. <see cref="PressureToleration"/> decides
+/// whether that task starts under disk or memory pressure.</remarks>
 internal static class GlobalTasks
 {
     /// <param name="run">the job's run number; 0 for a service</param>
@@ -38,12 +39,12 @@ internal static class GlobalTasks
             && plan.State.Nodes.Values.All(node => finishedNodes.Contains(node.Id) || !AcceptsNewTask(node, spec));
     }
 
-    /// <summary>Whether any node can run the spec. A paused or full node counts if it runs the service.</summary>
+    /// <summary>Whether any node can run the spec. A paused node counts if it runs the service.</summary>
     public static bool HasEligibleNode(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
         var running = state.ActiveTasksOf(service).Where(task => task.Status.State == TaskState.Running)
             .Select(task => task.PinnedNode).ToHashSet();
-        return state.Nodes.Values.Any(node => (node.IsSchedulable || (node.IsReady && running.Contains(node.Id)))
+        return state.Nodes.Values.Any(node => (node.IsAvailable || (node.IsReady && running.Contains(node.Id)))
             && IsEligible(node, spec));
     }
 
@@ -71,16 +72,10 @@ internal static class GlobalTasks
         var filledSlots = plan.Active.Select(task => task.SlotKey).Concat(plan.CompletedSlots).ToHashSet();
         var missing = from node in plan.State.Nodes.Values
                       let slot = new TaskSlot(run, 0, node.Id)
-                      where !filledSlots.Contains(slot) && (AcceptsNewTask(node, spec) || ReturnsToFullDisk(node))
+                      where !filledSlots.Contains(slot) && AcceptsNewTask(node, spec)
                       select slot;
         Replacement.FillSlots(plan, missing.Take(Scaling.MaxNewTasks), revision);
-
-        // A full disk does not keep a service from returning to its node, such as after a drain.
-        bool ReturnsToFullDisk(Node node) => node is { IsAvailable: true, IsDiskFull: true } && IsEligible(node, spec)
-            && plan.Tasks.Any(task => task.NodeId == node.Id);
     }
 
-    /// <summary>A job also runs on a node with a full disk, which it may be meant to clean up.</summary>
-    private static bool AcceptsNewTask(Node node, ServiceSpec spec) =>
-        (spec.Mode.IsJob ? node.IsAvailable : node.IsSchedulable) && IsEligible(node, spec);
+    private static bool AcceptsNewTask(Node node, ServiceSpec spec) => node.IsAvailable && IsEligible(node, spec);
 }

@@ -37,7 +37,7 @@ public sealed record PlacementPlan(
         var mode = service.Spec.Mode;
         if (mode.IsGlobal)
             return state.Nodes.Values
-                .Where(node => node.IsSchedulable && NodeEligibility.RejectionOf(node, service.Spec) is null)
+                .Where(node => node.IsAvailable && NodeEligibility.RejectionOf(node, service.Spec) is null)
                 .Select((node, at) => TaskOf(service, at + 1, now) with { Slot = 0, PinnedNode = node.Id });
         return Enumerable.Range(1, (int)Math.Min(MaxPlanTasks, mode.Concurrency))
             .Select(slot => TaskOf(service, slot, now));
