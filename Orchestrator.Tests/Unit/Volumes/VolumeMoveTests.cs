@@ -296,6 +296,21 @@ public sealed class VolumeMoveTests
     }
 
     [Test]
+    public void A_pruned_volume_fails_a_drain_only_if_a_service_needs_it([Values] bool isNeeded)
+    {
+        var db = Cluster.CreateOnA("db", Named("data"), spec => Mounting(spec, Named("data"), Named("wal")));
+        if (isNeeded)
+            Cluster.Scale(db, 0);
+        else
+            Cluster.Remove(db);
+        Cluster.Report("a", inventory => inventory with { Volumes = inventory.Volumes.RemoveAll(found => found.Name == "wal") });
+        _moves.Drain("a");
+        _moves.Run();
+        Assert.That(MoveRecords.AllIn(Cluster.State).Select(move => move.Phase),
+            Is.EqualTo([isNeeded ? VolumeMovePhase.Failed : VolumeMovePhase.Completed]));
+    }
+
+    [Test]
     public void A_drain_moves_what_it_can_and_keeps_the_other_tasks_running()
     {
         var db = Cluster.CreateOnA("db", Named("data"));

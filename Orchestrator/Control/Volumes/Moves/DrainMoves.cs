@@ -20,8 +20,12 @@ public static class DrainMoves
         var failed = FailuresOf(state, node).Where(move => !move.IsTargetFault).SelectMany(move => move.Volumes)
             .ToHashSet();
         return state.VolumesOn(node.Id).Where(copy => copy.IsActive && (copy.IsBound || !copy.Slots.IsEmpty)
-            && !failed.Contains(copy.Name) && !IsDisposable(state, copy));
+            && !failed.Contains(copy.Name) && !IsDisposable(state, copy) && !IsMissingAndUnused(state, copy));
     }
+
+    /// <summary>For example, the volume of a removed service after <c>docker volume prune</c> on its host.</summary>
+    internal static bool IsMissingAndUnused(StateSnapshot state, Volume copy) =>
+        new VolumeUsers(state).IsMissing(copy) && new InUse(state).Volumes.RejectionFor(copy) is null;
 
     /// <summary>A failed or cancelled move of the current drain. Its record prevents endless retries.</summary>
     public static bool IsFailureOfDrain(StateSnapshot state, VolumeMove move) =>

@@ -152,7 +152,8 @@ public sealed class MoveGroup
         if (slots.IsEmpty)
             return [];
         return _state.VolumesOn(copy.NodeId).Where(other => other.IsActive && other.Namespace == copy.Namespace
-            && other.Slots.Any(slots.Contains) && !_copies.Exists(known => known.Name == other.Name)).ToArray();
+            && other.Slots.Any(slots.Contains) && !_copies.Exists(known => known.Name == other.Name)
+            && !DrainMoves.IsMissingAndUnused(_state, other)).ToArray();
     }
 
     /// <summary>The tasks that must follow the copy: those that mount it or will once they are scheduled, those that
