@@ -46,6 +46,9 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         return [.. preconditions, .. _changeSet.Changes];
     }
 
+    internal static Volume WithRemovalRequest(Volume copy, string requestId) =>
+        copy with { RemovalId = $"{requestId}/{copy.Id}", Warning = "" };
+
     private static bool IsSelected(Volume copy, bool onlyStale, string? incomplete)
     {
         if (incomplete is not null)
@@ -60,7 +63,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         if (state.Node(copy.NodeId) is not { } host)
             _changeSet.Delete(copy);
         else if (host.Description.Capabilities.HasFlag(AgentCapabilities.Volumes))
-            _changeSet.Put(copy with { RemovalId = $"{requestId}/{copy.Id}", Warning = "" });
+            _changeSet.Put(WithRemovalRequest(copy, requestId));
         else // version 0.2 or earlier
             throw StorageException.Conflict($"volume {_displayName} is on node {copy.Hostname}, which cannot "
                 + "remove volumes: it needs this version of swarmnet");

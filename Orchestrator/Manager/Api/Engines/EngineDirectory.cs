@@ -56,6 +56,8 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
         return new EngineView(this, manager, engines.ToImmutable());
     }
 
+    public NodeId? NodeIdOf(NodeEngine engine) => engine == Local ? context.Node.Status.NodeId : engine.Node?.Id;
+
     /// <summary>Caches the node of a container or an exec. A full id never moves to another node.</summary>
     public void CacheNode(string id, NodeEngine engine)
     {

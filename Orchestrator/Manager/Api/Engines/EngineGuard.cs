@@ -17,7 +17,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 
     public bool IsInCluster => context.Node.Status is { Role: not LocalNodeRole.Inactive } or { IsLocked: true };
 
-    private NodeId? NodeId => engine == context.Engines.Local ? context.Node.Status.NodeId : engine.Node?.Id;
+    private NodeId? NodeId => context.Engines.NodeIdOf(engine);
 
     public static ListedImage Listed(JsonNode image) =>
         new(image.Text("Id"), image.Texts("RepoTags"), image.Texts("RepoDigests"));

@@ -45,9 +45,13 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
     private async Task RemoveOnHostAsync(HttpContext http, NodeEngine engine)
     {
         var (guard, name) = (new EngineGuard(context, engine), http.RouteText("id"));
-        if (guard.IsInCluster && await engine.FindAsync(PathOf(name), http.RequestAborted) is { } volume)
-            await guard.RequireUnusedVolumeAsync(volume.Text("Name"), http.Flag("force"), http.RequestAborted);
-        await engine.ForwardAsync(http);
+        if (!guard.IsInCluster || await engine.FindAsync(PathOf(name), http.RequestAborted) is not { } volume)
+        {
+            await engine.ForwardAsync(http);
+            return;
+        }
+        await guard.RequireUnusedVolumeAsync(volume.Text("Name"), http.Flag("force"), http.RequestAborted);
+        await new EngineVolumeRemoval(http, context, engine).DeleteAndRespondAsync(volume.Text("Name"));
     }
 
     /// <summary>Lists the volumes of reachable nodes, then those of unreachable nodes, then unplaced ones.</summary>
@@ -210,7 +214,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         if (ResolvesToOtherCopy(view, text, engine))
             throw ApiException.Conflict($"volume {text} has several copies: see swarmnet volume ls"
                 + $"{Namespaces.Flag(EngineNames.NamespaceOf(text))}, and name one as NODE/NAME");
-        await engine.ForwardAsync(http, PathOf(name) + http.Request.QueryString.ToUriComponent());
+        await new EngineVolumeRemoval(http, context, engine).DeleteAndRespondAsync(name);
     }
 
     /// <summary>With force, a missing volume is not an error, provided that all nodes have responded.</summary>

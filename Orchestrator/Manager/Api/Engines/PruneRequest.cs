@@ -66,6 +66,7 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
     private async Task<JsonNode> PruneAsync(NodeEngine engine)
     {
         var prune = new EnginePrune(http, context, engine);
+        var volumeRemoval = new EngineVolumeRemoval(http, context, engine);
         var report = kind switch
         {
             "containers" => await prune.PruneContainersAsync(),
@@ -73,6 +74,9 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
             "images" => await prune.PruneImagesAsync(),
             _ => null,
         };
-        return report ?? await prune.ForwardAsync();
+        report ??= await prune.ForwardAsync();
+        if (kind == "volumes")
+            await volumeRemoval.RemoveRecordsAsync(report.Texts("VolumesDeleted"));
+        return report;
     }
 }
