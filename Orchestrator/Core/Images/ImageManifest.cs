@@ -28,7 +28,7 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
         var type = ManifestMediaTypes.Contains(contentType ?? "") ? contentType! : root.Text("mediaType");
         if (root.TryGetProperty("manifests", out var list) && list.ValueKind == JsonValueKind.Array)
         {
-            var platforms = list.EnumerateArray().Select(PlatformOf).Where(IsKnown).Distinct();
+            var platforms = list.EnumerateArray().Select(PlatformOf).Where(ImagePlatform.IsKnown).Distinct();
             var linuxDigests = list.EnumerateArray().Where(entry => PlatformOf(entry).Os == "linux")
                 .Select(entry => entry.Text("digest")).Where(digest => ImageName.IsDigest(digest));
             return new ImageManifest(type, [.. platforms], "") { FirstImage = linuxDigests.FirstOrDefault("") };
@@ -43,7 +43,7 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
     public static ImmutableArray<ImagePlatform> ReadConfig(ReadOnlyMemory<byte> json)
     {
         using var document = JsonDocument.Parse(json);
-        return new[] { Platform(AsObject(document.RootElement)) }.Where(IsKnown).ToImmutableArray();
+        return new[] { Platform(AsObject(document.RootElement)) }.Where(ImagePlatform.IsKnown).ToImmutableArray();
     }
 
     /// <summary>The paths of the <c>VOLUME</c> instructions in the blob that <see cref="Config"/> names.</summary>
@@ -68,10 +68,6 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
 
     private static ImagePlatform Platform(JsonElement part) =>
         new(part.Text("architecture"), part.Text("os"), part.Text("variant"));
-
-    /// <summary>Manifest lists also contain build attestations, which have the platform <c>unknown</c>.</summary>
-    private static bool IsKnown(ImagePlatform platform) =>
-        platform.Os is { Length: > 0 } and not "unknown" && platform.Architecture is { Length: > 0 } and not "unknown";
 
     private static JsonElement AsObject(JsonElement value) =>
         value.ValueKind == JsonValueKind.Object ? value : throw new JsonException("expected a JSON object");

@@ -7,7 +7,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>Queries image registries directly, without an engine.</summary>
+/// <summary>Queries image registries. It needs no engine.</summary>
 /// <param name="insecure">all other registries require TLS</param>
 public sealed class RegistryClient(
     Func<HttpMessageHandler> createHandler, InsecureRegistries insecure, TimeProvider time)
@@ -31,9 +31,27 @@ public sealed class RegistryClient(
     {
     }
 
+    /// <summary>Used if no direct connection to a registry succeeds.</summary>
+    public IEngineRegistryClient? Engine { get; set; }
+
     /// <param name="credentials">null for anonymous access</param>
     /// <exception cref="RegistryException">no response, access denied, or no such image</exception>
-    public Task<RegistryImage> FindAsync(ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
+    public async Task<RegistryImage> FindAsync(ImageName image, RegistryCredentials? credentials, CancellationToken ct)
+    {
+        try
+        {
+            return await FindDirectlyAsync(image, credentials, ct);
+        }
+        catch (RegistryException e) when (Engine is not null && IsConnectionFailure(e))
+        {
+            if (await Engine.FindAsync(image, credentials, ct) is { } found)
+                return found;
+            throw;
+        }
+    }
+
+    private Task<RegistryImage> FindDirectlyAsync(
+        ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
         WithTimeoutAndErrorsAsync(image.Registry, async token =>
         {
             var client = new RegistrySession(_http.Value, insecure, image.Registry, credentials);
@@ -69,10 +87,19 @@ public sealed class RegistryClient(
         ReadConfigAsync(image, credentials, ImageManifest.ReadCreationTime, fallback: null, ct);
 
     /// <exception cref="RegistryException">the registry rejects them or does not respond</exception>
-    public Task LoginAsync(string registry, RegistryCredentials credentials, CancellationToken ct) =>
-        WithTimeoutAndErrorsAsync(
-            registry,
-            token => new RegistrySession(_http.Value, insecure, registry, credentials).GetAsync("", [], token), ct);
+    public async Task LoginAsync(string registry, RegistryCredentials credentials, CancellationToken ct)
+    {
+        try
+        {
+            var session = new RegistrySession(_http.Value, insecure, registry, credentials);
+            await WithTimeoutAndErrorsAsync(registry, token => session.GetAsync("", [], token), ct);
+        }
+        catch (RegistryException e) when (Engine is not null && IsConnectionFailure(e))
+        {
+            if (!await Engine.TryLoginAsync(credentials, ct))
+                throw;
+        }
+    }
 
     public void Dispose()
     {
@@ -144,6 +171,9 @@ public sealed class RegistryClient(
             throw new RegistryException(0, $"the registry {registry} sent an invalid response: {e.Message}", e);
         }
     }
+
+    private static bool IsConnectionFailure(RegistryException failure) =>
+        failure.InnerException is HttpRequestException or OperationCanceledException;
 
     private static string KeyOf(ImageName image, string digest) => $"{image.Registry}/{image.Path}@{digest}";
 

@@ -12,4 +12,8 @@ public readonly record struct ImagePlatform(string Architecture, string Os, stri
 {
     /// <summary>As in Docker, null (any) for 32-bit ARM: its variants differ, and 64-bit hosts can run it.</summary>
     public string? NodeArchitecture => Architecture == "arm" ? null : Architecture;
+
+    /// <summary>Manifest lists also contain build attestations, which have the platform <c>unknown</c>.</summary>
+    public static bool IsKnown(ImagePlatform platform) =>
+        platform.Os is { Length: > 0 } and not "unknown" && platform.Architecture is { Length: > 0 } and not "unknown";
 }

@@ -13,6 +13,7 @@ using Orchestrator.Executable.Recovery;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.NodeAgent.Clustering;
@@ -70,6 +71,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _registries = new RegistryClient(context.Options.InsecureRegistries, context.Time);
         _networks = RuntimeFactory.NetworksOf(context);
         Api = new ApiContext(this, _registries) { LogLevels = context.LogLevels, Time = context.Time };
+        _registries.Engine = new EngineRegistryClient(Api);
     }
 
     public ApiContext Api { get; }
