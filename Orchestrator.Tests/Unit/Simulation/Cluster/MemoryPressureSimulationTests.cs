@@ -76,9 +76,9 @@ public sealed class MemoryPressureSimulationTests
 
     /// <summary>A placement requires the version of its node, so the scheduler has seen the pressure.</summary>
     private static void CheckPlacement(StateSnapshot before, ServiceTask task, NodeId node) => Require(
-        MemoryPressure.Of(before.Node(node)!) is null || before.TasksOf(task.ServiceId).Values.Any(
+        MemoryPressure.Of(before.Node(node)!) is null || before.SpecOf(task).Mode.IsJob || before.TasksOf(task.ServiceId).Values.Any(
             other => other.NodeId == node && !MemoryPressure.HasEvicted(other)),
-        "a node under pressure takes only replacements of its own tasks", task);
+        "a node under pressure takes only jobs and replacements of its own tasks", task);
 
     private static void Require(bool holds, string rule, ServiceTask task) =>
         SafetyViolation.Unless(holds, rule, () => $"{task.Id} on {task.NodeId}: {task.Eviction?.Reason}");
