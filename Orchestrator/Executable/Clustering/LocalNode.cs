@@ -160,7 +160,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         var ct = linked.Token;
         using var scope = await _commandLock.AcquireAsync(ct);
         if (command.ForceNewCluster)
-            return await ForceNewClusterAsync(command);
+            return await ForceNewClusterAsync(command, ct);
         NodeRoleErrors.RequireNotMember(Status);
         var addresses = NodeSetup.ChooseAddresses(command.ListenAddress, command.AdvertiseAddress, _context);
         var dataAddress = NodeSetup.ChooseDataAddress(command.DataPathAddress);
@@ -344,12 +344,14 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             Discovery = DiagnoseDiscovery is { } diagnose ? await diagnose(ct) : null, Node = Status,
         };
 
-    /// <summary>Stops this manager, rewrites its Raft log and restarts it. Cannot be cancelled.</summary>
-    private async Task<string> ForceNewClusterAsync(InitCommand command)
+    /// <summary>Stops this manager, rewrites its Raft log and restarts it.</summary>
+    /// <param name="ct">cancels only the check for a quorum</param>
+    private async Task<string> ForceNewClusterAsync(InitCommand command, CancellationToken ct)
     {
         NodeRoleErrors.RequireManager(Status);
         var current = _runningNode!;
-        if (current.Manager?.Replica.Group.Status is { Leader: not null, FaultTolerance: >= 0, ReachableVoters: > 1 })
+        var self = new NodeId(current.State.NodeId);
+        if (current.Manager is { } manager && await QuorumCheck.HasQuorumWithOthersAsync(ContextOf(manager), self, ct))
             throw ApiException.Conflict("the cluster has a quorum, so its other managers would continue as a second "
                 + "cluster: nothing was changed. To keep only this manager, use swarmnet node demote on the others");
         var state = current.State with { Managers = [] }; // the former managers might report this node as removed
