@@ -189,7 +189,18 @@ internal sealed class GroupMember(
         _stop = new CancellationTokenSource();
         Machine = new RecordingMachine();
         Node = RaftNode.Open(options, contextOf(Machine) with { InitialMember = self });
-        group.Network.Open(Id, message => Node.ReceiveAsync(message, PeerCodec.SizeOf(message), _stop.Token));
+        var (node, stopped) = (Node, _stop.Token);
+        group.Network.Open(Id, async message =>
+        {
+            try
+            {
+                await node.ReceiveAsync(message, PeerCodec.SizeOf(message), stopped);
+            }
+            catch (OperationCanceledException) when (stopped.IsCancellationRequested)
+            {
+                // The member stopped while the message was in flight.
+            }
+        });
         _loop = Node.RunAsync(_stop.Token);
         IsRunning = true;
     }
