@@ -29,6 +29,11 @@ public static class ServiceAllocator
             return false;
         if (!ports.IsEmpty && !addresses.IsEmpty && IngressAddress(state, desired.Id, addresses) is { } ingress)
             addresses = addresses.Add(ingress);
+        if (state.Service(desired.Id) is { } stored)
+        {
+            addresses = FormerNetworks.KeptAddresses(state, desired, stored.VirtualAddresses).AddRange(addresses);
+            primary = FormerNetworks.KeptAddresses(state, desired, stored.PrimaryAddresses).AddRange(primary);
+        }
         service = desired with { VirtualAddresses = addresses, PrimaryAddresses = primary, IngressPorts = ports };
         return true;
     }

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Jobs;
+using Orchestrator.Control.Networks;
 using Orchestrator.Control.Stacks;
 
 namespace Orchestrator.Control.Services;
@@ -21,6 +22,8 @@ public static class ServiceReconciler
     /// <summary>The full reconciliation, without the fast path for a service that needs no changes.</summary>
     internal static Decision Reconcile(ReconcileContext context, Service service)
     {
+        if (FormerNetworks.Release(context.State, service) is { } release)
+            return new Decision([release], null);
         var (id, plan, historyLimit) = (service.Id, new TaskPlan(context, service.Id), HistoryLimitOf(context.State));
         var progress = new UpdateProgress(plan, service);
         // Changes to the service itself are committed alone; its tasks are reconciled afterwards.

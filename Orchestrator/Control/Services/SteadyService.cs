@@ -1,3 +1,4 @@
+using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Scheduling;
@@ -35,7 +36,7 @@ internal static class SteadyService
             isFilled[slot] = true;
             filledSlots++;
         }
-        return filledSlots == replicas;
+        return filledSlots == replicas && FormerNetworks.Release(state, service) is null;
     }
 
     /// <summary>True if this change of a task, such as a step of its start, leaves a steady service steady.</summary>

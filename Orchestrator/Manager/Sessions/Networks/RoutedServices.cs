@@ -1,6 +1,7 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Services;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
@@ -13,15 +14,17 @@ internal static class RoutedServices
     /// <returns>null if the service is on no network</returns>
     public static RoutedService? Of(StateSnapshot state, Service service, Service effective)
     {
-        var networks = state.NetworksOf(service.Spec);
+        var networks = state.NetworksOf(service.Spec).AddRange(FormerNetworks.Of(state, service));
         if (networks.IsEmpty)
             return null;
+        NetworkAttachment[] attachments =
+            [.. SpecsOfOldTasks(state, service).Prepend(service.Spec).SelectMany(spec => spec.Template.Networks)];
         return new RoutedService
         {
             Id = service.Id,
             Name = service.Spec.Name,
             Namespace = service.Namespace,
-            Endpoints = [.. networks.Select(network => EndpointOf(service, network))],
+            Endpoints = [.. networks.Select(network => EndpointOf(service, network, attachments))],
             Ports = service.IngressPorts,
             BySource = ServiceOptions.BalanceBySource.Of(service.Spec), // session affinity by client IP
             Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
@@ -55,16 +58,25 @@ internal static class RoutedServices
         return PlannedOutages.QueuesConnections(state, service) && DatabasePeers.OthersOf(state, service).IsEmpty;
     }
 
-    private static RoutedEndpoint EndpointOf(Service service, SwarmNetwork network)
+    /// <summary>The tasks of an earlier version keep their aliases until they stop. An update of aliases alone replaces
+    /// no task, so the newest spec of each version counts.</summary>
+    private static IEnumerable<ServiceSpec> SpecsOfOldTasks(StateSnapshot state, Service service) =>
+        state.TasksOf(service.Id).Values
+            .Where(task => task.Revision != service.TemplateRevision && task.Status.State.HoldsResources())
+            .DistinctBy(task => task.Revision).OrderBy(task => task.Revision).Select(state.SpecOf)
+            .Select(original => state.RevisionsOf(service.Id).Select(revision => revision.Spec)
+                .Last(spec => TemplateIdentity.AreSameVersion(original, spec)));
+
+    private static RoutedEndpoint EndpointOf(Service service, SwarmNetwork network, NetworkAttachment[] attachments)
     {
         var address = service.VirtualAddresses.FirstOrDefault(known => known.Network == network.Id);
-        var attachment = service.Spec.Template.Networks.FirstOrDefault(joined => joined.Network == network.Id.Value);
+        var aliases = attachments.Where(joined => joined.Network == network.Key).SelectMany(joined => joined.Aliases);
         return new RoutedEndpoint
         {
             Network = network.Id,
             Address = address?.Address ?? "",
             Address6 = address?.Address6 ?? "",
-            Aliases = attachment?.Aliases ?? [],
+            Aliases = [.. aliases.Distinct()],
             PrimaryAddress = service.PrimaryAddresses.FirstOrDefault(known => known.Network == network.Id),
         };
     }
