@@ -20,6 +20,14 @@ internal sealed class FakeNode : ILocalNode
 
     public Task<EngineUse?> ReadEngineUseAsync(EngineUseRequest request, CancellationToken ct) => Task.FromResult(Leader(request));
 
+    public List<string> DeletedVolumeRecords { get; } = [];
+
+    public Task<bool> ReportDeletedVolumesAsync(DeletedVolumesReport report, CancellationToken ct)
+    {
+        DeletedVolumeRecords.AddRange(report.Records);
+        return Task.FromResult(true);
+    }
+
     public RoutedNetwork? FindNetwork(NetworkId id) => null;
 
     public LocalEngine Engine { get; set; } = new()

@@ -83,6 +83,19 @@ public sealed class EngineGuardTests(bool isWorker)
         Assert.That(string.Join(' ', Removals), Is.EqualTo(deleted), response.Body);
     }
 
+    [TestCase("DELETE", "/volumes/junk")]
+    [TestCase("POST", """/volumes/prune?filters={"all":["true"]}""")]
+    public async Task A_worker_reports_the_records_of_deleted_volumes(string method, string path)
+    {
+        _host.Context.Manager = null;
+        _host.Node.Leader = request => EngineUses.Of(_host.State, _host.State.Node(FakeNode.Id)!, request) with
+        {
+            VolumeRecords = StringMap.Empty.Add("junk", "deleted").Add(Copy, "kept"),
+        };
+        var response = await _host.SendAsync(method, path);
+        Assert.That(_host.Node.DeletedVolumeRecords, Is.EqualTo(new[] { "deleted" }), response.Body);
+    }
+
     [Test]
     public async Task Nothing_is_deleted_without_managers()
     {

@@ -8,6 +8,7 @@ internal sealed class DeletedVolumesTests
     [TestCase("only copy", true)]
     [TestCase("stale copy", false)]
     [TestCase("same name", false)]
+    [TestCase("other node", false)]
     public void A_volume_starts_empty_after_the_deletion_of_its_only_copy(string situation, bool startsEmpty)
     {
         var cluster = new VolumeCluster();
@@ -24,8 +25,9 @@ internal sealed class DeletedVolumesTests
         if (situation == "same name")
             cluster.Report(node, inventory => inventory with { Volumes = [new() { Name = "data", IsLocal = true }] });
 
-        var records = DeletedVolumes.RecordsOf(cluster.State, cluster.State.Nodes[node], new HashSet<string> { copy.EngineName });
-        cluster.Plane.Apply([.. DeletedVolumes.RequestRemoval(cluster.State, records, "request", cluster.Plane.Now)]);
+        var records = DeletedVolumes.RecordsOn(cluster.State, cluster.State.Nodes[node]).Values.ToHashSet();
+        var reporter = situation == "other node" ? new NodeId("other") : copy.NodeId;
+        cluster.Plane.Apply([.. DeletedVolumes.RequestRemoval(cluster.State, reporter, records, "request", cluster.Plane.Now)]);
         cluster.Report(node, inventory => inventory with
         {
             Volumes = inventory.Volumes.RemoveAll(found => found.Name == copy.EngineName),

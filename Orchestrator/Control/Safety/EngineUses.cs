@@ -30,6 +30,7 @@ public static class EngineUses
             Images = request.RemovesImages ? [.. inUse.Images()] : [],
             IdleImages = request.RemovesImages ? [.. IdleImages(state)] : [],
             Mounts = [.. request.MountedVolumes.Select(name => CurrentCopies.On(state, node.Id, name))],
+            VolumeRecords = request.ListsVolumeRecords ? DeletedVolumes.RecordsOn(state, node) : StringMap.Empty,
         };
     }
 

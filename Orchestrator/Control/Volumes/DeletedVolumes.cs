@@ -4,31 +4,31 @@ namespace Orchestrator.Control.Volumes;
 /// its record, a volume starts empty. Pure.</summary>
 public static class DeletedVolumes
 {
-    /// <summary>A record stays if a stale copy exists, because the user must then choose between that and an empty
-    /// volume. It also stays if the deleted volume only had the name of a missing copy.</summary>
+    /// <summary>The IDs of the records that would end with the node's Docker volumes, by the volumes' names.</summary>
+    /// <remarks>A record stays if a stale copy exists, because the user must then choose between that and an empty
+    /// volume. It also stays if the deleted volume only had the name of a missing copy.</remarks>
     /// <param name="before">the state before the deletion</param>
-    public static ImmutableArray<Volume> RecordsOf(StateSnapshot before, Node node, IReadOnlySet<string> engineNames)
+    public static ImmutableSortedDictionary<string, string> RecordsOn(StateSnapshot before, Node node)
     {
         if (!node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes))
-            return [];
+            return StringMap.Empty;
         var users = new VolumeUsers(before);
-        return
-        [
-            .. before.VolumesOn(node.Id).Where(copy => engineNames.Contains(copy.EngineName) && !users.IsMissing(copy)
-                && before.CopiesOf(copy.Name).All(other => !other.IsStale)),
-        ];
+        return StringMap.Empty.SetItems(
+            from copy in before.VolumesOn(node.Id)
+            where !users.IsMissing(copy) && before.CopiesOf(copy.Name).All(other => !other.IsStale)
+            select KeyValuePair.Create(copy.EngineName, copy.Id));
     }
 
-    public static IEnumerable<Volume> Remaining(StateSnapshot state, ImmutableArray<Volume> records) =>
-        records.SelectMany(record => state.CopiesOf(record.Name).Where(copy => copy.Id == record.Id));
+    public static IEnumerable<Volume> Remaining(StateSnapshot state, NodeId node, IReadOnlySet<string> records) =>
+        state.VolumesOn(node).Where(copy => records.Contains(copy.Id));
 
     /// <summary>The node confirms the removal with a new list of its volumes. A record that was deleted at once could
     /// return from the old list.</summary>
     public static IEnumerable<Change> RequestRemoval(
-        StateSnapshot state, ImmutableArray<Volume> records, string requestId, DateTimeOffset now)
+        StateSnapshot state, NodeId node, IReadOnlySet<string> records, string requestId, DateTimeOffset now)
     {
         var changeSet = new VolumeChangeSet(state, now);
-        foreach (var copy in Remaining(state, records).Where(copy => copy is { IsActive: true, Lock: null }))
+        foreach (var copy in Remaining(state, node, records).Where(copy => copy is { IsActive: true, Lock: null }))
             changeSet.Put(VolumeWrites.WithRemovalRequest(copy, requestId));
         return changeSet.Changes;
     }

@@ -55,7 +55,7 @@ public sealed class AccessRole(params IEnumerable<Permission>[] grants)
         Grant(Verb.Create, "agent-session", "attachment", "log", "node-certificate", "node-stream"),
         // A demoted manager must learn that it was removed. GroupAdmission admits only managers.
         Grant(Verb.Create, "raft-member"),
-        Grant(Verb.Delete, "attachment", "membership"));
+        Grant(Verb.Delete, "attachment", "membership", "volume-record"));
 
     public static AccessRole Manager { get; } = new(
         Worker._grants,

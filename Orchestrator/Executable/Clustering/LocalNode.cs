@@ -336,6 +336,10 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             ? await new EngineUseClient(current.Agent, current.Identity, _context.Time).ReadAsync(request, ct)
             : null;
 
+    public async Task<bool> ReportDeletedVolumesAsync(DeletedVolumesReport report, CancellationToken ct) =>
+        _runningNode is { } current
+        && await new EngineUseClient(current.Agent, current.Identity, _context.Time).ReportAsync(report, ct);
+
     public RoutedNetwork? FindNetwork(NetworkId id) => _runningNode?.FindNetwork(id);
 
     public async Task<HostDiagnostics> CollectDiagnosticsAsync(CancellationToken ct) =>

@@ -24,6 +24,9 @@ public interface ILocalNode
     /// <summary>For a node without the cluster state; null if a manager is needed and none responds.</summary>
     Task<EngineUse?> ReadEngineUseAsync(EngineUseRequest request, CancellationToken ct);
 
+    /// <summary>For a node without the cluster state; false unless the leader has removed the records.</summary>
+    Task<bool> ReportDeletedVolumesAsync(DeletedVolumesReport report, CancellationToken ct);
+
     /// <summary>Makes this host the first manager of a new cluster.</summary>
     /// <remarks>With <see cref="InitCommand.ForceNewCluster"/>, the only manager of its existing cluster.</remarks>
     /// <returns>the node's id; the node record is readable on return</returns>

@@ -33,6 +33,7 @@ public sealed class Dispatcher
         var sessions = new SessionTable(context.Time);
         _shared = new SessionsContext(context, sessions, new StatusIntake(context, logger), new NodeWriter(context));
         StandaloneAddresses = new StandaloneAddresses(context, logger);
+        DeletedVolumes = new DeletedVolumeRecords(context.Store, context.Proposer, context.Time, context.Ids);
         Clones = new CloneGuard(_shared);
         _liveness = new LivenessLoop(context, sessions, _shared.Nodes, logger)
         {
@@ -50,6 +51,8 @@ public sealed class Dispatcher
 
     /// <summary>Allocates the IP addresses of containers that are started with <c>docker run</c>.</summary>
     internal StandaloneAddresses StandaloneAddresses { get; }
+
+    internal DeletedVolumeRecords DeletedVolumes { get; }
 
     /// <summary>Rejects a second host that connects with a node's identity.</summary>
     internal CloneGuard Clones { get; }

@@ -38,6 +38,7 @@ public static class DispatchingEndpoints
         Post(ClusterPaths.Detach, DetachAsync).Requires(Verb.Delete, "attachment");
         Post(ClusterPaths.EngineUse, (context, _, ct) => EngineUseAsync(context, store, ct))
             .Requires(Verb.Read, "engine-use");
+        Post(ClusterPaths.DeletedVolumes, DeletedVolumesAsync).Requires(Verb.Delete, "volume-record");
         Post(ClusterPaths.Session, SessionAsync).Requires(Verb.Create, "agent-session");
         Post(ClusterPaths.Logs + "/{requestId}", LogsAsync).Requires(Verb.Create, "log");
         Post(ClusterPaths.ManagerLogs, ManagerLogsAsync).Requires(Verb.Read, "log");
@@ -126,6 +127,14 @@ public static class DispatchingEndpoints
         var node = state.Node(ClusterCall.PeerOf(context).NodeId)
             ?? throw new RejectedException(StatusCodes.Status403Forbidden, "this node was removed from the cluster");
         await ClusterCall.WriteAsync(context, EngineUses.Of(state, node, request), ct);
+    }
+
+    /// <summary>A node can remove only the records of its own volumes.</summary>
+    private static async Task DeletedVolumesAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        var report = await ClusterCall.ReadAsync<DeletedVolumesReport>(context, EngineUseRequest.MaxBytes, ct);
+        if (!await dispatcher.DeletedVolumes.RemoveAsync(ClusterCall.PeerOf(context).NodeId, report, ct))
+            throw new RejectedException(StatusCodes.Status409Conflict, "the node has not confirmed the deletion");
     }
 
     private static async Task SessionAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)

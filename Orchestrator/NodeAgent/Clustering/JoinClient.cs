@@ -95,6 +95,14 @@ public sealed class JoinClient(TimeProvider clock)
                 await PostAsync(connector, address, ClusterPaths.EngineUse, body, timed, EngineUseRequest.MaxBytes));
         }, ct);
 
+    public Task<byte[]> ReportDeletedVolumesAsync(
+        string manager, LiveIdentity identity, DeletedVolumesReport report, CancellationToken ct) =>
+        CallLeaderAsync(manager, (address, timed) =>
+        {
+            var (connector, body) = (ClusterConnector.ForNode(identity, clock), RecordSerializer.Serialize(report));
+            return PostAsync(connector, address, ClusterPaths.DeletedVolumes, body, timed);
+        }, ct, DeletedVolumesReport.ConfirmationTimeout + RequestTimeout);
+
     private Task<byte[]> CallAsync(
         string path, string manager, LiveIdentity identity, byte[] body, CancellationToken ct) =>
         CallAsync(path, manager, identity, body, static reply => reply, ct);

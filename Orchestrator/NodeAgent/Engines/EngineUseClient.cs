@@ -3,7 +3,8 @@ using Orchestrator.NodeAgent.Clustering;
 
 namespace Orchestrator.NodeAgent.Engines;
 
-/// <summary>For a worker's Docker API: queries the leader for the local volumes and images that are in use.</summary>
+/// <summary>For a worker's Docker API: queries the leader for the local volumes and images that are in use, and
+/// reports deleted volumes.</summary>
 internal sealed class EngineUseClient(Agent agent, LiveIdentity identity, TimeProvider clock)
 {
     /// <returns>null if the request removes something and no leader responds</returns>
@@ -18,6 +19,22 @@ internal sealed class EngineUseClient(Agent agent, LiveIdentity identity, TimePr
         catch (JoinException)
         {
             return WithoutLeader(request); // also under a version 0.3 leader, which lacks the route
+        }
+    }
+
+    /// <returns>whether the leader has removed the records</returns>
+    public async Task<bool> ReportAsync(DeletedVolumesReport report, CancellationToken ct)
+    {
+        if (agent.Managers is not [var leader, ..])
+            return false;
+        try
+        {
+            await new JoinClient(clock).ReportDeletedVolumesAsync(leader, identity, report, ct);
+            return true;
+        }
+        catch (JoinException)
+        {
+            return false;
         }
     }
 

@@ -37,6 +37,9 @@ public static class ClusterPaths
     /// <summary>POST: <see cref="EngineUseRequest"/> → <see cref="Model.EngineUse"/>.</summary>
     public const string EngineUse = "/swarmnet/v1/engine-use";
 
+    /// <summary>POST: <see cref="DeletedVolumesReport"/> → nothing, once the records are gone.</summary>
+    public const string DeletedVolumes = "/swarmnet/v1/deleted-volumes";
+
     /// <summary>POST, frames both ways: <see cref="AgentMessage"/> in, <see cref="ManagerMessage"/> out.</summary>
     public const string Session = "/swarmnet/v1/session";
 

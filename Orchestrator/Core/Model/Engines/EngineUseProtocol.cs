@@ -17,6 +17,9 @@ public sealed record EngineUseRequest
     /// <summary>Allows deleting the volumes of services that a user scaled to 0. Version 0.4 ignores it.</summary>
     [Key(3)] public bool IsForced { get; init; }
 
+    /// <summary>Requests <see cref="EngineUse.VolumeRecords"/>. Version 0.5 ignores it.</summary>
+    [Key(4)] public bool ListsVolumeRecords { get; init; }
+
     public bool Removes => RemovesImages || !RemovedVolumes.IsEmpty;
 }
 
@@ -32,6 +35,20 @@ public sealed record EngineUse
 
     /// <summary>Images that exist in no registry, and whose services may run no task for a long time.</summary>
     [Key(3)] public ImmutableArray<string> IdleImages { get; init; } = [];
+
+    /// <summary>By engine name: the ID of the cluster's record that ends if a user deletes the volume.</summary>
+    [Key(4)] public ImmutableSortedDictionary<string, string> VolumeRecords { get; init; } = StringMap.Empty;
+}
+
+/// <summary>Tells the leader that a user has deleted volumes through a worker's Docker API.</summary>
+[MessagePackObject]
+public sealed record DeletedVolumesReport
+{
+    /// <summary>How long a manager waits for the node's new list of volumes.</summary>
+    public static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>Values of <see cref="EngineUse.VolumeRecords"/>.</summary>
+    [Key(0)] public ImmutableArray<string> Records { get; init; } = [];
 }
 
 [MessagePackObject]

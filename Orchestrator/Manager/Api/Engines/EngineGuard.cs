@@ -27,6 +27,10 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         IEnumerable<string> names, CancellationToken ct) =>
         (await QueryUseAsync(EngineUses.ForRemoval(names), ct)).KeptVolumes;
 
+    /// <inheritdoc cref="EngineUse.VolumeRecords"/>
+    public async Task<IReadOnlyDictionary<string, string>> VolumeRecordsAsync(CancellationToken ct) =>
+        (await QueryUseAsync(new() { ListsVolumeRecords = true }, ct)).VolumeRecords;
+
     public async Task<UsedImageIndex> KeptImagesAsync(CancellationToken ct) =>
         new((await QueryUseAsync(new() { RemovesImages = true }, ct)).Images);
 
@@ -86,7 +90,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 
     private async Task<EngineUse> QueryUseAsync(EngineUseRequest request, CancellationToken ct)
     {
-        if (!IsInCluster || request is { Removes: false, MountedVolumes.IsEmpty: true })
+        if (!IsInCluster || request is { Removes: false, MountedVolumes.IsEmpty: true, ListsVolumeRecords: false })
             return new EngineUse();
         var use = context.Manager is { } manager
             ? await ReadStateAsync(manager, request, ct)

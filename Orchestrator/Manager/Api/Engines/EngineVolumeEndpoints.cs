@@ -51,7 +51,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             return;
         }
         await guard.RequireUnusedVolumeAsync(volume.Text("Name"), http.Flag("force"), http.RequestAborted);
-        await new EngineVolumeRemoval(http, context, engine).DeleteAndRespondAsync(volume.Text("Name"));
+        await EngineVolumeRemoval.DeleteAndRespondAsync(http, context, engine, volume.Text("Name"));
     }
 
     /// <summary>Lists the volumes of reachable nodes, then those of unreachable nodes, then unplaced ones.</summary>
@@ -214,7 +214,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         if (ResolvesToOtherCopy(view, text, engine))
             throw ApiException.Conflict($"volume {text} has several copies: see swarmnet volume ls"
                 + $"{Namespaces.Flag(EngineNames.NamespaceOf(text))}, and name one as NODE/NAME");
-        await new EngineVolumeRemoval(http, context, engine).DeleteAndRespondAsync(name);
+        await EngineVolumeRemoval.DeleteAndRespondAsync(http, context, engine, name);
     }
 
     /// <summary>With force, a missing volume is not an error, provided that all nodes have responded.</summary>

@@ -1,39 +1,43 @@
-using Orchestrator.Control.Volumes;
-using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>Removes the cluster's records of the Docker volumes that one request deletes, if this node is a manager.
-/// Create it before the deletion.</summary>
-internal sealed class EngineVolumeRemoval(HttpContext http, ApiContext context, NodeEngine engine)
+/// <summary>Removes the cluster's records of the Docker volumes that one request deletes.</summary>
+/// <param name="records">by volume name; read before the deletion, after which every volume is just missing</param>
+internal sealed class EngineVolumeRemoval(
+    ApiContext context, NodeEngine engine, IReadOnlyDictionary<string, string> records, CancellationToken ct)
 {
-    private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(30);
+    public static async Task<EngineVolumeRemoval> PrepareAsync(
+        ApiContext context, NodeEngine engine, CancellationToken ct) =>
+        new(context, engine, await new EngineGuard(context, engine).VolumeRecordsAsync(ct), ct);
 
-    private readonly StateSnapshot? _before = context.Manager?.Store.Current;
-    private readonly CancellationToken _ct = http.RequestAborted;
-
-    public async Task DeleteAndRespondAsync(string name)
+    public static async Task DeleteAndRespondAsync(HttpContext http, ApiContext context, NodeEngine engine, string name)
     {
+        var ct = http.RequestAborted;
+        var removal = await PrepareAsync(context, engine, ct);
         var target = $"/volumes/{Uri.EscapeDataString(name)}{http.Request.QueryString.ToUriComponent()}";
-        using var request = await engine.CreateRequestAsync(HttpMethod.Delete, target, http.Version(), _ct);
-        using var response = await engine.SendAsync(request, _ct);
-        await NodeEngine.RequireSuccessAsync(response, _ct);
-        await RemoveRecordsAsync([name]);
+        using var request = await engine.CreateRequestAsync(HttpMethod.Delete, target, http.Version(), ct);
+        using var response = await engine.SendAsync(request, ct);
+        await NodeEngine.RequireSuccessAsync(response, ct);
+        await removal.RemoveRecordsAsync([name]);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
     public async Task RemoveRecordsAsync(IEnumerable<string> deleted)
     {
-        if (context.Manager is not { } manager || _before?.Node(context.Engines.NodeIdOf(engine)) is not { } node)
+        var report = new DeletedVolumesReport
+        {
+            Records = [.. deleted.Where(records.ContainsKey).Select(name => records[name])],
+        };
+        if (report.Records.IsEmpty || context.Engines.NodeIdOf(engine) is not { } node)
             return;
-        var records = DeletedVolumes.RecordsOf(_before, node, deleted.ToHashSet());
-        if (records.IsEmpty)
-            return;
-        await manager.CommitAsync(
-            state => DeletedVolumes.RequestRemoval(state, records, manager.Ids.Next(), manager.Time.GetUtcNow()), _ct);
-        if (!await manager.WaitUntilAsync(state => !DeletedVolumes.Remaining(state, records).Any(), ReportTimeout, _ct))
-            throw ApiException.Unavailable($"the data was deleted, but node {node.Description.Hostname} has not "
-                + "confirmed that: before you use the name again, wait until swarmnet volume ls no longer lists it");
+        var isConfirmed = context.Manager is { } manager
+            ? await new DeletedVolumeRecords(manager.Store, manager.Proposer, manager.Time, manager.Ids)
+                .RemoveAsync(node, report, ct)
+            : await context.Node.ReportDeletedVolumesAsync(report, ct);
+        if (!isConfirmed)
+            throw ApiException.Unavailable("the data was deleted, but the managers have not recorded that: before you "
+                + "use the name again, check that swarmnet volume ls no longer lists it");
     }
 }

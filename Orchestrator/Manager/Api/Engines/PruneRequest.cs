@@ -66,7 +66,8 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
     private async Task<JsonNode> PruneAsync(NodeEngine engine)
     {
         var prune = new EnginePrune(http, context, engine);
-        var volumeRemoval = new EngineVolumeRemoval(http, context, engine);
+        var volumeRemoval =
+            kind == "volumes" ? await EngineVolumeRemoval.PrepareAsync(context, engine, http.RequestAborted) : null;
         var report = kind switch
         {
             "containers" => await prune.PruneContainersAsync(),
@@ -75,7 +76,7 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
             _ => null,
         };
         report ??= await prune.ForwardAsync();
-        if (kind == "volumes")
+        if (volumeRemoval is not null)
             await volumeRemoval.RemoveRecordsAsync(report.Texts("VolumesDeleted"));
         return report;
     }
