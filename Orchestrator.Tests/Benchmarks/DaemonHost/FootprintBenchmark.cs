@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Orchestrator.Tests.Benchmarks.Peers;
 using Orchestrator.Tests.Integration.Volumes;
 
 namespace Orchestrator.Tests.Benchmarks.DaemonHost;

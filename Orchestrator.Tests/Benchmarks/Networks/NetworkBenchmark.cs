@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Orchestrator.Tests.Benchmarks.Peers;
 using Orchestrator.Tests.Integration.Networks;
 
 namespace Orchestrator.Tests.Benchmarks.Networks;

@@ -23,7 +23,7 @@ public sealed class Lab : IAsyncDisposable
 
     private readonly FileStream _claim;
     private readonly string _id;
-    private readonly Dictionary<string, string> _engineVariables = [];
+    private Dictionary<string, string> _engineVariables = [];
 
     private Lab(FileStream claim, int place)
     {
@@ -51,12 +51,21 @@ public sealed class Lab : IAsyncDisposable
     /// <summary>Starts hosts 1 to <paramref name="hosts"/>. Ignores the test where labs cannot run.</summary>
     /// <param name="dockerd">the engine's program; null is the lab's default, Engine 26</param>
     /// <param name="overlay2Hosts">the hosts with the classic image store; the others have containerd's</param>
+    /// <param name="swarmPulls">Swarm mode pulls images, instead of using only those that the engines have</param>
     public static async Task<Lab> UpAsync(
-        int hosts, string? dockerd = null, int[]? overlay2Hosts = null, CancellationToken ct = default)
+        int hosts, string? dockerd = null, int[]? overlay2Hosts = null, bool swarmPulls = false,
+        CancellationToken ct = default)
     {
         if (!Environment.IsPrivilegedProcess || !File.Exists("/usr/sbin/dockerd"))
             Assert.Ignore("a lab needs root and /usr/sbin/dockerd");
-        return await CreateAsync(dockerd, overlay2Hosts, ct, ["up", Text(hosts)], ["image"]);
+        var variables = new Dictionary<string, string>();
+        if (dockerd is not null)
+            variables["DOCKERD"] = dockerd;
+        if (overlay2Hosts is not null)
+            variables["LAB_OVERLAY2"] = string.Join(' ', overlay2Hosts);
+        if (swarmPulls)
+            variables["LAB_SWARM_PULLS"] = "1";
+        return await CreateAsync(variables, ct, ["up", Text(hosts)], ["image"]);
     }
 
     /// <summary>Hosts 1 to <paramref name="hosts"/> without engines. Ignores the test where labs cannot run.</summary>
@@ -64,17 +73,14 @@ public sealed class Lab : IAsyncDisposable
     {
         if (!Environment.IsPrivilegedProcess || !File.Exists("/usr/sbin/nft"))
             Assert.Ignore("hosts of a lab need root and /usr/sbin/nft");
-        return await CreateAsync(null, null, ct, ["hosts", Text(hosts)]);
+        return await CreateAsync([], ct, ["hosts", Text(hosts)]);
     }
 
     private static async Task<Lab> CreateAsync(
-        string? dockerd, int[]? overlay2Hosts, CancellationToken ct, params string[][] steps)
+        Dictionary<string, string> engineVariables, CancellationToken ct, params string[][] steps)
     {
         var lab = Claim();
-        if (dockerd is not null)
-            lab._engineVariables["DOCKERD"] = dockerd;
-        if (overlay2Hosts is not null)
-            lab._engineVariables["LAB_OVERLAY2"] = string.Join(' ', overlay2Hosts);
+        lab._engineVariables = engineVariables;
         try
         {
             await lab.ScriptAsync(ct, "down"); // cleans up after a killed test run

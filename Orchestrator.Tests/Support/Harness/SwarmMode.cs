@@ -1,6 +1,6 @@
-namespace Orchestrator.Tests.Benchmarks.Peers;
+namespace Orchestrator.Tests.Support.Harness;
 
-/// <summary>Docker's Swarm mode on the engines of a lab, as the peer in a benchmark.</summary>
+/// <summary>Docker's Swarm mode on the engines of a lab, as the peer in a benchmark or a differential test.</summary>
 internal static class SwarmMode
 {
     /// <summary>swarmnet runs on the same hosts, and listens on 2377 and 2378.</summary>
