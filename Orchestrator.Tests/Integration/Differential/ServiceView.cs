@@ -17,7 +17,8 @@ internal sealed record ServiceView(JsonNode Json, ImmutableArray<JsonNode> Tasks
 
     public string? Volume => (string?)Items(Container["Mounts"]).FirstOrDefault()?["Source"];
 
-    public string UpdateState => (string?)Json["UpdateStatus"]?["State"] ?? "";
+    /// <summary>Empty for a global service without tasks, whose rollback Swarm mode never marks as completed.</summary>
+    public string UpdateState => IsGlobal && !Tasks.Any(IsDesired) ? "" : $"{Json["UpdateStatus"]?["State"]}";
 
     public bool IsUpdating => UpdateState is "updating" or "rollback_started";
 
