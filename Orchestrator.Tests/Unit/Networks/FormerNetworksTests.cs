@@ -1,6 +1,9 @@
+using System.Net;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Sessions.Networks;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.Dns;
 using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Networks;
@@ -47,6 +50,39 @@ internal sealed class FormerNetworksTests
         _plane.UpdateService(_web, spec => WithImage(On(spec, "back"), "broken"));
         FailNewTasks();
         Assert.That(OnFront(), Does.EndWith(" shop"));
+    }
+
+    [Test]
+    public void The_virtual_IP_stays_reserved_while_a_paused_service_has_no_task()
+    {
+        var before = _plane.State.Service(_web)!.VirtualAddresses.Single();
+        _plane.UpdateService(_web, spec => WithImage(On(spec, "back"), "broken"));
+        FailNewTasks();
+        _plane.Scale(_web, 0);
+        _plane.Converge();
+        Assert.That(_plane.State.Service(_web)!.VirtualAddresses, Does.Contain(before));
+    }
+
+    [Test]
+    public void A_client_on_both_networks_resolves_the_service_where_it_has_ready_tasks([Values("web", "www", "tasks.web")] string name)
+    {
+        var client = _plane.AddNetworkedService("client", networks: ["back", "front"]);
+        _plane.Scale(client, 1);
+        _plane.Converge();
+        var before = Resolve(client, name);
+        Assert.That(before, Is.Not.Empty);
+        _plane.UpdateService(_web, spec => WithImage(On(spec, "back", "www"), "broken"));
+        FailNewTasks();
+        Assert.That(Resolve(client, name), Is.EqualTo(before));
+    }
+
+    private string[] Resolve(ServiceId client, string name)
+    {
+        var sent = new SessionNetworks().Next(RouteTable.Of(_plane.State), _plane.State.Node(new("one"))!)!;
+        var view = NetworkView.Empty.With(sent)!;
+        var address = IPAddress.Parse(_plane.Running(client).Single().Addresses[0].Address);
+        var origin = DnsOrigin.Of(DnsTables.Of(view, view.Networks.Values, []), address, _ => null);
+        return NameLookup.Find(origin, name)!.Addresses.V4;
     }
 
     private static ServiceSpec On(ServiceSpec spec, string network, params string[] aliases) => spec with

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Safety;
+
 namespace Orchestrator.Control.Networks;
 
 /// <summary>The networks that an update has removed from a service, but that its old tasks are still on. The service
@@ -15,9 +17,9 @@ public static class FormerNetworks
     internal static ImmutableArray<NetworkAddress> KeptAddresses(
         StateSnapshot state, Service desired, ImmutableArray<NetworkAddress> stored) =>
         state.Format < Formats.Version06 ? [] : stored.RemoveAll(address =>
-            !IsRemoved(state, desired.Spec, address.Network) || !HasTaskOn(state, desired.Id, address.Network));
+            !IsRemoved(state, desired.Spec, address.Network) || !IsNeeded(state, desired, address.Network));
 
-    /// <summary>Releases the virtual IPs on the networks that the last old task has left.</summary>
+    /// <summary>Releases the virtual IPs on the networks that no old task needs any more.</summary>
     /// <returns>null if there is none</returns>
     internal static Change? Release(StateSnapshot state, Service service)
     {
@@ -30,7 +32,7 @@ public static class FormerNetworks
         });
 
         bool IsUnused(NetworkAddress address) =>
-            IsRemoved(state, service.Spec, address.Network) && !HasTaskOn(state, service.Id, address.Network);
+            IsRemoved(state, service.Spec, address.Network) && !IsNeeded(state, service, address.Network);
     }
 
     /// <summary>No spec names the ingress network. It has no DNS names, and its virtual IPs are unused.</summary>
@@ -38,7 +40,9 @@ public static class FormerNetworks
         spec.Template.Networks.All(joined => joined.Network != network.Value)
         && state.Network(network) is { Spec.Ingress: false };
 
-    private static bool HasTaskOn(StateSnapshot state, ServiceId service, NetworkId network) =>
-        state.TasksOf(service).Values.Any(task =>
-            task.Status.State.HoldsResources() && task.Addresses.Any(address => address.Network == network));
+    /// <summary>A task is on the network, or an unfinished update may start one of the old version there.</summary>
+    private static bool IsNeeded(StateSnapshot state, Service service, NetworkId network) =>
+        state.TasksOf(service.Id).Values.Any(task =>
+            task.Status.State.HoldsResources() && task.Addresses.Any(address => address.Network == network))
+        || InUse.SpecsOf(state, service).Any(spec => !IsRemoved(state, spec, network));
 }

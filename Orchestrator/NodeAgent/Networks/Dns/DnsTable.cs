@@ -54,6 +54,8 @@ public sealed record DnsSelf(string Name, AddressRecords Addresses);
 
 public sealed record DnsZone
 {
+    public string Id { get; init; } = "";
+
     /// <summary>The network's name: <c>NAME.NETWORK</c> is resolved on this network only.</summary>
     public string Name { get; init; } = "";
 
@@ -84,6 +86,10 @@ public sealed record AddressRecords(
     /// <summary>For a task's name: its <c>--hostname</c>, which reverse lookups prefer.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Hostname { get; init; }
+
+    /// <summary>If the service has ready tasks, but none on this network: the IDs of their networks.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string[]? ReadyOn { get; init; }
 
     internal static AddressRecords Of(
         IEnumerable<NetworkAddress> addresses, RoutedNetwork network, bool isVirtual = false, bool isTask = false) =>

@@ -19,6 +19,7 @@ internal static class DnsTables
         {
             table.Zones[network.Number] = new DnsZone
             {
+                Id = network.Id.Value,
                 Name = network.Name.ToLowerInvariant(),
                 Internal = network.Internal,
                 Records = network.IsShared

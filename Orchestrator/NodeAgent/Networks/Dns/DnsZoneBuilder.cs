@@ -20,9 +20,11 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
             .Select(pair => new TaskOnNetwork(pair.Task, pair.Address!)).ToArray();
         AddTaskRecords(tasks);
         var tasksByService = tasks.ToLookup(pair => pair.Task.Service);
+        var readyByService = candidates.Where(task => task.IsReady).ToLookup(task => task.Service);
         foreach (var service in services)
             foreach (var endpoint in service.Endpoints.Where(endpoint => endpoint.Network == network.Id))
-                AddServiceRecords(service, endpoint, [.. tasksByService[service.Id]]);
+                AddServiceRecords(
+                    service, endpoint, [.. tasksByService[service.Id]], OtherNetworksOf(readyByService[service.Id]));
         // Add host names after service names: a host name that shadowed a service would bypass its load balancer.
         AddHostnameRecords(tasks);
         AddStandaloneRecords(tasks);
@@ -30,7 +32,10 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
         // A virtual IP without ready tasks refuses connections, so add it only if the name has no other address.
         foreach (var ips in _unreadyVips.ToLookup(entry => entry.Name, entry => entry.Address))
             if (_zone[ips.Key] is { V4: [], V6: [] } empty)
-                _zone[ips.Key] = Records(ips, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
+                _zone[ips.Key] = Records(ips, empty.IsVirtual) with
+                {
+                    IsService = true, Owner = empty.Owner, ReadyOn = empty.ReadyOn,
+                };
         return _zone;
     }
 
@@ -54,7 +59,8 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
     }
 
     /// <summary>Adds <c>NAME</c>, <c>tasks.NAME</c> and <c>primary.NAME</c> for a service and its aliases.</summary>
-    private void AddServiceRecords(RoutedService service, RoutedEndpoint endpoint, TaskOnNetwork[] tasks)
+    private void AddServiceRecords(
+        RoutedService service, RoutedEndpoint endpoint, TaskOnNetwork[] tasks, string[]? readyOn)
     {
         var taskIps = tasks.Where(pair => IsListed(service, pair.Task)).Select(pair => pair.Address).ToArray();
         var isVirtual = endpoint.Address.Length > 0; // Docker's endpoint mode vip, as opposed to dnsrr
@@ -65,13 +71,23 @@ internal sealed class DnsZoneBuilder(RoutedNetwork network)
             : Records(taskIps);
         foreach (var name in endpoint.Aliases.Prepend(service.Name).Select(name => name.ToLowerInvariant()).Distinct())
         {
-            Merge(name, addresses with { IsService = true, Owner = service.Id.Value });
+            Merge(name, addresses with { IsService = true, Owner = service.Id.Value, ReadyOn = readyOn });
             if (isUnready)
                 _unreadyVips.Add((name, vip));
-            Merge($"tasks.{name}", Records(taskIps));
+            Merge($"tasks.{name}", Records(taskIps) with { ReadyOn = readyOn });
             if (endpoint.PrimaryAddress is { } primary)
-                Merge($"primary.{name}", Records([primary], isVirtual: true) with { IsService = true });
+                Merge($"primary.{name}", Records([primary], isVirtual: true) with
+                {
+                    IsService = true, ReadyOn = readyOn,
+                });
         }
+    }
+
+    /// <returns>null if there is no task, or if one is on this network</returns>
+    private string[]? OtherNetworksOf(IEnumerable<RoutedTask> tasks)
+    {
+        var networks = tasks.SelectMany(task => task.Addresses).Select(address => address.Network).ToHashSet();
+        return networks.Count == 0 || networks.Contains(network.Id) ? null : [.. networks.Select(id => id.Value)];
     }
 
     /// <summary>DNS lists ready tasks. It also lists a single replica that is still starting, so that its peers can

@@ -12,8 +12,19 @@ internal static class NameLookup
 
     private static readonly string[] Suffixes = [FullSuffix, ShortSuffix, $".{SharedNetworkNames.Domain}"];
 
+    /// <summary>During an update that adds a network, a service has no ready task there. A client that also shares
+    /// the old tasks' network finds the name on that one.</summary>
+    internal static FoundName? Find(DnsOrigin origin, string name)
+    {
+        var found = FindFirst(origin, name);
+        if (found?.Addresses.ReadyOn is not { } readyOn)
+            return found;
+        return FindFirst(origin with { Networks = [.. origin.Networks.Where(zone => readyOn.Contains(zone.Id))] }, name)
+            ?? found;
+    }
+
     /// <summary>Tries each form of name in order of precedence, and the client's networks in search order.</summary>
-    internal static FoundName? Find(DnsOrigin origin, string name) =>
+    private static FoundName? FindFirst(DnsOrigin origin, string name) =>
         ResolveWithZoneSuffix(origin, name) // web.shop.svc.cluster.local
         ?? FirstFound(origin, network => ResolveUnqualified(origin, network, name)) // web, tasks.web
         ?? FirstFound(origin, network => ResolveWithNetwork(origin, network, name)) // web.backend
