@@ -51,7 +51,7 @@ run_check() { # run_check CHECK
     lifecycle) run_tests '(ControlPlaneSimulationTests|ClusterSimulationTests)&TestCategory!=Long' ;;
     data) SEED=1 SEEDS=100 run_tests DataSimulationTests.No_operation_loses_data ;;
     deployment) SEED=1 SEEDS=20 run_tests DeploymentSimulationTests ;;
-    *) scripts/test.sh "$1" ;;
+    *) SWARMNET_TEST_SCALE=all scripts/test.sh "$1" ;;
   esac
 } >"$log" 2>&1
 

@@ -5,11 +5,11 @@ namespace Orchestrator.Tests.Integration.Differential;
 /// <summary>A service and its tasks, as the Docker API returns them.</summary>
 internal sealed record ServiceView(JsonNode Json, ImmutableArray<JsonNode> Tasks)
 {
-    public JsonNode Spec => Json["Spec"]!;
+    public JsonNode Spec => Json[nameof(Spec)]!;
 
-    public JsonNode? PreviousSpec => Json["PreviousSpec"];
+    public JsonNode? PreviousSpec => Json[nameof(PreviousSpec)];
 
-    public string Name => (string)Spec["Name"]!;
+    public string Name => (string)Spec[nameof(Name)]!;
 
     public bool IsInStack => Spec["Labels"]?["com.docker.stack.namespace"] is not null;
 
@@ -24,7 +24,7 @@ internal sealed record ServiceView(JsonNode Json, ImmutableArray<JsonNode> Tasks
 
     public bool IsPaused => UpdateState is "paused" or "rollback_paused";
 
-    public string[] Constraints => [.. Items(Spec["TaskTemplate"]!["Placement"]?["Constraints"]).Select(text => $"{text}")];
+    public string[] Constraints => [.. Items(Spec["TaskTemplate"]!["Placement"]?[nameof(Constraints)]).Select(text => $"{text}")];
 
     public string[] NetworkIds => [.. Items(Spec["TaskTemplate"]!["Networks"]).Select(network => $"{network["Target"]}")];
 
@@ -69,6 +69,6 @@ internal sealed record ServiceView(JsonNode Json, ImmutableArray<JsonNode> Tasks
     {
         if (!IsDesired(task))
             return !IsRunning(task);
-        return IsRunning(task) || IsPending(task) || IsBroken(task["Spec"]!["ContainerSpec"]!["Image"]);
+        return IsRunning(task) || IsPending(task) || IsBroken(task[nameof(Spec)]!["ContainerSpec"]!["Image"]);
     }
 }

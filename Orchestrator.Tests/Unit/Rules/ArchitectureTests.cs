@@ -74,8 +74,8 @@ public sealed class ArchitectureTests
     {
         string[] own =
         [
-            "Applications", "Builders", "Chaos", "Compatibility", "Harness", "Manual", "Operations", "Peers", "Rules", "Samples", "Simulation",
-            "Soak", "Upgrades",
+            "Applications", "Builders", "Chaos", "Compatibility", "Differential", "Harness", "Manual", "Operations", "Peers",
+            "Rules", "Samples", "Simulation", "Soak", "Upgrades",
         ];
         var folders = SourceTree.Tests.Select(file => file.Folder.Split('/').ElementAtOrDefault(2)).OfType<string>();
         Assert.That(folders.Except(SourceTree.Product.SelectMany(file => file.Folder.Split('/'))), Is.EquivalentTo(own));
