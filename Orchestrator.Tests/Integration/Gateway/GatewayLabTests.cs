@@ -132,7 +132,7 @@ internal sealed class GatewayLabTests
         {
             // Each through the host that does not have the tasks.
             var slow = Services.Select((service, at) =>
-                Lab.Client.FetchAsync(Lab.Address(Hosts[1 - at]), $"http://{service}.test/sleep?20")).ToArray();
+                Lab.Client.PostAsync(Lab.Address(Hosts[1 - at]), $"http://{service}.test/sleep?20")).ToArray();
             foreach (var replicas in tasks)
                 await Eventually.Get(
                     "the slow request at a task",

@@ -60,6 +60,15 @@ internal static class HttpBackend
         return await client.GetStringAsync(new Uri(url));
     }
 
+    /// <summary>Like <see cref="FetchAsync"/>, but no proxy retries the request on another task.</summary>
+    public static async Task<string> PostAsync(this NetworkSpace from, string address, string url)
+    {
+        using var client = from.ClientOf(address);
+        using var body = new StringContent("once");
+        using var response = await client.PostAsync(new Uri(url), body);
+        return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
+    }
+
     /// <inheritdoc cref="FetchAsync"/>
     public static async Task<BackendEcho> EchoAsync(this NetworkSpace from, string address, string url) =>
         JsonSerializer.Deserialize<BackendEcho>(await from.FetchAsync(address, url))!;
