@@ -63,6 +63,8 @@ internal sealed class PublishedPortCallTests(bool usesIpv6)
     [Test]
     public async Task A_UDP_caller_moves_to_another_task_when_its_task_stops()
     {
+        // Nothing resends a datagram that is lost while the new hosts still discover each other.
+        await Eventually.Get("a connection between the hosts", CallAsync, reply => reply == $"web.12 sees {CallerAddress}");
         using var socket = _caller.Space.Udp(Entry.AddressFamily);
         await socket.ConnectAsync(Entry);
         Assert.That(await RouterLab.SayAsync(socket), Is.EqualTo($"web.12 sees {CallerAddress}"));

@@ -57,7 +57,9 @@ with_context() ( # with_context COMMAND...: through the current context
 )
 
 inside() { # inside SERVICE COMMAND...: through host1's engine, because the first releases have no exec
-  engine 1 exec "$(engine 1 ps -q --filter "label=com.docker.swarm.service.name=$1" | sed -n 1p)" "${@:2}"
+  # After a failed update, the newest container is an unhealthy one that is about to stop.
+  local filters=(--filter "label=com.docker.swarm.service.name=$1" --filter health=healthy --filter health=none)
+  engine 1 exec "$(engine 1 ps -q "${filters[@]}" | sed -n 1p)" "${@:2}"
 }
 
 forget_images() { # removes the tags that a scenario has pushed or built
