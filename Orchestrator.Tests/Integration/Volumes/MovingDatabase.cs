@@ -23,10 +23,12 @@ internal sealed class MovingDatabase(LabCluster cluster)
 
     private string Ledger => $"{cluster.Lab.Directory}/acknowledged";
 
-    public async Task DeployAsync()
+    /// <param name="image">the name under which the server's image is used</param>
+    public async Task DeployAsync(string image = "postgres:17", params string[] flags)
     {
         var images = (await Programs.RunAsync($"{Programs.RepositoryRoot}/scripts/lab-cache", "images")).Succeeded();
         await Task.WhenAll(Hosts.Select(host => cluster.Lab.DockerAsync(host, "load", "-qi", images)));
+        await Task.WhenAll(Hosts.Select(host => cluster.Lab.DockerAsync(host, "tag", "postgres:17", image)));
         var password = $"{cluster.Lab.Directory}/password";
         await File.WriteAllTextAsync(password, "test");
         await File.WriteAllTextAsync(Ledger, "");
@@ -36,7 +38,7 @@ internal sealed class MovingDatabase(LabCluster cluster)
         [
             .. create, "--name", "db", "-e", "POSTGRES_PASSWORD_FILE=/password", "--stop-grace-period", "1m",
             "--mount", $"type=bind,source={password},target=/password,readonly",
-            "--mount", "source=data,target=/var/lib/postgresql/data", "postgres:17",
+            "--mount", "source=data,target=/var/lib/postgresql/data", .. flags, image,
         ]);
         await RunAsync(
         [

@@ -150,13 +150,6 @@ public sealed class PrimaryLastTests
             Change.Update(State.Task(staying.Id)! with { Status = staying.Status.WithError(error) }));
     }
 
-    [Test]
-    public void A_database_image_stops_first_in_any_order([Values("postgres:17", "app:1")] string image)
-    {
-        var template = new TaskTemplate { Container = new() { Image = image, Mounts = [VolumeCluster.Named("data")] } };
-        Assert.That(WritableMounts.NeedSingleWriter(template, UpdateOrder.StartFirst), Is.EqualTo(image != "app:1"));
-    }
-
     private static ServiceSpec Budgeted(ServiceSpec spec) =>
         spec with { Labels = spec.Labels.Add("swarmnet.max-unavailable", "1") };
 

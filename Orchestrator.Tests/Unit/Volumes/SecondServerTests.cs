@@ -25,6 +25,9 @@ internal sealed class SecondServerTests : RouteFixture
     [TestCase($"service create -d --no-resolve-image --name two --mount source=conf,target=/conf {Data} postgres:17 postgres -D /conf")]
     [TestCase("service update -d --autoscale min=1,max=2,cpu=50% --reserve-cpu 0.1 db")]
     [TestCase("service scale -d db=2")]
+    [TestCase($"service create --dry-run --no-resolve-image --name two {Data} postgres:17")]
+    [TestCase("service update --dry-run --replicas 2 db")]
+    [TestCase("service update -d --replicas 2 --entrypoint sh --args start db")]
     [TestCase("service create -d --no-resolve-image --name two --replicas 9 --mount source=data2,target=/pg -e PGDATA=/pg/x postgres:17")]
     public async Task A_second_server_is_refused(string command) =>
         Assert.That(await RefusalAsync(command, ExitCode.Conflict), Does.Contain("two database servers on volume data"));
@@ -34,6 +37,7 @@ internal sealed class SecondServerTests : RouteFixture
     [TestCase($"{Data} -e PGDATA=/var/lib/postgresql/data/two postgres:17")]
     [TestCase($"{Data} --constraint node.hostname==other postgres:17")]
     [TestCase($"{Data} backup")]
+    [TestCase($"{Data} --single-writer none postgres:17")]
     [TestCase($"{Data} postgres:17 postgres -D /var/lib/postgresql/data/two")]
     [TestCase("--mount source=data,target=/pg -e PGDATA=/pg/two postgres:17")]
     [TestCase("--mount source=data,target=/data/db mongo")]

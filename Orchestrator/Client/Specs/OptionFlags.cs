@@ -68,7 +68,7 @@ internal static class OptionFlags
         "fs" or "run" or "expand" or "container" or "share" or "pre" => FlagSection.Container,
         "network" or "publish" or "balance" or "dns" or "allow" or "bandwidth" => FlagSection.Networking,
         "domain" or "http" => FlagSection.Http,
-        "volume" or "volumes" => FlagSection.Storage,
+        "volume" or "volumes" or "single" => FlagSection.Storage,
         _ => FlagSection.Placement,
     };
 

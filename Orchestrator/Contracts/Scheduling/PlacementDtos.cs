@@ -18,6 +18,8 @@ public sealed record PlacementPlanDto
     /// <summary>The immediate preemptions, one entry per otherwise unschedulable task; null if none.</summary>
     public IReadOnlyList<PushedOutDto>? PushedOut { get; set; }
 
+    public IReadOnlyList<DefaultDto>? Defaults { get; set; }
+
     public IReadOnlyList<string>? Warnings { get; set; }
 }
 

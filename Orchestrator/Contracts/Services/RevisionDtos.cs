@@ -50,5 +50,8 @@ public sealed record ServiceChangeDto
     /// <summary>Whether the service is a job that would run again.</summary>
     public bool RunsAgain { get; set; }
 
+    /// <summary>The defaults that would apply afterwards.</summary>
+    public IReadOnlyList<DefaultDto>? Defaults { get; set; }
+
     public IReadOnlyList<string>? Warnings { get; set; }
 }

@@ -30,9 +30,23 @@ public sealed record ServiceDto
     [JsonPropertyName("URLs")]
     public IReadOnlyList<string>? Urls { get; set; }
 
+    /// <summary>Only for a single service, with <c>insertDefaults=true</c>.</summary>
+    public IReadOnlyList<DefaultDto>? Defaults { get; set; }
+
     /// <summary>The desired task revision, to compare with <see cref="TaskRowDto.Revision"/>.
     /// Only in the cluster watch stream.</summary>
     public ulong? TemplateRevision { get; set; }
+}
+
+/// <summary>A default that applies to a service, but that Swarm mode does not have.</summary>
+public sealed record DefaultDto
+{
+    /// <summary>The flag that overrides the default, if there is one: <c>--stop-grace-period</c>.</summary>
+    public string Setting { get; set; } = "";
+
+    public string Value { get; set; } = "";
+
+    public string Reason { get; set; } = "";
 }
 
 public sealed record EndpointDto

@@ -62,18 +62,9 @@ internal sealed class DumpPlacement(StateSnapshot state, BackupRun run, RestoreT
         // A staged task gets no traffic, but a replica must stay connected to its peers to replicate the dump.
         if (ReplicaVolumes.MayBeReplica(state, copy) || NeedsPeersDuringLoad(state.Service(database.ServiceId)!))
             return false;
-        // The load would advance a write-ahead log on another volume, and so ruin the earlier copy.
-        if (RestoreEffects.OtherDataOf(state, database, copy).Any(DatabaseImages.MayBeLog))
-            return false;
         return LoadReadiness.WriterOf(state, copy) is not null; // a service must start the task on the new copy
     }
 
-    /// <summary>An SQL standby catches up after the load, unlike a member of a Galera cluster or replica set.</summary>
-    private bool NeedsPeersDuringLoad(Service service)
-    {
-        var container = service.Spec.Template.Container;
-        var isGalera = container.Args.Any(argument => argument.StartsWith("--wsrep", StringComparison.Ordinal));
-        var peersCatchUp = DatabaseImages.IsPostgres(container) || (DatabaseImages.IsMySql(container) && !isGalera);
-        return !peersCatchUp && !DatabasePeers.OthersOf(state, service).IsEmpty;
-    }
+    private bool NeedsPeersDuringLoad(Service service) =>
+        !state.DefaultsOf(service).MembersCatchUp && !DatabasePeers.OthersOf(state, service).IsEmpty;
 }

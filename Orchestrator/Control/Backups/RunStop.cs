@@ -63,7 +63,7 @@ internal sealed class RunStop(StateSnapshot state, BackupRun run, RunChangeSet c
             return Requeue();
         var killed = copies.SelectMany(copy => VolumeLocks.UsersOf(state, copy))
             .FirstOrDefault(task => task.Status.Suspension is { WasKilled: true });
-        var warning = killed is not null && DatabaseImages.IsDatabase(state.SpecOf(killed).Template.Container)
+        var warning = killed is not null && !WriterClaims.Of(state, killed).IsEmpty
             ? $"task {state.NameOf(killed)} was killed before it had shut down, and may have lost data: raise its "
                 + "--stop-grace-period"
             : "";

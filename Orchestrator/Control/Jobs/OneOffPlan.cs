@@ -22,9 +22,6 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
 
     private static readonly string[] PerTaskFields = [".Node.", ".Task.ID", ".Task.Name", ".Task.IP"];
 
-    /// <summary>The job locks its data: tasks that would also write there do not start while it has a task.</summary>
-    public bool IsExclusive => Spec.Labels.ContainsKey(OneOffLabels.Exclusive);
-
     /// <param name="sourceTask">the task whose slot and node are used; null if the service has none</param>
     public static OneOffPlan For(
         StateSnapshot state, Service source, ServiceTask? sourceTask, string name, NodeId manager, DateTimeOffset now)
@@ -48,12 +45,16 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         return WithSharedData(state, spec, source, now);
     }
 
-    public IEnumerable<ServiceTask> OtherWriters(StateSnapshot state) => WritableDataOf(Spec)
+    /// <summary>The mounts that no other task may write to when the command begins.</summary>
+    private ImmutableArray<Mount> OwnMounts { get; init; } = [];
+
+    /// <summary>The tasks that must end before the command begins.</summary>
+    public IEnumerable<ServiceTask> OtherWriters(StateSnapshot state) => OwnMounts
         .SelectMany(mount => WriterGate.WritersOf(state, Spec.Namespace, mount))
         .Where(task => state.SpecOf(task).Name != Spec.Name);
 
     /// <summary>If no task writes to the job's data, the job locks it. Data that a task writes to is mounted read-only
-    /// if a database or a single-writer service is involved, and otherwise only causes a warning.</summary>
+    /// if either side claims it or that task is exclusive, and otherwise only causes a warning.</summary>
     private static OneOffPlan WithSharedData(StateSnapshot state, ServiceSpec spec, Service source, DateTimeOffset now)
     {
         var data = WritableDataOf(spec).ToList();
@@ -63,15 +64,20 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
             from mount in data
             from task in WriterGate.WritersOf(state, spec.Namespace, mount)
             where IsOutOfCrashLoop(task, now) // the command may be meant to repair the data of a crashing service
-            select (Mount: mount, Writer: state.SpecOf(task))).ToList();
+            select (Mount: mount, Writer: task)).ToList();
+        var claims = WriterClaims.Of(state, source);
         if (shared.Count == 0)
-            return AsSoleWriter(spec, source.Spec, TargetsOf(data));
-        var unsafeToShare = shared.FindAll(use => DatabaseImages.IsDatabase(spec.Template.Container)
-            || DatabaseImages.IsDatabase(use.Writer.Template.Container) || ServiceOptions.Exclusive.Of(use.Writer));
-        if (unsafeToShare is [var (_, writer), ..])
-            return AsReadOnly(spec, shared.ConvertAll(use => use.Mount), writer);
-        return new(spec, $"this command can write to {TargetsOf(shared.Select(use => use.Mount))} at the same time "
-            + $"as service {string.Join(", ", shared.Select(use => use.Writer.Name).Distinct())}");
+            return AsSoleWriter(spec, source.Spec, !claims.IsEmpty, TargetsOf(data)) with { OwnMounts = [.. data] };
+        var claimed = claims.SelectMany(claim => SingleWriter.MountsOf(spec.Template, claim)).Intersect(data).ToList();
+        var unsafeToShare = shared.FindAll(use => claimed.Contains(use.Mount)
+            || WriterGate.Claims(state, use.Writer, spec.Namespace, use.Mount)
+            || ServiceOptions.Exclusive.Of(state.SpecOf(use.Writer)));
+        var writers = string.Join(", ", shared.Select(use => state.SpecOf(use.Writer).Name).Distinct());
+        var plan = unsafeToShare.Count > 0
+            ? AsReadOnly(spec, unsafeToShare.ConvertAll(use => use.Mount), state.SpecOf(unsafeToShare[0].Writer))
+            : new(spec, $"this command can write to {TargetsOf(shared.Select(use => use.Mount))} at the same time "
+                + $"as service {writers}");
+        return plan with { OwnMounts = [.. claimed.Except(shared.Select(use => use.Mount))] };
     }
 
     private static OneOffPlan AsReadOnly(ServiceSpec spec, List<Mount> readOnly, ServiceSpec writer)
@@ -88,9 +94,9 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         return new(spec with { Template = template }, warning);
     }
 
-    private static OneOffPlan AsSoleWriter(ServiceSpec spec, ServiceSpec source, string targets)
+    private static OneOffPlan AsSoleWriter(ServiceSpec spec, ServiceSpec source, bool hasClaims, string targets)
     {
-        var mustWait = !source.Mode.IsJob && WritableMounts.NeedSingleWriter(source.Template, source.Update?.Order);
+        var mustWait = hasClaims || (!source.Mode.IsJob && source.Update?.Order != UpdateOrder.StartFirst);
         return new(spec with { Labels = spec.Labels.Add(OneOffLabels.Exclusive, "true") }, mustWait
             ? $"service {source.Name} starts no task until this command ends, because both write to {targets}"
             : $"this command can write to {targets}, and so can a task of {source.Name} that starts meanwhile");

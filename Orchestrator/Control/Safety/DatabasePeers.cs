@@ -1,36 +1,44 @@
-using Orchestrator.Core.Images;
-
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Detects peers: replicas of one database that a Compose file declares as separate services. Peers have the
-/// same stack and image, one task each, and their own writable data. Pure.</summary>
-/// <remarks>This is a heuristic, so callers may use it only to delay a stop or to rank nodes.</remarks>
+/// <summary>Finds the members of a group: services of one stack that stop one at a time, such as the replicas of a
+/// database. The label <c>swarmnet.group</c> declares a group. Without it, the stored default applies. Pure.</summary>
 public static class DatabasePeers
 {
+    private const string None = "none";
+
+    /// <returns>null if the label is absent or <c>none</c></returns>
+    public static string? DeclaredBy(ServiceSpec spec) =>
+        ServiceOptions.Group.Of(spec) is { Length: > 0 } name and not None && !spec.Mode.IsJob ? name : null;
+
     public static ImmutableArray<Service> OthersOf(StateSnapshot state, Service service)
     {
-        if (!IsCandidate(state, service))
+        if (DeclaredBy(service.Spec) is { } name)
+            return [.. StackPeersOf(state, service).Where(other => DeclaredBy(other.Spec) == name)];
+        if (DefaultOf(state, service) is not { } group)
             return [];
-        var (stack, image) = (StackOf(service), RepositoryOf(service));
-        var similar = state.AllNamespaces.Services.Values.Where(other => other.Namespace == service.Namespace
-            && StackOf(other) == stack && IsCandidate(state, other) && RepositoryOf(other) == image).ToArray();
-        var writers = similar.SelectMany(DataSourcesOf, (writer, source) => (writer, source))
-            .ToLookup(pair => pair.source, pair => pair.writer);
-        var peers = Array.FindAll(similar, HasOwnData);
-        var isPeer = Array.Exists(peers, candidate => candidate.Id == service.Id);
-        return isPeer ? [.. peers.Where(candidate => candidate.Id != service.Id)] : [];
+        var similar = StackPeersOf(state, service).Where(other => DefaultOf(state, other)?.Name == group.Name).ToList();
+        var writers = similar.Append(service).SelectMany(DataOf, (writer, mount) => (writer, mount.Source))
+            .ToLookup(pair => pair.Source, pair => pair.writer);
+        var targets = OwnTargetsOf(service).ToHashSet();
+        return targets.Count == 0 ? [] : [.. similar.Where(IsMember)];
+
+        bool IsMember(Service other) => group.IgnoresTargets && DefaultOf(state, other)!.IgnoresTargets
+            ? OwnTargetsOf(other).Any()
+            : OwnTargetsOf(other).Any(targets.Contains);
 
         // Services that write to one volume or path share their data, so they are not replicas of each other.
-        bool HasOwnData(Service candidate) => DataSourcesOf(candidate)
-            .Any(source => writers[source].All(other => other.Id == candidate.Id || ArePinnedApart(candidate, other)));
+        IEnumerable<string> OwnTargetsOf(Service member) => DataOf(member)
+            .Where(mount => writers[mount.Source].All(other => other.Id == member.Id || ArePinnedApart(member, other)))
+            .Select(mount => MountSources.Normalize(mount.Target));
     }
 
-    /// <summary>The names in each group of peers whose updates wait for each other after a deployment.</summary>
+    /// <summary>The names in each default group whose updates wait for each other after a deployment.</summary>
     public static IEnumerable<string[]> UpdatedOneAtATime(
         StateSnapshot before, StateSnapshot after, IEnumerable<Service> changed)
     {
         var replaced = changed
             .Where(service => before.Service(service.Id) is { } old && old.TemplateRevision != service.TemplateRevision)
+            .Where(service => DeclaredBy(service.Spec) is null)
             .ToList();
         var remaining = replaced.Select(service => service.Id).ToHashSet();
         foreach (var service in replaced)
@@ -44,11 +52,25 @@ public static class DatabasePeers
         }
     }
 
-    /// <summary>Autoscaled services do not count, nor do those whose disruption budget defines their peers.</summary>
+    /// <summary>A quick test. If it is false, the service is in no group.</summary>
     public static bool IsCandidate(StateSnapshot state, Service service) =>
-        service.Spec is { Mode: { Kind: ModeKind.Replicated, Replicas: 1 } } spec && spec.Template.HasMounts()
-        && StackOf(service) is not null && DataSourcesOf(service).Any() && state.PolicyOf(service) is null
-        && !DisruptionBudget.Of(spec).Any();
+        DeclaredBy(service.Spec) is not null || DefaultOf(state, service) is not null;
+
+    public static bool HasOneReplica(StateSnapshot state, Service service) =>
+        service.Spec.Mode is { Kind: ModeKind.Replicated, Replicas: 1 } && state.PolicyOf(service) is null;
+
+    /// <summary>A disruption budget defines the service's peers itself.</summary>
+    private static DefaultGroup? DefaultOf(StateSnapshot state, Service service)
+    {
+        var spec = service.Spec;
+        var applies = spec.Template.HasMounts() && StackOf(service) is not null && HasOneReplica(state, service)
+            && !ServiceOptions.Group.IsSet(spec) && DataOf(service).Any() && !DisruptionBudget.Of(spec).Any();
+        return applies ? state.DefaultsOf(service).Group : null;
+    }
+
+    private static IEnumerable<Service> StackPeersOf(StateSnapshot state, Service service) =>
+        state.AllNamespaces.Services.Values.Where(other => other.Id != service.Id
+            && other.Namespace == service.Namespace && StackOf(other) == StackOf(service));
 
     /// <summary>Assumes that different constraints mean different nodes, so equal mounts do not share data.</summary>
     private static bool ArePinnedApart(Service candidate, Service other) =>
@@ -57,10 +79,6 @@ public static class DatabasePeers
 
     private static string? StackOf(Service service) => service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace);
 
-    /// <summary>Omits the tag, which differs between peers during an update.</summary>
-    private static string RepositoryOf(Service service) =>
-        ImageName.NamesOf(service.Spec.Template.Container.Image)[0];
-
-    private static IEnumerable<string> DataSourcesOf(Service service) => WritableMounts.Of(service.Spec.Template)
-        .Select(mount => mount.Source).Where(MountSources.MayContainData).Distinct();
+    private static IEnumerable<Mount> DataOf(Service service) =>
+        WritableMounts.Of(service.Spec.Template).Where(mount => MountSources.MayContainData(mount.Source));
 }

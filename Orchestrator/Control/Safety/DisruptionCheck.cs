@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Safety;
 /// <see cref="StopRule"/>, which says which of these checks apply, in this order:
 /// 1. A task that is restoring a database dump keeps running.
 /// 2. The stop must stay within the service's disruption budgets or, if it has none, within the default limits.
-/// 3. Peers, which are separate services that form one database cluster, stop one at a time.
+/// 3. The members of a group (peers) stop one at a time, and only after the update of a peer has ended.
 /// 4. A drain stops a database's primary after its standbys, so that it fails over only once.
 /// A task that shares the network or volumes of another task depends on it, and stops together with it.</summary>
 /// <remarks>Use one instance per decision, because each admitted stop counts against the later ones. Propose
@@ -36,7 +36,8 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
         state.Service(task.ServiceId) is { } service && HasBudget(service.Spec);
 
     public static bool HasBudget(ServiceSpec spec) => !spec.Mode.IsJob
-        && (ServiceOptions.MaxUnavailable.Of(spec) is not null || DisruptionBudget.Of(spec).Any());
+        && (ServiceOptions.MaxUnavailable.Of(spec) is not null || DisruptionBudget.Of(spec).Any()
+            || DatabasePeers.DeclaredBy(spec) is not null);
 
     /// <param name="tasks">tasks that stop together; the tasks that depend on them are included automatically</param>
     /// <returns>why the tasks must keep running; null if they may stop now</returns>
@@ -120,12 +121,12 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
                 continue; // update parallelism 0 lets all peers stop at once
             var awaited = PeersOf(task, rule)
                 .Where(other => !Array.Exists(counted, item => item.ServiceId == other.Id))
+                .Where(other => DatabasePeers.HasOneReplica(State, other)) // larger ones could await each other
                 .FirstOrDefault(other => PeerOutages.MustWaitFor(State, other, task, _availability.IsReady, now));
             if (awaited is null)
                 continue;
             _waitsForRestoreOrPeer = true;
-            return $"services with the same image and their own volumes stop in turn, and {awaited.Spec.Name} is "
-                + "not ready yet";
+            return $"the members of a group stop in turn (see --member-of), and {awaited.Spec.Name} is not ready yet";
         }
         return null;
     }

@@ -3,8 +3,8 @@ using Orchestrator.Control.Services;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Decides whether a task's stop must wait for a peer. Peers are separate services that seem to be replicas of
-/// one database (<see cref="DatabasePeers"/>). Every wait is limited, because they may in fact be unrelated.</summary>
+/// <summary>Decides whether a task's stop must wait for a peer. Peers are the members of one group. Every wait is
+/// limited, because a default group may be wrong. A declared group also has a disruption budget.</summary>
 /// <remarks>Pure. If the peer is up, the stop waits only until the peer's own update has ended. If the peer is down and
 /// can recover (<see cref="PeerHealth"/>), the stop waits in these cases:
 /// 1. A backup, restore or volume move has stopped the peer. That operation has its own timeouts.

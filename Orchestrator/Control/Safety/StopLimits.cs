@@ -54,6 +54,11 @@ internal sealed class StopLimits(StateSnapshot state, TaskAvailability availabil
             yield return new(
                 covered, allowed, allowsOneStop, $"disruption budget {budget.Name} allows {allowed} unavailable");
         }
+        if (DatabasePeers.DeclaredBy(service.Spec) is { } group)
+        {
+            ServiceId[] members = [service.Id, .. DatabasePeers.OthersOf(state, service).Select(other => other.Id)];
+            yield return new(members, 1, AllowsOneStop: true, $"group {group} stops one replica at a time");
+        }
         if (ServiceOptions.MaxUnavailable.Of(service.Spec) is { } max)
             yield return new(
                 [service.Id], max, allowsOneStop, $"service {service.Spec.Name} has --max-unavailable {max}");

@@ -19,7 +19,7 @@ internal sealed class Colocation(StateSnapshot state, CandidateTable table)
     /// <summary>The nodes of the other services that replicate the same database, once per such service.</summary>
     public IEnumerable<Candidate> NodesOfDatabasePeers(SchedulingRequest request)
     {
-        if (!request.Spec.Template.HasMounts() || state.Service(request.Service) is not { } service)
+        if (state.Service(request.Service) is not { } service)
             return [];
         return DatabasePeers.OthersOf(state, service).SelectMany(peer =>
             state.TaskCountsByNode(peer.Id).Select(placed => table.Find(placed.Key)).OfType<Candidate>()

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
 
@@ -33,7 +34,8 @@ internal sealed class HandoverOrder(TaskPlan plan, Service service, UpdateProgre
 
     /// <summary>One of the specs allows only one task per slot, or both tasks would write to one mount.</summary>
     private bool MustNotOverlap(ServiceTask old) => ExclusiveServices.IsOnePerSlot(service.Spec)
-        || ExclusiveServices.IsOnePerSlot(plan.State.SpecOf(old)) || progress.Update.IsSingleWriter(old);
+        || ExclusiveServices.IsOnePerSlot(plan.State.SpecOf(old)) || progress.Update.IsSingleWriter(old)
+        || !WriterClaims.Of(plan.State, service).IsEmpty;
 
     /// <summary>Such a sidecar joins a replacement only after the old task has stopped, so start-first would send
     /// requests to a task without it.</summary>

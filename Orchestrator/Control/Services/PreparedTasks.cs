@@ -43,11 +43,16 @@ internal sealed class PreparedTasks(TaskPlan plan, UpdateProgress progress)
     {
         if (task.Restart is { } restart && !plan.IsDue(restart.NotBefore))
             return;
-        var awaitsOtherWriter = progress.Update.IsSingleWriter(task) && Writers.Blocks(task, after);
-        if (!awaitsOtherWriter)
-            plan.AllowStart(task, after);
-        else if (task.Status.State == TaskState.Ready)
-            plan.RequeueAt(plan.Now + Handover.WriterPollInterval);
+        var isSingleWriter = progress.Update.IsSingleWriter(task);
+        if (isSingleWriter && Writers.Blocks(task, after))
+        {
+            if (task.Status.State == TaskState.Ready)
+                plan.RequeueAt(plan.Now + Handover.WriterPollInterval);
+            return;
+        }
+        if (isSingleWriter && !task.MayStart)
+            plan.BumpForeignVersions(Writers.Grant(task));
+        plan.AllowStart(task, after);
     }
 
     /// <summary>The slots with a task that is stopping, or must stop before its replacement starts.</summary>

@@ -19,13 +19,14 @@ public static class Revisions
 
     private const int MinKeptRevisions = 10;
 
-    public static ImmutableArray<Change> First(StateSnapshot state, Service service)
+    /// <param name="defaults">of the revision that the service copies; admission resolves those of others</param>
+    public static ImmutableArray<Change> First(StateSnapshot state, Service service, ResolvedDefaults? defaults = null)
     {
         service = service with { Spec = AutoscaledReplicas.ToStore(state, old: null, service.Spec) };
         return
         [
             Change.Create(service with { Job = JobUpdates.InitialStatus(service) }),
-            Change.Create(NewRevision(service.Id, service.Revision, service.Spec, service.Meta)),
+            Change.Create(NewRevision(service.Id, service.Revision, service.Spec, service.Meta, defaults)),
             .. PreconditionsOnReferences(state, service.Spec),
         ];
     }
@@ -39,7 +40,9 @@ public static class Revisions
     {
         var isRollback = updateState == UpdateState.RollbackStarted;
         next = next with { Spec = AutoscaledReplicas.ToStore(state, old, next.Spec, isRollback) };
-        var revision = NewRevision(old.Id, old.Revision + 1, next.Spec, ObjectMeta.New(now));
+        // Controllers change only routes and file versions, which keeps the defaults. Admission resolves them again.
+        var defaults = state.Revision(old.Id, old.Revision)?.StoredDefaults;
+        var revision = NewRevision(old.Id, old.Revision + 1, next.Spec, ObjectMeta.New(now), defaults);
         var equivalent = TemplateIdentity.Find(state, old.Id, next.Spec); // a revision with the same task template
         next = next with { TemplateRevision = equivalent?.Number ?? revision.Number };
         var transition = new ServiceTransition(state, old, next, updateState, isDeployment);
@@ -141,7 +144,7 @@ public static class Revisions
         return
         [
             Change.Update(allocated),
-            Change.Create(NewRevision(service.Id, allocated.Revision, spec, ObjectMeta.New(now))),
+            Change.Create(NewRevision(service.Id, allocated.Revision, spec, ObjectMeta.New(now), before.StoredDefaults)),
             .. state.NetworksOf(spec).Select(Change.Precondition),
             .. ServiceFiles.Of(state, spec).Select(Change.Precondition),
         ];
@@ -179,12 +182,23 @@ public static class Revisions
         var labels = current.Labels.Where(label => !TemplateIdentity.IsTaskLabel(label.Key))
             .Concat(earlier.Spec.Labels.Where(label => TemplateIdentity.IsTaskLabel(label.Key)))
             .ToImmutableSortedDictionary(StringComparer.Ordinal);
-        return DomainRollback.Adjust(state, earlier, current with
+        var restored = current with
         {
             Template = earlier.Spec.Template,
             Endpoint = earlier.Spec.Endpoint,
             Labels = labels.SetItems(PullSecretsOf(current, earlier.Spec)),
-        });
+        };
+        return DomainRollback.Adjust(state, earlier, WithValidClaims(restored, earlier.Spec));
+    }
+
+    /// <summary>The newer single-writer label may name a mount that the earlier template lacks.</summary>
+    private static ServiceSpec WithValidClaims(ServiceSpec restored, ServiceSpec earlier)
+    {
+        if (SingleWriter.Conflict(restored) is null)
+            return restored;
+        var label = ServiceOptions.SingleWriter.Label;
+        var labels = restored.Labels.Remove(label).AddRange(earlier.Labels.Where(pair => pair.Key == label));
+        return restored with { Labels = labels };
     }
 
     /// <summary>Merges both specs' pull secrets, newer first: the earlier images may need the earlier ones.</summary>
@@ -210,8 +224,9 @@ public static class Revisions
     public static UpdateStatus Promoted(UpdateStatus status) =>
         status with { State = UpdateState.Updating, Canary = 0, HasFailed = false };
 
-    private static ServiceRevision NewRevision(ServiceId service, ulong number, ServiceSpec spec, ObjectMeta meta) =>
-        new() { ServiceId = service, Meta = meta, Number = number, Spec = spec };
+    private static ServiceRevision NewRevision(
+        ServiceId service, ulong number, ServiceSpec spec, ObjectMeta meta, ResolvedDefaults? defaults) =>
+        new() { ServiceId = service, Meta = meta, Number = number, Spec = spec, StoredDefaults = defaults };
 
     private static IEnumerable<Change> PreconditionsOnReferences(StateSnapshot state, ServiceSpec spec) =>
         spec.Template.Networks.Select(attachment => state.Network(NetworkId.From(attachment.Network)))

@@ -17,6 +17,8 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     private readonly SortedSet<string> _changedKeys = new(StringComparer.Ordinal);
 
+    private readonly SortedDictionary<string, ServiceTask> _foreignBumps = new(StringComparer.Ordinal);
+
     private readonly HashSet<TaskId> _hidden = [];
     private ImmutableArray<ServiceTask>? _snapshot;
     private ImmutableArray<ServiceTask>? _active;
@@ -66,6 +68,13 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <summary>Writes the task even if it is unchanged. That raises its version, so the store rejects a second
     /// transaction that was decided on the same state.</summary>
     public void BumpVersion(ServiceTask task) => MarkChanged(task.Key);
+
+    /// <summary>Like <see cref="BumpVersion"/>, for tasks of other services.</summary>
+    public void BumpForeignVersions(IEnumerable<ServiceTask> tasks)
+    {
+        foreach (var task in tasks)
+            _foreignBumps[task.Key] = task;
+    }
 
     /// <summary>The tasks that must be unchanged at commit time for the admitted stops to be safe.</summary>
     public IEnumerable<Change> Preconditions() =>
@@ -180,6 +189,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     {
         var before = context.State.TasksOf(service);
         var changes = ImmutableArray.CreateBuilder<Change>();
+        changes.AddRange(_foreignBumps.Values.Select(Change.Update));
         foreach (var key in _changedKeys)
             if (before.TryGetValue(key, out var deleted) && !_tasks.ContainsKey(key))
                 changes.Add(Change.Delete(deleted));
@@ -211,7 +221,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     /// <summary>An at-most-once task or a volume's single writer may have to wait for a predecessor to stop.</summary>
     private bool MustRunAlone(ulong revision) => State.Revision(service, revision)?.Spec is { } spec
-        && (ExclusiveServices.IsOnePerSlot(spec) || WritableMounts.NeedSingleWriter(spec.Template, null));
+        && (ExclusiveServices.IsOnePerSlot(spec) || WritableMounts.Exist(spec.Template));
 
     private StopPermit? RequestStopPermit(ServiceTask[] tasks, StopCause cause, DisruptionCheck? budgets = null)
     {

@@ -23,6 +23,11 @@ public static class TemplateIdentity
     public static ServiceRevision? Find(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
         var hasTemplate = Matches(spec);
+        // Version 0.5 reused a revision for a spec that stated its image's default grace period. That must stay so.
+        if (state.Service(service) is { } stored && hasTemplate(stored.Spec)
+            && state.Revision(service, stored.TemplateRevision) is { } current
+            && current.Spec.Template.Container.StopGracePeriod != spec.Template.Container.StopGracePeriod)
+            return current;
         return CurrentIfOnlyDomainsRemoved(state, service, hasTemplate)
             ?? state.RevisionsOf(service).FirstOrDefault(revision => hasTemplate(revision.Spec));
     }

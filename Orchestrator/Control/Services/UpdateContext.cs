@@ -1,5 +1,6 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
 
@@ -70,12 +71,7 @@ internal sealed class UpdateContext
             && NodeEligibility.RejectionOf(_plan.State.Node(nodeId)!, _service.Spec) is not null);
 
     /// <summary>Whether the task writes to a mount that its replacement must not write at the same time.</summary>
-    public bool IsSingleWriter(ServiceTask task)
-    {
-        var spec = _plan.State.SpecOf(task);
-        return WritableMounts.NeedSingleWriter(spec.Template, Policy.Order)
-            || (ServiceOptions.VolumesFrom.IsSet(spec) && DatabaseImages.IsDatabase(spec.Template.Container));
-    }
+    public bool IsSingleWriter(ServiceTask task) => WriterClaims.MustWriteAlone(_plan.State, task, Policy.Order);
 
     /// <summary>One task for each slot that has the new template, including canaries from before a pause.</summary>
     public List<ServiceTask> UpdatedSlots() =>

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Services;
 /// its tasks fit no node, if too many slots (replicas) have failed, or if it has broken a database cluster.</summary>
 internal sealed class UpdateFailures(TaskPlan plan, Service service, UpdateContext update, SlotFailures slots)
 {
-    private const string UpdateTogether = "If the services must be updated together, set their update parallelism to 0";
+    private const string UpdateTogether = "If the services must be updated together, set --member-of none on them";
 
     /// <summary>The changes that pause or roll back the update if it has failed; otherwise empty.</summary>
     public ImmutableArray<Change> Changes()
@@ -79,6 +79,6 @@ internal sealed class UpdateFailures(TaskPlan plan, Service service, UpdateConte
         var brokenPeer = PeerOutages.BrokenByUpdate(plan.State, service, startedAt);
         if (brokenPeer is null || !plan.Active.Any(task => task.Status.IsServing && update.IsOutdated(task)))
             return null;
-        return $"due to failure of the update of {brokenPeer.Spec.Name}, which has the same image. {UpdateTogether}";
+        return $"due to failure of the update of {brokenPeer.Spec.Name}, which is in the same group. {UpdateTogether}";
     }
 }

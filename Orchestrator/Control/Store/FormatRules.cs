@@ -140,6 +140,7 @@ public static class FormatRules
 
     internal static int OfRevision(ServiceRevision revision) => Math.Max(OfSpec(revision.Spec), revision switch
     {
+        { StoredDefaults: not null } => V19,
         { DeferredStop: not null } => V18, // a removed service runs until its dependents have stopped
         { FormerNodes.IsEmpty: false } => V17,
         { Author.Length: > 0 } => V9,

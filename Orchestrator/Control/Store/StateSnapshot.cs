@@ -193,8 +193,8 @@ public sealed class StateSnapshot
     /// <summary>The stop grace period of the service's tasks; null = <see cref="Defaults.StopGracePeriod"/>. The newest
     /// revision applies to all tasks, so a longer period also covers the tasks that its own update stops.</summary>
     public TimeSpan? StopGraceOf(ServiceId service) =>
-        RevisionsOf(service).LastOrDefault()?.Spec.Template.Container is { } container
-            ? container.StopGracePeriod ?? DatabaseImages.DefaultStopGraceOf(container)
+        RevisionsOf(service).LastOrDefault() is { } newest
+            ? newest.Spec.Template.Container.StopGracePeriod ?? RevisionDefaults.Of(newest).StopGrace
             : null;
 
     /// <summary><c>web.1</c>, or <c>web.NODEID</c> for a task of a global service or job.</summary>

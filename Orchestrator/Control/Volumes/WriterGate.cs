@@ -8,10 +8,12 @@ namespace Orchestrator.Control.Volumes;
 /// they write to an overlapping source, and are called the other writers:
 /// - The service's tasks in slots that were removed.
 /// - The tasks of removed services.
-/// - The tasks of an <c>exec --new</c> job that needs the data to itself.</remarks>
+/// - The tasks of an <c>exec --new</c> job that needs the data to itself.
+/// A task that holds a conflicting single-writer claim is also a predecessor, whatever its service.</remarks>
 public sealed class WriterGate
 {
     private readonly StateSnapshot _state;
+    private readonly ClaimTable _claims;
     private readonly ILookup<TaskSlot, ServiceTask> _mayRunBySlot; // may include the task that is being checked
     private readonly ILookup<string, ServiceTask> _otherWriters; // by source
     private readonly HashSet<string> _sourcesInUse; // by the service's running tasks; only needed with other writers
@@ -20,6 +22,7 @@ public sealed class WriterGate
     public WriterGate(StateSnapshot state, ImmutableArray<ServiceTask> tasks)
     {
         _state = state;
+        _claims = new(state, tasks);
         _mayRunBySlot = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
         var active = tasks.Where(task => task.IsDesiredToRun()).ToArray();
         _otherWriters = OtherWriters(state, tasks, active)
@@ -33,7 +36,7 @@ public sealed class WriterGate
     public bool Blocks(ServiceTask task, ServiceTask? ignored = null)
     {
         var mayHavePredecessor = _mayRunBySlot.Contains(task.SlotKey) || _otherWriters.Count > 0;
-        if (!mayHavePredecessor)
+        if (!mayHavePredecessor && !_claims.MayBeContested(task))
             return false;
         // The permission to start cannot be revoked, so the check must be final. It is final only once the task is
         // Ready (prepared, but not started) on a live node. Before that, the task's node and sources may change, and a
@@ -42,12 +45,23 @@ public sealed class WriterGate
         return isUnprepared || PredecessorOf(task, ignored) is not null;
     }
 
+    /// <inheritdoc cref="ClaimTable.Grant"/>
+    public IEnumerable<ServiceTask> Grant(ServiceTask task) => _claims.Grant(task);
+
     /// <summary>The tasks that may write to the mount's source, which must not contain a template.</summary>
     public static IEnumerable<ServiceTask> WritersOf(StateSnapshot state, string ns, Mount mount)
     {
-        var source = MountPaths.HostPathOf(mount) ?? EngineNames.Of(ns, mount.Source);
+        var source = SourceOf(ns, mount);
         return state.Tasks.Values.Where(task => MayRun(task) && state.SpecOf(task).Template.HasMounts()
             && SourcesOf(state, task).Any(other => MountSources.Overlap(source, other)));
+    }
+
+    /// <summary>Whether the task has a claim on the source of another container's mount.</summary>
+    public static bool Claims(StateSnapshot state, ServiceTask task, string ns, Mount mount)
+    {
+        var claimed = WriterClaims.Of(state, task)
+            .SelectMany(claim => SingleWriter.MountsOf(state.SpecOf(task).Template, claim));
+        return SourcesOf(state, task, claimed).Any(source => MountSources.Overlap(SourceOf(ns, mount), source));
     }
 
     /// <returns>a predecessor that may still write; null if there is none</returns>
@@ -55,6 +69,7 @@ public sealed class WriterGate
     /// services and of StatefulSets, which must never run twice.</remarks>
     public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? ignored = null) => _mayRunBySlot[task.SlotKey]
         .Where(old => old.Id != task.Id && old.Id != ignored?.Id).Concat(ConflictingWriters(task))
+        .Concat(_claims.HoldersAgainst(task))
         .FirstOrDefault(old => !NodeEviction.IsNodeLost(_state, old) || NodeEviction.MayStillRun(_state, old));
 
     private IEnumerable<ServiceTask> ConflictingWriters(ServiceTask task)
@@ -110,11 +125,17 @@ public sealed class WriterGate
         from task in state.TasksOf(job.Id).Values
         select task;
 
+    private static string SourceOf(string ns, Mount mount) =>
+        MountPaths.HostPathOf(mount) ?? EngineNames.Of(ns, mount.Source);
+
+    private static IEnumerable<string> SourcesOf(StateSnapshot state, ServiceTask task) =>
+        SourcesOf(state, task, WritableMounts.Of(state.SpecOf(task).Template));
+
     /// <summary>A volume that binds a directory has two sources: its name in the engine, and the path.</summary>
-    private static IEnumerable<string> SourcesOf(StateSnapshot state, ServiceTask task)
+    private static IEnumerable<string> SourcesOf(StateSnapshot state, ServiceTask task, IEnumerable<Mount> mounts)
     {
         var spec = state.SpecOf(task);
-        foreach (var mount in WritableMounts.Of(spec.Template))
+        foreach (var mount in mounts)
         {
             var source = MountSources.Normalize(Expand(state, mount.Source, task));
             yield return mount.Type == MountType.Volume ? EngineNames.Of(spec.Namespace, source) : source;
@@ -123,7 +144,7 @@ public sealed class WriterGate
         }
     }
 
-    private static string Expand(StateSnapshot state, string source, ServiceTask task)
+    internal static string Expand(StateSnapshot state, string source, ServiceTask task)
     {
         if (!source.Contains("{{", StringComparison.Ordinal) || state.Node(task.NodeId) is not { } node)
             return source;

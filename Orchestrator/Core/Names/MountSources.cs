@@ -16,6 +16,8 @@ public static class MountSources
     public static bool IsWithin(string path, string directory) =>
         $"{path}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal);
 
+    public static bool AreNested(string path, string other) => IsWithin(path, other) || IsWithin(other, path);
+
     /// <summary>Lexical only: a manager cannot follow the symbolic links of other hosts.</summary>
     public static string Normalize(string source)
     {

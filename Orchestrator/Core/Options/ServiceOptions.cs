@@ -124,6 +124,25 @@ public static class ServiceOptions
         RequiredFormat = Formats.Lifecycle,
     });
 
+    public static readonly ServiceOption<ImmutableArray<string>> SingleWriter = Add<ImmutableArray<string>>(new(
+        "swarmnet.single-writer", Model.SingleWriter.Type)
+    {
+        Flag = "--single-writer",
+        Help = "Target of a mount that only one task may write to at a time; none turns the image's default off",
+        RequiredFormat = Formats.Version06,
+        Conflict = Model.SingleWriter.Conflict,
+    });
+
+    public static readonly ServiceOption<string> Group = Add<string>(new(
+        "swarmnet.group", Name(text => text.Length is > 0 and <= 63 && text.All(c => c is > ' ' and <= '~'),
+            "the name of a group, or none"))
+    {
+        Flag = "--member-of",
+        Help = "Group of services that stop one replica at a time and prefer different nodes; none leaves any group",
+        RequiredFormat = Formats.Version06,
+        Conflict = spec => spec.Mode.IsJob ? "label swarmnet.group: a job cannot be a member of a group" : null,
+    });
+
     // Updates and images
 
     public static readonly ServiceOption<TimeSpan> UpdateDeadline = Add<TimeSpan>(new(

@@ -2,6 +2,7 @@ using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Sessions.Networks;
@@ -70,6 +71,7 @@ internal static class AssignmentBuilder
             PeerPorts = PeerPorts.Of(state, task),
             MinReady = MinReadyPeriods.Of(state, task),
             HasFallback = service is not null && MinReadyPeriods.UsesFallbacks(state, service), // old tasks stay up
+            Claims = spec.Labels.ContainsKey(OneOffLabels.Source) ? [] : WriterClaims.Of(state, task),
             MustListen = task.IsIsolated, // isolated while a dump is restored, which needs the database to listen
             HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],
         };

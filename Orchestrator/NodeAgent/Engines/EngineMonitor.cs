@@ -162,6 +162,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             | AgentCapabilities.Conditions | AgentCapabilities.MultiTenancy | AgentCapabilities.ServiceNames
             | AgentCapabilities.VolumeTransfers | AgentCapabilities.Plugins | AgentCapabilities.CaRotation
             | AgentCapabilities.UsageReports | AgentCapabilities.SecretDrivers | AgentCapabilities.NoNewPrivileges
+            | AgentCapabilities.WriterClaims
             | AgentCapabilities.DataSafety | AgentCapabilities.SafeRestores // backup and restore safeguards
             | (agent.Runtime is IVolumeRuntime ? AgentCapabilities.Volumes : 0)
             | (agent.Files.IsAvailable ? AgentCapabilities.TaskFiles : 0) | PrivilegePolicy.Allowed(agent),

@@ -80,5 +80,5 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
     }
 
     private static bool MustNotRunTwice(Assignment task) =>
-        ServiceOptions.Exclusive.Read(task.ServiceLabels) || WritableMounts.NeedSingleWriter(task.Template, null);
+        ServiceOptions.Exclusive.Read(task.ServiceLabels) || WritableMounts.Exist(task.Template);
 }

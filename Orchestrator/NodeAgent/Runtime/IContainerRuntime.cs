@@ -136,6 +136,9 @@ public sealed record RuntimeTask(
 
     public ImmutableArray<VolumeReference> RequiredVolumes { get; init; } = [];
 
+    /// <summary>The single-writer claims on this container's mounts.</summary>
+    public ImmutableArray<WriterClaim> Claims { get; init; } = [];
+
     /// <summary>Receives user-visible notices about non-fatal problems during preparation.</summary>
     public Action<string> Notify { get; init; } = _ => { };
 

@@ -1,3 +1,4 @@
+using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Templates;
@@ -44,12 +45,26 @@ internal sealed class RuntimeTaskBuilder(AgentContext agent, Func<NodeDescriptio
                 Pull = task.Pull,
                 OffersPeerImages = task.OffersPeerImages, // other nodes may supply an image that cannot be pulled
                 RequiredVolumes = task.RequiredVolumes,
+                Claims = [.. ClaimsOf(task, podContainer, container, context)],
             };
         }
         catch (TemplateException e)
         {
             throw RuntimeException.Rejected($"template: {e.Message}", e);
         }
+    }
+
+    private static IEnumerable<WriterClaim> ClaimsOf(
+        Assignment task, PodContainer? podContainer, ContainerSpec container, TemplateContext context)
+    {
+        if (task.Claims is not { } claims)
+            return Version05Defaults.Of(new() { Name = "", Template = new() { Container = container } }).Claims;
+        return claims.Where(claim => claim.IsDeclared || claim.Container == (podContainer?.Name ?? ""))
+            .Select(claim => claim with
+            {
+                Target = TemplateExpander.Expand(claim.Target, context),
+                Path = TemplateExpander.Expand(claim.Path, context),
+            });
     }
 
     private ContainerSpec ResolveContainer(Assignment task, TemplateContext context)

@@ -8,7 +8,7 @@ internal static class StrayTasks
 {
     /// <summary>Whether the task needs exclusive write access, and a stray task of its slot may still run.</summary>
     public static bool BlockStart(IEnumerable<TaskAndContainer> nodeTasks, Assignment task) =>
-        WritableMounts.NeedSingleWriter(task.Template, null) && nodeTasks.Any(other => IsStrayAndMayRun(other)
+        WritableMounts.Exist(task.Template) && nodeTasks.Any(other => IsStrayAndMayRun(other)
             && other.Task.Assignment.Namespace == task.Namespace
             && other.Task.Assignment.ServiceName == task.ServiceName && other.Task.Assignment.Slot == task.Slot);
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Orchestrator.Core.Guesses;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.Tests.Support.Runtime.Docker;
@@ -33,12 +34,28 @@ internal sealed class ForeignServerTests
     public async Task The_task_waits_if_a_data_directory_is_unknown(string target, string otherTarget, string pgData) =>
         Assert.That(await WaitsAsync(TaskWith("data", target, null), new(otherTarget, pgData)), Is.True);
 
-    private static RuntimeTask TaskWith(string source, string target, string? pgData) => RuntimeTasks.Task("one", new()
+    [TestCase("data", true), TestCase("other", false)]
+    public async Task A_declared_claim_waits_for_any_writer(string source, bool waits)
     {
-        Image = "postgres:17", Env = pgData is null ? [] : [$"PGDATA={pgData}"], Mounts = [new() { Type = MountType.Volume, Source = source, Target = target }],
-    });
+        var task = TaskWith(source, "/files", null) with { Claims = [new() { Target = "/files", IsDeclared = true }] };
+        Assert.That(await WaitsAsync(task, new("/in", "", "tar c /in"), "container old can write"), Is.EqualTo(waits));
+    }
 
-    private static async Task<bool> WaitsAsync(RuntimeTask task, Server server)
+    [Test]
+    public async Task A_task_without_a_claim_does_not_wait() =>
+        Assert.That(await WaitsAsync(TaskWith("data", Target, null) with { Claims = [] }, new(Target, Target)), Is.False);
+
+    private static RuntimeTask TaskWith(string source, string target, string? pgData)
+    {
+        var container = new ContainerSpec
+        {
+            Image = "postgres:17", Env = pgData is null ? [] : [$"PGDATA={pgData}"], Mounts = [new() { Type = MountType.Volume, Source = source, Target = target }],
+        };
+        var defaults = ImageDefaults.Of(new() { Name = "db", Template = new() { Container = container } });
+        return RuntimeTasks.Task("one", container) with { Claims = defaults.Claims };
+    }
+
+    private static async Task<bool> WaitsAsync(RuntimeTask task, Server server, string reason = "container old is a database server")
     {
         var ownVolume = server.OwnVolume ? $$""", {"Name": "own", "Source": "/volumes/own", "Destination": "{{Target}}", "RW": true}""" : "";
         await using var engine = await FakeEngine.StartAsync(http =>
@@ -57,7 +74,7 @@ internal sealed class ForeignServerTests
             await new ForeignServers(client, task.ClusterId).RequireNoneAsync(task, CancellationToken.None);
             return false;
         }
-        catch (RuntimeException e) when (e.Message.Contains("container old is a database server", StringComparison.Ordinal))
+        catch (RuntimeException e) when (e.Message.Contains(reason, StringComparison.Ordinal))
         {
             return true;
         }

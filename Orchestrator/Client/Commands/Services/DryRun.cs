@@ -21,6 +21,7 @@ internal static class DryRun
         cli.Out.WriteLine($"Nothing was created. {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} "
             + "can be scheduled now"
             + (plan.Next.Strategy == "random" ? "; with the random strategy, the actual placement may differ" : ""));
+        ServiceDefaults.Write(cli.Out, "Default ", plan.Defaults);
         if (plan.Nodes.Count > 0)
             WriteNodes(cli.Out, plan.Nodes);
         if (plan.Placed < plan.Tasks)

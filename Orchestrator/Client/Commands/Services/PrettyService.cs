@@ -40,6 +40,9 @@ internal static class PrettyService
             address => $"{address.Addr} on {networkNameOf(address.NetworkId ?? "")}"));
         text.Line("Ports", PortFormat.OfService(service));
         text.List("URLs", ServiceUrls.Of(service));
+        if (service.Defaults is not null)
+            text.Title("Defaults");
+        ServiceDefaults.Write(output, " ", service.Defaults);
     }
 
     private static string AliasesOf(NetworkAttachmentDto network) =>

@@ -15,6 +15,7 @@ internal static class SpecChanges
         }
         foreach (var change in plan.Changes)
             output.WriteLine(Line(change));
+        ServiceDefaults.Write(output, "Default ", plan.Defaults);
         output.WriteLine(plan.RunsAgain
             ? "Nothing was changed. The job would run again."
             : $"Nothing was changed. {plan.Replaced} of {DecisionText.Count(plan.Tasks, "task")} would be replaced.");

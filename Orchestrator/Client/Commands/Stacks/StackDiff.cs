@@ -32,6 +32,7 @@ internal static class StackDiff
         foreach (var change in changes.Services.Where(change => change.IsChange))
         {
             Write(output, change);
+            ServiceDefaults.Write(output, "    default ", change.Diff?.Defaults ?? change.Placement?.Defaults);
             foreach (var warning in change.Warnings)
                 output.WriteLine($"    warning: {warning}");
         }

@@ -47,6 +47,7 @@ internal static class StackPreview
             && await cli.Api.GetFeaturesAsync(ct) is not { Format: >= Formats.DataSafety })
             cli.Error.WriteLine("Warning: imagePullSecrets take effect only when the managers are upgraded. Until "
                 + "then, deploy through an upgraded manager, or with --with-registry-auth.");
+        changes = await LegacyClaims.OmitAsync(cli, plan, changes, ct);
         changes = await MapServicesAsync(plan, changes, change => StackImages.ResolveAsync(cli, change, ct));
         StackImages.WarnOfHiddenTags(cli, plan, changes);
         OneShotRetries.RepeatForNewInputs(changes);

@@ -59,7 +59,7 @@ internal static class ResourceSchema
         new("PersistentVolumeClaim", Use("spec", "ClaimSpec!")),
         new("ClaimSpec",
             Use("accessModes", "[ReadWriteOnce|ReadOnlyMany|ReadWriteMany|ReadWriteOncePod]",
-                "all users of a named volume run on its node"),
+                "all users of a named volume run on its node; ReadWriteOncePod sets swarmnet.single-writer"),
             Use("volumeName, storageClassName", "text", "choose a PersistentVolume"),
             Use("selector", "LabelSelector", "chooses a PersistentVolume"),
             Warn("resources", "the size of a volume is not limited or reserved"),

@@ -2,6 +2,7 @@ using System.Globalization;
 using Orchestrator.Client.Kubernetes.Schema;
 using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
@@ -12,6 +13,7 @@ internal sealed class PodVolumes
     private const int MaxNameLength = 63;
 
     private readonly Workload _workload;
+    private readonly SortedSet<string> _claimedTargets = new(StringComparer.Ordinal);
     private readonly OrderedDictionary<string, Source> _sources = new(StringComparer.Ordinal);
 
     public PodVolumes(Workload workload, ObjectSet set, KeyFiles keyFiles, VolumeClaims claims)
@@ -38,13 +40,19 @@ internal sealed class PodVolumes
             if (template["metadata"]["name"].Text is not { } name)
                 template["metadata"].Error("the field name is required");
             else if (mounted.Contains(name))
-                _sources[name] = new Source(template, claims.OfTemplate(template, workload), null);
+                _sources[name] = new Source(template, claims.OfTemplate(template, workload), null)
+                {
+                    AccessModes = template["spec"]["accessModes"],
+                };
             else
                 template.Skip("has no effect: no container mounts it");
 
         Source SourceOf(Field volume) => ProjectedFiles.Of(volume, workload, set, keyFiles) is { } projected
             ? new Source(volume, null, projected)
-            : new Source(volume, MountOf(volume, claims), null);
+            : new Source(volume, MountOf(volume, claims), null)
+            {
+                AccessModes = claims.AccessModesOf(volume["persistentVolumeClaim"]["claimName"].Text),
+            };
     }
 
     /// <summary>Returns the container's mounts, or null if it has none, and adds its secrets and configs.</summary>
@@ -140,6 +148,8 @@ internal sealed class PodVolumes
         var isScratch = mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver;
         // Two pods must not write to the same local data, so an update stops the old pod first.
         _workload.NeedsStopFirst |= !mount.ReadOnly && !isScratch && !source.Field["nfs"].Exists;
+        if (!mount.ReadOnly && source.AccessModes?.Texts.Contains(VolumeClaims.SinglePodMode) == true)
+            AddClaim(mount.Target!, volumeMount["mountPath"]);
         var (propagation, recursion) = (volumeMount["mountPropagation"], volumeMount["recursiveReadOnly"]);
         if (mount.BindOptions is not { } bind)
         {
@@ -164,6 +174,21 @@ internal sealed class PodVolumes
         };
     }
 
+    private void AddClaim(string target, Field mountPath)
+    {
+        if (target.Contains(',', StringComparison.Ordinal)) // commas separate the label's targets
+        {
+            mountPath.Warn($"contains a comma, so {VolumeClaims.SinglePodMode} is not enforced for this mount");
+            return;
+        }
+        _claimedTargets.Add(target);
+        _workload.Options.Set(ServiceOptions.SingleWriter, string.Join(',', _claimedTargets), mountPath);
+    }
+
     /// <param name="Files">by relative path; null unless the volume consists of secrets and configs</param>
-    private sealed record Source(Field Field, MountDto? Mount, IReadOnlyDictionary<string, ProjectedFile>? Files);
+    private sealed record Source(Field Field, MountDto? Mount, IReadOnlyDictionary<string, ProjectedFile>? Files)
+    {
+        /// <summary>Null unless the volume is a PersistentVolumeClaim.</summary>
+        public Field? AccessModes { get; init; }
+    }
 }

@@ -76,6 +76,8 @@ internal sealed class VolumeClaims
 {
     public const string Kind = "PersistentVolumeClaim";
 
+    public const string SinglePodMode = "ReadWriteOncePod";
+
     private readonly ObjectSet _set;
     private readonly PersistentVolumes _volumes;
     private readonly ClaimBackups _backups;
@@ -96,7 +98,7 @@ internal sealed class VolumeClaims
     {
         foreach (var name in workload.SharedClaims)
             if (set.Find(Kind, name)?.Spec["accessModes"] is { } modes
-                && modes.Texts.Contains("ReadWriteOncePod")
+                && modes.Texts.Contains(SinglePodMode)
                 && (workload.Replicas > 1 || set.Workloads.Count(obj => obj.SharedClaims.Contains(name)) > 1))
                 modes.Error("ReadWriteOncePod allows one pod, but several mount the claim");
     }
@@ -180,6 +182,9 @@ internal sealed class VolumeClaims
         spec.Error("set hostPath, local or nfs");
         return null;
     }
+
+    /// <returns>null if the files do not define the claim</returns>
+    public Field? AccessModesOf(string? claim) => _set.Find(Kind, claim)?.Spec["accessModes"];
 
     public void ReportUnused()
     {

@@ -194,6 +194,9 @@ public enum AgentCapabilities
 
     /// <summary>Runs an idle program in the tasks of <c>exec --new</c>, instead of the service's command.</summary>
     OneOffs = 134217728,
+
+    /// <summary>Waits for containers outside the cluster that write to a task's claimed mount.</summary>
+    WriterClaims = 536870912,
 }
 
 public enum NodeState

@@ -75,6 +75,9 @@ public sealed record ServiceRevision : StoreObject
     /// <summary>Only on the last revision of a removed service, while its tasks wait for their dependents.</summary>
     [Key(6)] public DeferredStop? DeferredStop { get; init; }
 
+    /// <summary>Null if the revision was stored while a manager ran version 0.5 or earlier.</summary>
+    [Key(7)] public ResolvedDefaults? StoredDefaults { get; init; }
+
     public override string Key => KeyOf(ServiceId, Number);
 
     /// <summary>A service's keys are adjacent in ordinal order, oldest first.</summary>

@@ -1,23 +1,46 @@
+using Orchestrator.Core.Serialization;
+
 namespace Orchestrator.Core.Model;
 
-/// <summary>Fills in a spec's defaults, for clients that request them and for comparing specs.</summary>
+/// <summary>Fills in a spec's defaults, for clients that request them and for comparing specs. Never store a result:
+/// defaults would become settings.</summary>
 public static class SpecDefaults
 {
-    /// <summary>For <c>insertDefaults=true</c>. Never store the result: defaults would become settings.</summary>
-    public static ServiceSpec Insert(ServiceSpec spec) => spec with
+    /// <summary>Fills in the values that apply, except for those of <see cref="ResolvedDefaults"/>.</summary>
+    public static ServiceSpec Insert(ServiceSpec spec) => Insert(spec, DefaultOrder.Of(spec));
+
+    /// <summary>Fills in the values that Swarm mode would return.</summary>
+    public static ServiceSpec InsertAsSwarm(ServiceSpec spec) => Insert(spec, UpdateOrder.StopFirst);
+
+    public static ServiceSpec WithStopGrace(ServiceSpec spec, ResolvedDefaults defaults) =>
+        defaults.StopGrace is null ? spec : WithStopGrace(spec, defaults.StopGrace);
+
+    /// <summary>A client may write back a spec that it has read with all defaults filled in. This removes the values
+    /// that would then override a default of ours. For example, start-first would stay when a volume is added later,
+    /// and let two tasks write to that volume at once.</summary>
+    /// <param name="shown">the stored spec as this client reads it</param>
+    public static ServiceSpec RemoveEchoed(
+        ServiceSpec spec, ServiceSpec stored, ServiceSpec shown, ResolvedDefaults defaults)
     {
-        Template = Insert(spec.Template),
-        Update = Insert(spec.Update, DefaultOrder.Of(spec)),
-        Rollback = Insert(spec.Rollback, DefaultOrder.Of(spec)),
-        Endpoint = Insert(spec.Endpoint),
-    };
+        if (!Canonical.Same(spec, Insert(spec)))
+            return spec;
+        var isGraceEchoed = spec.Template.Container.StopGracePeriod == shown.Template.Container.StopGracePeriod;
+        if (defaults.StopGrace is not null && isGraceEchoed)
+            spec = WithStopGrace(spec, grace: null);
+        if (DefaultOrder.Of(stored) != UpdateOrder.StartFirst)
+            return spec;
+        return spec with
+        {
+            Update = WithoutEcho(spec.Update!, stored.Update, shown.Update!),
+            Rollback = WithoutEcho(spec.Rollback!, stored.Rollback, shown.Rollback!),
+        };
+    }
 
     public static TaskTemplate Insert(TaskTemplate template) => template with
     {
         Container = template.Container with
         {
-            StopGracePeriod = template.Container.StopGracePeriod
-                ?? DatabaseImages.DefaultStopGraceOf(template.Container) ?? Defaults.StopGracePeriod,
+            StopGracePeriod = template.Container.StopGracePeriod ?? Defaults.StopGracePeriod,
             Dns = template.Container.Dns ?? new DnsConfig(),
         },
         Resources = template.Resources ?? new ResourceRequirements(),
@@ -27,6 +50,22 @@ public static class SpecDefaults
 
     public static EndpointSpec Insert(EndpointSpec? endpoint) =>
         (endpoint ?? new EndpointSpec()) with { Mode = endpoint?.Mode ?? EndpointMode.VirtualIp };
+
+    private static ServiceSpec Insert(ServiceSpec spec, UpdateOrder order) => spec with
+    {
+        Template = Insert(spec.Template),
+        Update = Insert(spec.Update, order),
+        Rollback = Insert(spec.Rollback, order),
+        Endpoint = Insert(spec.Endpoint),
+    };
+
+    private static ServiceSpec WithStopGrace(ServiceSpec spec, TimeSpan? grace) => spec with
+    {
+        Template = spec.Template with { Container = spec.Template.Container with { StopGracePeriod = grace } },
+    };
+
+    private static UpdatePolicy WithoutEcho(UpdatePolicy policy, UpdatePolicy? stored, UpdatePolicy shown) =>
+        stored?.Order is null && policy.Order == shown.Order ? policy with { Order = null } : policy;
 
     private static RestartPolicy Insert(RestartPolicy? policy) => new()
     {

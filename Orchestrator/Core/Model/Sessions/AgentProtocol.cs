@@ -201,6 +201,10 @@ public sealed record Assignment
     /// that its image exposes. Agents before version 0.5 wait only briefly for any exposed port.</summary>
     [Key(31)] public ImmutableArray<int> PeerPorts { get; init; } = [];
 
+    /// <summary>The task also waits for containers outside the cluster that write to these mounts. Null from a leader
+    /// before version 0.6.</summary>
+    [Key(32)] public ImmutableArray<WriterClaim>? Claims { get; init; }
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

@@ -8,7 +8,7 @@ namespace Orchestrator.Core.Model;
 public sealed record DataDirectory(Mount Mount, string Path)
 {
     /// <summary>The path is the default of the usual image, and another version may use another one.</summary>
-    public bool IsAssumed { get; private init; }
+    public bool IsAssumed { get; init; }
 
     /// <summary>Equal for two containers that reach one directory through different targets or subpaths.</summary>
     /// <returns>a host path or a volume's name, and the path in that volume</returns>
@@ -20,14 +20,12 @@ public sealed record DataDirectory(Mount Mount, string Path)
             : (Mount.Source, MountSources.Normalize(path));
     }
 
-    /// <returns>null unless the container runs a server whose data directory is on a writable mount</returns>
-    public static DataDirectory? Of(ContainerSpec container)
+    /// <returns>null unless the data directory of such a server would be on a writable mount</returns>
+    public static DataDirectory? Of(ContainerSpec container, DatabaseKind server)
     {
-        if (container.Mounts.IsEmpty || !DatabaseImages.RunsServer(container))
-            return null;
         if (OptionOf(container, "data_directory=", "--data-directory=", "--datadir=", "--dbpath=") is { } path)
             return At(container, path);
-        return DatabaseImages.IsPostgres(container) ? OfPostgres(container) : DefaultOf(container);
+        return server == DatabaseKind.Postgres ? OfPostgres(container) : DefaultOf(container);
     }
 
     /// <summary>Whether a configuration file or <c>-D</c> may override the result of <see cref="Of"/>.</summary>

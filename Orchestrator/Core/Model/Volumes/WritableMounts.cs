@@ -11,10 +11,5 @@ public static class WritableMounts
     public static IEnumerable<Mount> Of(TaskTemplate template) =>
         template.Pod is null ? Of(template.Container) : template.AllContainers().SelectMany(Of);
 
-    /// <summary>Whether a task may start only after its predecessor has stopped. An explicit start-first order lifts
-    /// this rule, except for databases.</summary>
-    /// <param name="order">the update order that the service specifies, or null</param>
-    public static bool NeedSingleWriter(TaskTemplate template, UpdateOrder? order) =>
-        template.HasMounts() && (order != UpdateOrder.StartFirst || DatabaseImages.IsDatabase(template.Container))
-        && Of(template).Any();
+    public static bool Exist(TaskTemplate template) => template.HasMounts() && Of(template).Any();
 }

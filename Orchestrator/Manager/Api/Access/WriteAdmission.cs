@@ -7,6 +7,7 @@ using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Quotas;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Volumes;
 
 namespace Orchestrator.Manager.Api.Access;
 
@@ -27,7 +28,16 @@ internal static class WriteAdmission
         AppliedObjectAdmission.Admit(manager.Caller, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent);
         NetworkPolicyChecks.Admit(state, changes);
-        if (SecondServers.Problem(state, changes) is { } problem)
+        changes = StackRetention.WithCleanup(state, AdmitServices(state, changes));
+        return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));
+    }
+
+    /// <summary>The part that dry runs share with real writes.</summary>
+    /// <inheritdoc cref="Admit"/>
+    public static ImmutableArray<Change> AdmitServices(StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        changes = DefaultsAdmission.Admit(state, changes);
+        if (SecondWriters.Problem(state, changes) is { } problem)
             throw ApiException.Conflict(problem);
         foreach (var service in changes.Select(change => change.Value).OfType<Service>())
         {
@@ -36,8 +46,7 @@ internal static class WriteAdmission
             if (UnplaceableUpdate.Problem(state, service) is { } outage)
                 throw ApiException.Conflict(outage);
         }
-        changes = StackRetention.WithCleanup(state, changes);
-        return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));
+        return changes;
     }
 
     private static ImmutableArray<Change> WithAuthor(Caller caller, StateSnapshot state, ImmutableArray<Change> changes)

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Orchestrator.Core.Guesses;
 using Orchestrator.Manager.Api.Engines;
 
 namespace Orchestrator.Manager.Api.Containers;
@@ -15,7 +16,7 @@ internal static class InspectedContainer
         string[] names = [config.Text("Image"), .. image.Texts("RepoTags"), .. image.Texts("RepoDigests")];
         return new()
         {
-            Image = names.FirstOrDefault(name => DatabaseImages.IsDatabase(new() { Image = name }), names[0]),
+            Image = names.FirstOrDefault(name => DatabaseImages.KindOf(name) != DatabaseKind.None, names[0]),
             Command = Overridden("Entrypoint"),
             Args = Overridden("Cmd"),
             Env = [.. config.Texts("Env").Except(defaults.Texts("Env"))],

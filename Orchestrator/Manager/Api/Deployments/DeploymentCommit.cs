@@ -137,7 +137,7 @@ internal sealed class DeploymentCommit
             .Distinct().Select(running => $"the update waits for {running}"));
         Warnings.AddRange(DatabasePeers.UpdatedOneAtATime(before, after, changed).Select(names =>
             $"services {string.Join(", ", names)} are updated one at a time, because they have the same image and "
-            + "their own volumes. To update them together, set their deploy.update_config.parallelism to 0"));
+            + "their own volumes. To update them together, add swarmnet.group: none to their deploy.labels"));
     }
 
     private async Task RecordAsync(string ns, StackRevision revision, Deployment deployment, CancellationToken ct)

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Containers;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Volumes;
 
 namespace Orchestrator.Manager.Api.Engines;
 
@@ -65,7 +65,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         if (!hasMounts || context.Manager is not { } manager || NodeId is not { } node)
             return;
         var image = await ImageCopies.InspectAsync(engine, container.Text("Image"), ct);
-        if (SecondServers.Problem(manager.Store.Current, InspectedContainer.SpecOf(container, image), node) is { } text)
+        if (SecondWriters.Problem(manager.Store.Current, InspectedContainer.SpecOf(container, image), node) is { } text)
             throw ApiException.Conflict(text);
     }
 

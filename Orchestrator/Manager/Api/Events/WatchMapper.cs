@@ -74,7 +74,7 @@ internal static class WatchMapper
 
     private static ServiceDto Service(StateSnapshot state, Service service, DateTimeOffset now)
     {
-        var dto = ServiceMapper.ToDto(state, service, insertDefaults: false, now);
+        var dto = ServiceMapper.ToDto(state, service, now);
         dto.ServiceStatus = ServiceMapper.Status(state, service);
         dto.TemplateRevision = service.TemplateRevision;
         return dto;

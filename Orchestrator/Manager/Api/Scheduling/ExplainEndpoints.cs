@@ -118,11 +118,12 @@ internal sealed class ExplainEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var spec = ServiceSpecMapper.FromDto(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
-        var (plan, changes) = ServiceWrites.Plan(
+        var (plan, changes, defaults) = ServiceWrites.Plan(
             manager, spec, await UsagePlacement.ReadAsync(manager, [spec], http.RequestAborted));
         var specWarnings = SpecWarnings.Of(spec, manager.State);
         var admissionWarnings = await AdmissionEndpoint.UnlessSkippedAsync(http, manager, changes);
         var warnings = Wire.OrNull([.. specWarnings ?? [], .. admissionWarnings]);
-        await Respond.JsonAsync(http, ExplainMapper.ToDto(plan, warnings), WireJson.Default.PlacementPlanDto);
+        var dto = ExplainMapper.ToDto(plan, warnings) with { Defaults = defaults };
+        await Respond.JsonAsync(http, dto, WireJson.Default.PlacementPlanDto);
     }
 }

@@ -21,7 +21,7 @@ internal static class RevisionMapper
                 MadeBy = Wire.OrNull(revision.Author),
                 Image = revision.Spec.Template.Container.Image,
                 Running = RunningTasks(revision.Number),
-                Changes = index == 0 ? null : SpecDifferences.Between(state, all[index - 1].Spec, revision.Spec),
+                Changes = index == 0 ? null : Differences(state, all[index - 1], revision),
             }),
         ];
 
@@ -42,11 +42,20 @@ internal static class RevisionMapper
         var tasks = state.ActiveTasksOf(old.Id).Where(task => !task.Status.State.IsTerminal()).ToArray();
         return new ServiceChangeDto
         {
-            Changes = ReferenceEquals(old.Spec, next.Spec) ? [] : SpecDifferences.Between(state, old.Spec, next.Spec),
+            Changes = ReferenceEquals(old.Spec, next.Spec)
+                ? []
+                : Differences(state, state.Revision(old.Id, old.Revision)!, state.Revision(next.Id, next.Revision)!),
+            Defaults = DefaultsMapper.Of(state, next),
             Tasks = tasks.Length,
             Replaced = next.Spec.Mode.IsJob ? 0 : tasks.Count(task => !upToDate.Includes(task)),
             RunsAgain = next.Job?.LastRun > old.Job?.LastRun,
             Warnings = warnings,
         };
     }
+
+    /// <summary>Stating the usual grace period is a change if another default has applied.</summary>
+    private static IReadOnlyList<SpecChangeDto> Differences(
+        StateSnapshot state, ServiceRevision before, ServiceRevision after) => SpecDifferences.Between(
+        state, SpecDefaults.WithStopGrace(before.Spec, RevisionDefaults.Of(before)),
+        SpecDefaults.WithStopGrace(after.Spec, RevisionDefaults.Of(after)));
 }

@@ -16,7 +16,10 @@ internal static class RolloutWarnings
             yield return update.StopsService
                 ? $"global service {name} has no eligible node, so all its tasks stop: {update.Reason}"
                 : $"global service {name} keeps its tasks, because {update.Reason}. {UnplaceableUpdate.StopAdvice}";
-        if (DefaultStartPeriod.IsSkippedByUpdate(state, next))
+        var defaults = DefaultsAdmission.Resolve(state, next.Spec);
+        foreach (var warning in DefaultsMapper.LossWarnings(old.Spec, state.DefaultsOf(old), next.Spec, defaults))
+            yield return warning;
+        if (DefaultStartPeriod.IsSkippedByUpdate(state, next, defaults))
             yield return $"{name} rolls back on failure, so in this update its health check gets no default start "
                 + "period on existing data. If the new version starts slowly, set --health-start-period "
                 + "(healthcheck.start_period in a Compose file)";

@@ -34,7 +34,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
         List<ServiceDto> list = [];
         foreach (var service in Filter(state, http))
         {
-            var dto = ServiceMapper.ToDto(state, service, defaults, now);
+            var filled = defaults ? DefaultsMapper.FilledSpecOf(state, service, manager.UserAgent) : null;
+            var dto = ServiceMapper.ToDto(state, service, now, filled);
             dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
             list.Add(dto);
         }
@@ -65,7 +66,10 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var service = Lookups.Service(state, http.RouteText("id"));
-        var dto = ServiceMapper.ToDto(state, service, http.Flag("insertDefaults"), now);
+        var withDefaults = http.Flag("insertDefaults");
+        var filled = withDefaults ? DefaultsMapper.FilledSpecOf(state, service, manager.UserAgent) : null;
+        var dto = ServiceMapper.ToDto(state, service, now, filled);
+        dto.Defaults = withDefaults ? DefaultsMapper.Of(state, service) : null;
         return Respond.JsonAsync(http, dto, WireJson.Default.ServiceDto);
     }
 

@@ -10,16 +10,15 @@ namespace Orchestrator.Manager.Api.Services;
 
 internal static class ServiceMapper
 {
-    /// <param name="insertDefaults">for display only: see <see cref="SpecDefaults"/></param>
+    /// <param name="filled">the spec with defaults, to show instead of the stored one</param>
     public static ServiceDto ToDto(
-        StateSnapshot state, Service service, bool insertDefaults, DateTimeOffset now) => new()
+        StateSnapshot state, Service service, DateTimeOffset now, ServiceSpec? filled = null) => new()
     {
         Id = service.Id.Value,
         Version = new() { Index = service.Meta.Version },
         CreatedAt = service.Meta.CreatedAt,
         UpdatedAt = service.Meta.UpdatedAt,
-        Spec = ServiceSpecMapper.ToDto(
-            insertDefaults ? SpecDefaults.Insert(state.ScaledSpecOf(service)) : state.ScaledSpecOf(service)),
+        Spec = ServiceSpecMapper.ToDto(filled ?? state.ScaledSpecOf(service)),
         PreviousSpec = Revisions.PreviousSpec(state, service) is { } before ? ServiceSpecMapper.ToDto(before) : null,
         Endpoint = Endpoint(state, service),
         UpdateStatus = UpdateGate.StatusOf(state, service) is { } update ? Update(update) : null,

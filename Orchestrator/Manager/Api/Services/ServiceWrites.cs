@@ -9,6 +9,7 @@ using Orchestrator.Control.Usage;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Images;
@@ -30,18 +31,20 @@ internal static class ServiceWrites
     }
 
     /// <summary>Dry run of a create: validates the service and plans its placement without writing.</summary>
-    public static (PlacementPlan Plan, ImmutableArray<Change> Changes) Plan(
+    public static ServicePlan Plan(
         ManagerContext manager, ServiceSpec spec, UsageSnapshot usage)
     {
         var service = NewService(manager, new StackReferences(manager, stored: null).Resolve(spec), "");
-        var transaction = Transaction.Of([.. CreateChanges(manager.State, service)]);
+        var changes = WriteAdmission.AdmitServices(manager.State, CreateChanges(manager.State, service));
+        var transaction = Transaction.Of([.. changes]);
         ServicePrivileges.Preview(manager, manager.State, transaction.Changes);
         PathVolumeAdmission.Admit(manager.State, transaction.Changes, manager.UserAgent); // checks the bind mounts
         var state = StateStore.After(manager.State, transaction, out var rejection);
         Invariant.Require(rejection is null,
             $"a new service was unexpectedly rejected: {rejection?.Kind} {rejection?.Subject}");
-        return (PlacementPlan.Of(state!, state!.Service(service.Id)!, manager.Time.GetUtcNow(), usage),
-            transaction.Changes);
+        var created = state!.Service(service.Id)!;
+        var placement = PlacementPlan.Of(state, created, manager.Time.GetUtcNow(), usage);
+        return new(placement, changes, DefaultsMapper.Of(state, created));
     }
 
     private static Service NewService(ManagerContext manager, ServiceSpec spec, string registryAuth)
@@ -75,9 +78,10 @@ internal static class ServiceWrites
         CancellationToken ct, bool isDeployment = false)
     {
         CheckUpdate(manager, spec, Lookups.Service(manager.State, target.Name).Spec);
-        return CommitRevisionAsync(manager, target, (state, old) => WithNewSpec(state, old, spec, isDeployment) with
+        return CommitRevisionAsync(manager, target, (state, old) =>
         {
-            RegistryAuth = authOf(old),
+            var next = WithNewSpec(state, old, spec, isDeployment, manager.UserAgent);
+            return next with { RegistryAuth = authOf(old) };
         }, UpdateState.Updating, Revisions.InProgress, isDeployment, ct);
     }
 
@@ -121,19 +125,17 @@ internal static class ServiceWrites
         spec = new StackReferences(manager, old.Spec).Resolve(spec);
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var allocated = ServiceAllocation.ForUpdate(
-            state, old, WithNewSpec(state, old, spec, isDeployment), now, out var extra);
+            state, old, WithNewSpec(state, old, spec, isDeployment, manager.UserAgent), now, out var extra);
         // A deployment does not write an unchanged service, and most services of a large one are unchanged.
         if (isDeployment && !old.Spec.Mode.IsJob && Canonical.Same(old.Spec, allocated.Spec))
             return (state, old);
-        Change[] changes = [.. Revisions.AddNext(state, old, allocated, UpdateState.Updating, "", now), .. extra];
+        var changes = WriteAdmission.AdmitServices(
+            state, [.. Revisions.AddNext(state, old, allocated, UpdateState.Updating, "", now), .. extra]);
         ServicePrivileges.Preview(manager, state, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent); // rejects bind mounts that hide a stack's data
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var rejection)
             ?? throw ApiException.Unavailable($"{rejection?.Subject} was modified concurrently: try again");
-        var updated = next.Service(old.Id)!;
-        if (UnplaceableUpdate.Problem(state, updated) is { } problem)
-            throw ApiException.Conflict(problem);
-        return (next, updated);
+        return (next, next.Service(old.Id)!);
     }
 
     /// <summary>Rolls back to <see cref="Revisions.PreviousSpec"/>. A second rollback undoes the first.</summary>
@@ -154,7 +156,7 @@ internal static class ServiceWrites
                 throw ApiException.Conflict(problem);
             settingWarnings =
             [
-                .. ExposureWarnings.OfRollback(before, state), .. MultiWriterWarnings.Of(before),
+                .. ExposureWarnings.OfRollback(before, state), .. MultiWriterWarnings.Of(state, before),
                 .. ReplacedSecretWarnings(state, old.Spec, before),
                 .. number is null ? KeptOptionWarnings(state, old, before) : [],
             ];
@@ -195,7 +197,7 @@ internal static class ServiceWrites
         {
             var (spec, now) = (specOf(state), manager.Time.GetUtcNow());
             OptionSupport.Require(manager, spec);
-            settingWarnings = [.. ExposureWarnings.OfRollback(spec, state), .. MultiWriterWarnings.Of(spec)];
+            settingWarnings = [.. ExposureWarnings.OfRollback(spec, state), .. MultiWriterWarnings.Of(state, spec)];
             if (state.ServiceNamed(spec.Name) is not { } old)
                 return CreateChanges(
                     state, new() { Id = id, Meta = ObjectMeta.New(now), Spec = spec, RegistryAuth = recordedAuth });
@@ -241,7 +243,8 @@ internal static class ServiceWrites
         return [.. BrokenReferenceWarnings.Of(manager.Caller, ServiceRemoval.BrokenDependents(before, name))];
     }
 
-    private static Service WithNewSpec(StateSnapshot state, Service old, ServiceSpec spec, bool isDeployment)
+    private static Service WithNewSpec(
+        StateSnapshot state, Service old, ServiceSpec spec, bool isDeployment, string userAgent)
     {
         var name = spec.Name.Length == 0 ? old.Spec.Name : spec.Name;
         if (name != old.Spec.Name)
@@ -250,7 +253,9 @@ internal static class ServiceWrites
             throw ApiException.NotImplemented("service mode change is not allowed");
         spec = GeneratedTags.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, spec) : spec, old.Spec);
         spec = JobSchedule.WithCronSemantics(spec, old.Spec);
-        spec = DefaultOrder.Inherit(spec, old.Spec); // keeps the default update order: start-first or stop-first
+        spec = spec with { HasAutomaticOrder = old.Spec.HasAutomaticOrder };
+        var shown = DefaultsMapper.FilledSpecOf(state, old, userAgent);
+        spec = SpecDefaults.RemoveEchoed(spec, old.Spec, shown, state.DefaultsOf(old));
         return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
     }
 
@@ -283,6 +288,10 @@ internal static class ServiceWrites
             return awaitsJob ? OneShotWaits.AddTo(state, old, [.. changes]) : changes;
         }, ct);
 }
+
+/// <summary>The result of a dry run that creates a service.</summary>
+internal sealed record ServicePlan(
+    PlacementPlan Placement, ImmutableArray<Change> Changes, IReadOnlyList<DefaultDto>? Defaults);
 
 /// <summary>The service to change, as the caller last saw it.</summary>
 /// <param name="Name">an id, name or id prefix</param>

@@ -54,8 +54,8 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
             var reason = task?.Status is { Error.Length: 0 } status ? status.Message : task?.Status.Error;
             throw ApiException.Conflict($"the new task did not start: {reason ?? "it was removed"}");
         }
-        // The job needs its data to itself, but the leader may have started another writer before it saw the job.
-        if (plan.IsExclusive && !await manager.WaitUntilAsync(IsOnlyWriter, PlacementTimeout, ct))
+        // The job may need its data to itself, but the leader may have started another writer before it saw the job.
+        if (!await manager.WaitUntilAsync(IsOnlyWriter, PlacementTimeout, ct))
             throw ApiException.Conflict("another task has started on the same data: repeat the command");
         return task;
 

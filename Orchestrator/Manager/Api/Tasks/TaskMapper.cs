@@ -135,8 +135,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     private string? WaitForOtherWriter(ServiceTask task)
     {
         if (task is not { Desired: TaskState.Ready, Status.State: TaskState.Ready }
-            || !WritableMounts.NeedSingleWriter(
-                state.SpecOf(task).Template, state.Service(task.ServiceId)?.Spec.Update?.Order))
+            || !WriterClaims.MustWriteAlone(state, task, state.Service(task.ServiceId)?.Spec.Update?.Order))
             return null;
         var writers = _writers.GetOrAdd(task.ServiceId, id => new(state, [.. state.TasksOf(id).Values]));
         if (writers.PredecessorOf(task) is not { } old

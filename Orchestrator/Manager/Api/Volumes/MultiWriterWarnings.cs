@@ -1,30 +1,70 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>Warns that a task and its replacement can write to the same files. Pure.</summary>
+/// <summary>Warns that two tasks can write to the same files. Pure.</summary>
 internal static class MultiWriterWarnings
 {
-    public static IEnumerable<string> Of(ServiceSpec spec)
+    /// <summary>Warns about a task and its replacement.</summary>
+    public static IEnumerable<string> Of(StateSnapshot state, ServiceSpec spec)
     {
         if (spec.Mode.IsJob || WritableMounts.Of(spec.Template).FirstOrDefault(IsSharedData) is not { } mount)
             yield break;
+        var claims = SingleWriter.ClaimsOf(spec, DefaultsAdmission.Resolve(state, spec));
+        var isDeclared = ServiceOptions.SingleWriter.IsSet(spec);
+        mount = claims.SelectMany(claim => SingleWriter.MountsOf(spec.Template, claim)).FirstOrDefault(IsSharedData)
+            ?? mount;
         var prefix = spec.Name.Length == 0 ? "" : $"{spec.Name}: ";
         var data = $"{(mount.Type == MountType.Bind ? "path" : "volume")} {mount.Source}";
-        var isDatabase = DatabaseImages.IsDatabase(spec.Template.Container);
-        if (isDatabase && IsRemoteVolume(mount) && !ExclusiveServices.IsOnePerSlot(spec))
-            yield return $"{prefix}if its node is cut off, a second database server starts on the shared {data} while "
+        var writer = isDeclared ? "task" : "database server";
+        if (!claims.IsEmpty && IsRemoteVolume(mount) && !ExclusiveServices.IsOnePerSlot(spec))
+            yield return $"{prefix}if its node is cut off, a second {writer} starts on the shared {data} while "
                 + $"the first one still runs: add --exclusive (label {ServiceOptions.Exclusive.Label})";
         foreach (var (name, policy) in new[] { ("update", spec.Update), ("rollback", spec.Rollback) })
-            if (policy?.Order == UpdateOrder.StartFirst && isDatabase)
-                yield return $"{prefix}the {name} order start-first would let two database servers write to {data}, "
-                    + "so the old task stops first";
-            else if (policy?.Order == UpdateOrder.StartFirst)
+            if (policy?.Order == UpdateOrder.StartFirst && !claims.IsEmpty)
+                yield return $"{prefix}the {name} order start-first would let two {writer}s write to {data}, "
+                    + "so the old task stops first" + (isDeclared ? "" : ". To allow it, set --single-writer none");
+            else if (policy?.Order == UpdateOrder.StartFirst && !isDeclared)
                 yield return $"{prefix}with the {name} order start-first, the old and the new task write to {data} at "
                     + $"the same time, which corrupts a database. Use stop-first (--{name}-order, {name}_config.order "
                     + "in Compose, strategy Recreate in Kubernetes), or mount it read-only";
+    }
+
+    /// <summary>Covers the services that no claim keeps apart. Either may be a database, or only a tool.</summary>
+    /// <param name="old">the service before the update; null for a new one</param>
+    /// <returns>a warning if the service begins to share a data directory with another one, or null</returns>
+    public static string? OfOtherService(StateSnapshot state, ServiceSpec spec, Service? old)
+    {
+        var before = old is null ? [] : MayBeClaimed(old.Spec);
+        var warnings =
+            from files in MayBeClaimed(spec)
+            where !before.Any(used => used.Location == files.Location)
+            from other in state.AllNamespaces.Services.Values
+            where other.Id != old?.Id && other.Spec.Template.HasMounts()
+                && MayBeClaimed(other.Spec).Any(used => files.ConflictsWith(used, isSameService: false))
+                && !AreKeptApart(other) && SecondWriters.MayShareNode(state, other.Spec, spec)
+            select $"{spec.Name} and service {other.Spec.Name} both write to the data directory on {files.Text}, "
+                + "which two database servers would corrupt: use another one, or mount it read-only";
+        return warnings.FirstOrDefault();
+
+        bool AreKeptApart(Service other) => ExcludesAll(spec, DefaultsAdmission.Resolve(state, spec))
+            && ExcludesAll(other.Spec, state.DefaultsOf(other));
+    }
+
+    private static bool ExcludesAll(ServiceSpec spec, ResolvedDefaults defaults) =>
+        SingleWriter.ClaimsOf(spec, defaults).Any(claim => claim.Scope == ClaimScope.All);
+
+    /// <summary>The claims that the service would have if its image were a database. A known image name stands in for
+    /// the real one, so that only the label, the mounts, the command and the environment decide.</summary>
+    private static ClaimedFiles[] MayBeClaimed(ServiceSpec spec)
+    {
+        var container = spec.Template.Container with { Image = "postgres" };
+        var asDatabase = spec with { Template = spec.Template with { Container = container } };
+        return SecondWriters.FilesOf(spec, ImageDefaults.Of(asDatabase));
     }
 
     private static bool IsRemoteVolume(Mount mount) => mount.Type == MountType.Volume

@@ -18,9 +18,9 @@ internal static class VolumeWarnings
             yield break;
         spec = spec with { Namespace = state.Scope ?? spec.Namespace };
         var old = state.ServiceNamed(spec.Name);
-        foreach (var warning in MultiWriterWarnings.Of(spec))
+        foreach (var warning in MultiWriterWarnings.Of(state, spec))
             yield return warning;
-        if (SecondServers.Warning(state, spec, old) is { } secondDatabaseServer)
+        if (MultiWriterWarnings.OfOtherService(state, spec, old) is { } secondDatabaseServer)
             yield return secondDatabaseServer;
         if (old is not null && spec.Mode.Replicas < old.Spec.Mode.Replicas)
             foreach (var warning in OfRestoresInProgress(state, old))

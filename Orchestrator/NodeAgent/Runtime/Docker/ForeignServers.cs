@@ -3,16 +3,22 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Keeps a database task from starting on the files of a foreign server: a database container that is not one
-/// of this cluster's tasks, such as the one that Docker Compose started before the move to a stack. The managers do not
-/// know such containers.</summary>
+/// <summary>Keeps a task from starting while a foreign container writes to its claimed files. Such a container is not
+/// one of this cluster's tasks, like the one that Docker Compose started before the move to a stack, so the managers do
+/// not know it. A declared claim excludes every writer, and a default claim only another database server.</summary>
 internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
 {
-    /// <exception cref="RuntimeException">Pending: a foreign server has the task's data directory</exception>
+    /// <exception cref="RuntimeException">Pending: a foreign container writes to claimed files</exception>
     public async Task RequireNoneAsync(RuntimeTask task, CancellationToken ct)
     {
-        if (DataDirectory.Of(task.Container) is not { } data)
-            return;
+        var template = new TaskTemplate { Container = task.Container };
+        foreach (var claim in task.Claims.Where(claim => claim.IsDeclared || claim.Server != DatabaseKind.None))
+            foreach (var mount in SingleWriter.MountsOf(template, claim))
+                await RequireNoneAsync(task, claim, new(mount, claim.Path) { IsAssumed = claim.IsPathAssumed }, ct);
+    }
+
+    private async Task RequireNoneAsync(RuntimeTask task, WriterClaim claim, DataDirectory data, CancellationToken ct)
+    {
         var writers = await ListWritersAsync(data, ct);
         var isFirstTask = !writers.Exists(IsTask);
         foreach (var other in writers.Where(container => !IsTask(container)))
@@ -20,14 +26,18 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
             // A stopped container only delays the first task, so that it never takes a working service down.
             if (!IsRunning(other) && !isFirstTask)
                 continue;
-            if (!DatabaseImages.StartsServer(other.Command.Split(' ')))
+            if (!claim.IsDeclared && !ServerCommands.StartsServer(other.Command.Split(' ')))
                 continue;
             var details = await client.RequestAsync(
                 (docker, token) => docker.Containers.InspectContainerAsync(other.ID, token), ct);
             var startsWithEngine = details.HostConfig?.RestartPolicy?.Name == Engine.RestartPolicyKind.Always;
             var mayRun = IsRunning(other) || startsWithEngine;
-            if (mayRun && MayUseSameFiles(task.Container, data, SpecOf(other, details, task.Container, data.Mount)))
-                throw WaitingFor(ObservationReader.NameOf(other));
+            var foreign = SpecOf(other, details, data.Mount);
+            var conflicts = claim.IsDeclared
+                ? foreign.Mounts.Any(mount => Overlap(new(mount, ""), data))
+                : MayUseSameFiles(task.Container, data, foreign, claim.Server);
+            if (mayRun && conflicts)
+                throw WaitingFor(ObservationReader.NameOf(other), claim);
         }
     }
 
@@ -48,11 +58,18 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
             mount.RW && (HasSameSource(mount, data.Mount) || mount.Source == data.Location().Source);
     }
 
+    private static bool Overlap(DataDirectory one, DataDirectory other)
+    {
+        var (first, second) = (one.Location(), other.Location());
+        return MountSources.AreNested(first.Source + first.Path, second.Source + second.Path);
+    }
+
     /// <summary>True unless the foreign server's data directory is known, and is not the task's.</summary>
-    private static bool MayUseSameFiles(ContainerSpec task, DataDirectory taskData, ContainerSpec foreign)
+    private static bool MayUseSameFiles(
+        ContainerSpec task, DataDirectory taskData, ContainerSpec foreign, DatabaseKind server)
     {
         // An option such as "-c config_file=…" may select any directory.
-        if (DataDirectory.Of(foreign) is not { } foreignData || DataDirectory.MayBeOverridden(foreign))
+        if (DataDirectory.Of(foreign, server) is not { } foreignData || DataDirectory.MayBeOverridden(foreign))
             return true;
         if (foreignData.Location() == taskData.Location())
             return true;
@@ -63,14 +80,13 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
 
     /// <summary>Describes the foreign container as a spec, so that the same rules find its data directory.</summary>
     private static ContainerSpec SpecOf(
-        Engine.ContainerListResponse foreign, Engine.ContainerInspectResponse details, ContainerSpec task,
-        Mount taskMount)
+        Engine.ContainerListResponse foreign, Engine.ContainerInspectResponse details, Mount taskMount)
     {
         // The image creates an anonymous volume even if its configuration names another data directory.
         var mounts = (foreign.Mounts ?? []).Where(mount => mount.RW && !VolumeInventory.IsAnonymous(mount.Name ?? ""));
         return new ContainerSpec
         {
-            Image = task.Image, // the rules recognize a database by its image, but the foreign image may have any name
+            Image = "",
             Args = [.. foreign.Command.Split(' ')],
             Env = [.. details.Config?.Env ?? []],
             Mounts = [.. mounts.Select(mount => MountOf(mount, details, taskMount))],
@@ -97,7 +113,12 @@ internal sealed class ForeignServers(EngineClient client, ClusterId cluster)
     private static bool IsRunning(Engine.ContainerListResponse container) =>
         container.State is "running" or "paused" or "restarting";
 
-    private static RuntimeException WaitingFor(string name) => RuntimeException.Pending(
-        $"container {name} is a database server on the same files, which two servers would corrupt: "
-        + $"stop and remove it on this node (docker rm {name})");
+    private static RuntimeException WaitingFor(string name, WriterClaim claim)
+    {
+        var conflict = claim.IsDeclared
+            ? $"can write to the mount at {claim.Target}, which allows a single writer"
+            : "is a database server on the same files, which two servers would corrupt";
+        return RuntimeException.Pending(
+            $"container {name} {conflict}: stop and remove it on this node (docker rm {name})");
+    }
 }

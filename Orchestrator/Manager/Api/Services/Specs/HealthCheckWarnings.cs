@@ -1,3 +1,5 @@
+using Orchestrator.Core.Guesses;
+
 namespace Orchestrator.Manager.Api.Services.Specs;
 
 /// <summary>
@@ -11,7 +13,7 @@ internal static class HealthCheckWarnings
 
     public static IEnumerable<string> Of(TaskTemplate template) => template.AllContainers()
         .Where(container => container is { Init: not true, Health: { } check } && Forks(check)
-            && DatabaseImages.IsPostgres(container))
+            && DatabaseImages.KindOf(container.Image) == DatabaseKind.Postgres)
         .Select(container => $"if the health check of {container.Image} times out, PostgreSQL may drop all connections "
             + "and start crash recovery: add --init (init: true in a Compose file), or check with a single command");
 

@@ -43,6 +43,11 @@ internal static class OptionSupport
         var stored = enabled.IsEmpty ? null : state.ServiceNamed(spec.Name)?.Spec;
         foreach (var option in enabled)
             RequireOption(manager, state, option, spec, stored);
+        // Manifests had ReadWriteOncePod before the label existed, so they must keep deploying during an upgrade.
+        var addsClaim = !ServiceOptions.SingleWriter.Of(spec).IsEmpty && !spec.Labels.ContainsKey(WorkloadLabels.Origin)
+            && (stored is null || !ServiceOptions.SingleWriter.IsSet(stored));
+        if (addsClaim)
+            RequireNodes(state.Nodes.Values, AgentCapabilities.WriterClaims, "single-writer claims");
         ActivationSupport.Require(state, spec, stored); // for scale to zero, requests must be able to start a task
     }
 

@@ -1,0 +1,203 @@
+using Orchestrator.Client.CommandLine;
+using Orchestrator.Control;
+using Orchestrator.Control.Jobs;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Tests.Unit.Kubernetes;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+/// <summary>An image with an unknown name claims its mount with <c>--single-writer</c>.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class SingleWriterTests
+{
+    private const string Data = "--mount src=data,dst=/data";
+    private const string Claimed = $"{Data} --single-writer /data";
+    private const string Nfs = "--mount src=nfs,dst=/data,volume-opt=type=nfs,volume-opt=device=:/export";
+
+    private CommandCluster _shop = null!;
+
+    private VolumeCluster Cluster => _shop.Cluster;
+
+    private StateSnapshot State => Cluster.State;
+
+    private ServiceTask[] Writers => [.. State.Tasks.Values.Where(WriterGate.MayRun)];
+
+    [SetUp]
+    public async Task StartAsync() => _shop = await CommandCluster.StartAsync(Formats.Version06);
+
+    [TearDown]
+    public async Task StopAsync() => await _shop.DisposeAsync();
+
+    [TestCase("service scale -d db=2")]
+    [TestCase($"service create -d --no-resolve-image --name two {Claimed} other")]
+    [TestCase($"service create -d --no-resolve-image --name two {Data} store:2")]
+    [TestCase("service create -d --no-resolve-image --name two --mount src=data,dst=/x,volume-subpath=a --single-writer /x other")]
+    [TestCase("service create -d --no-resolve-image --name two --mount src=data,dst=/var/lib/mysql mariadb")]
+    public async Task A_writer_that_could_never_start_is_refused(string command)
+    {
+        await CreateAsync("db", $"{Claimed} store:1");
+        var outcome = await _shop.RunAsync(command);
+        Assert.That(outcome.ExitCode, Is.EqualTo(ExitCode.Conflict), outcome.Error);
+        Assert.That(outcome.Error, Does.Contain("volume data"));
+    }
+
+    [TestCase($"{Data} backup"), TestCase($"{Data} store:1 dump"), TestCase($"{Data},readonly store:1")]
+    [TestCase($"{Data} --single-writer none store:1")]
+    public async Task A_service_without_a_claim_runs_beside_it(string arguments)
+    {
+        await CreateAsync("db", $"{Claimed} store:1");
+        await CreateAsync("two", arguments);
+        Assert.That(Writers, Has.Length.EqualTo(2));
+    }
+
+    [TestCase("--replicas 3 --mount src=data-{{.Task.Slot}},dst=/data"), TestCase($"--mode global {Data}")]
+    public async Task Tasks_with_their_own_volumes_all_run(string flags)
+    {
+        await CreateAsync("db", $"{flags} --single-writer /data store");
+        Assert.That(Writers.Select(task => task.Status.State), Is.EqualTo(Enumerable.Repeat(TaskState.Running, 3)));
+    }
+
+    [TestCase("--replicas 2 --replicas-max-per-node 1"), TestCase("--mode global")]
+    public async Task A_claim_on_shared_storage_covers_all_nodes(string flags) => Assert.That(
+        (await _shop.RunAsync($"service create -d --no-resolve-image --name db {flags} {Nfs} --single-writer /data store")).Error,
+        Does.Contain("allows a single writer"));
+
+    [TestCase("--single-writer /other", "is not the target"), TestCase("--single-writer data", "mount targets")]
+    [TestCase("--mount src=ro,dst=/ro,readonly --single-writer /ro", "is not the target")]
+    public async Task A_claim_that_would_protect_nothing_is_refused(string flags, string error) => Assert.That(
+        (await _shop.RunAsync($"service create -d --no-resolve-image --name db {Data} {flags} store")).Error, Does.Contain(error));
+
+    [Test]
+    public async Task Adding_the_claim_restarts_nothing_and_protects_the_running_task()
+    {
+        await CreateAsync("db", $"{Data} store");
+        var task = Writers.Single();
+        await _shop.SucceedAsync("service update -d --single-writer /data db");
+        await CreateAsync("job", $"--mode replicated-job {Claimed} repair");
+        Assert.That(Writers.Select(writer => writer.Id), Is.EqualTo([task.Id]));
+        Assert.That((await _shop.RunAsync("service ps --no-trunc job")).Out, Does.Contain("waiting for task db.1"));
+
+        await _shop.SucceedAsync("service scale -d db=0");
+        Assert.That(State.ServiceNamed("job")!.Job!.Runs.Single().IsActive, Is.False);
+    }
+
+    [TestCase($"{Claimed} store", "--force", 1)]
+    [TestCase($"{Data} store", "--force", 2)]
+    [TestCase($"{Data} postgres", "--force", 1)]
+    [TestCase($"{Data} --single-writer none postgres", "--force", 2)]
+    [TestCase($"{Data} store", "--image postgres", 1)]
+    [TestCase($"{Claimed} store", "--mount-rm /data --mount-add src=data,dst=/new --single-writer /new", 1)]
+    public async Task A_start_first_update_overlaps_only_without_a_claim(string created, string updated, int most)
+    {
+        await CreateAsync("db", $"--update-order start-first {created}");
+        _shop.RunsTasks = false;
+        await _shop.SucceedAsync($"service update -d --no-resolve-image {updated} db");
+        Assert.That(MostAtOnce(), Is.EqualTo(most));
+        Assert.That(State.ServiceNamed("db")!.UpdateStatus!.State, Is.EqualTo(UpdateState.Completed));
+    }
+
+    [TestCase(Data), TestCase(Nfs)]
+    public async Task The_tasks_of_jobs_take_turns(string mount)
+    {
+        _shop.RunsTasks = false;
+        await CreateAsync("one", $"--mode replicated-job --replicas 3 --max-concurrent 3 {mount} --single-writer /data {Pin(mount)} work");
+        await CreateAsync("two", $"--mode replicated-job {mount} --single-writer /data {Pin(mount)} work");
+        Assert.That(MostAtOnce(), Is.EqualTo(1));
+        Assert.That(State.Tasks.Values.Count(task => task.Status.State == TaskState.Complete), Is.EqualTo(4));
+
+        static string Pin(string mount) => mount == Data ? "--constraint node.id==a" : "";
+    }
+
+    [Test]
+    public async Task Of_two_grants_that_are_decided_together_only_one_is_accepted()
+    {
+        _shop.RunsTasks = false;
+        foreach (var name in new[] { "one", "two" })
+            await CreateAsync(name, $"--mode replicated-job {Nfs} --single-writer /data work");
+        Cluster.Plane.Settle();
+        foreach (var task in State.Tasks.Values)
+            Cluster.Report(task, TaskState.Ready);
+        var context = new ReconcileContext(State, Cluster.Plane.Now, Cluster.Plane.Ids);
+        foreach (var decision in State.Services.Values.Select(job => ServiceReconciler.Decide(context, job.Id)).ToList())
+            Cluster.Plane.Propose(new Transaction { Changes = decision.Changes });
+        Assert.That(Writers, Has.Length.EqualTo(1));
+    }
+
+    [TestCase("db"), TestCase("helper")]
+    public async Task A_command_in_a_new_task_runs_at_once_with_only_the_claimed_mount_read_only(string source)
+    {
+        const string Out = "--mount src=out,dst=/out";
+        await CreateAsync("db", $"{Claimed} {Out} store");
+        await CreateAsync("helper", $"--replicas 0 {Data} {Out} tar");
+        var plan = OneOffPlan.For(State, State.ServiceNamed(source)!, null, "job", new("a"), Cluster.Plane.Now);
+        var (id, _) = await ServiceWrites.CreateAsync(_shop.Host.Context.Manager!, plan.Spec, "", CancellationToken.None);
+        Cluster.Run();
+        Assert.That(plan.Spec.Template.Container.Mounts.Select(mount => mount.ReadOnly), Is.EqualTo([true, false]));
+        Assert.That(State.TasksOf(id).Values.Single().Status.State, Is.EqualTo(TaskState.Running));
+        Assert.That(plan.OtherWriters(State), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_command_on_a_stopped_service_holds_its_claim_although_another_mount_is_shared()
+    {
+        const string Out = "--mount src=out,dst=/out";
+        await CreateAsync("web", $"{Out} web");
+        await CreateAsync("db", $"--replicas 0 {Claimed} {Out} store");
+        var plan = OneOffPlan.For(State, State.ServiceNamed("db")!, null, "job", new("a"), Cluster.Plane.Now);
+        await ServiceWrites.CreateAsync(_shop.Host.Context.Manager!, plan.Spec, "", CancellationToken.None);
+        Cluster.Run();
+        await _shop.SucceedAsync("service scale -d db=1");
+        Assert.That(Writers.Select(State.NameOf), Is.EquivalentTo(["web.1", "job.1"]));
+    }
+
+    [Test]
+    public async Task A_rollback_to_another_mount_target_takes_the_claim_along()
+    {
+        await CreateAsync("db", $"{Claimed} store");
+        _shop.RunsTasks = false;
+        await _shop.SucceedAsync("service update -d --mount-rm /data --mount-add src=data,dst=/new --single-writer /new db");
+        await _shop.SucceedAsync("service abort -d db");
+        Assert.That(ServiceOptions.SingleWriter.Of(State.ServiceNamed("db")!.Spec), Is.EqualTo(["/data"]));
+    }
+
+    [Test]
+    public async Task The_label_needs_upgraded_managers_and_nodes()
+    {
+        const string Create = $"service create -d --no-resolve-image --name db {Claimed} store";
+        await using var older = await CommandCluster.StartAsync(Formats.Version05);
+        Assert.That((await older.RunAsync(Create)).Error, Does.Contain("swarmnet.single-writer are not available yet"));
+        Cluster.Plane.ChangeNode("b", node => node with
+        {
+            Description = node.Description with { Capabilities = node.Description.Capabilities & ~AgentCapabilities.WriterClaims },
+        });
+        Assert.That((await _shop.RunAsync(Create)).Error, Does.Contain("node b runs an older version"));
+    }
+
+    [TestCase("ReadWriteOncePod", "/d"), TestCase("ReadWriteOnce", null)]
+    public async Task A_manifest_claims_a_volume_for_one_pod(string mode, string? label)
+    {
+        await using var cluster = await ManifestCluster.StartAsync();
+        await cluster.ApplyAsync(ManifestCluster.Object("PersistentVolumeClaim", "data", $"spec: {{ accessModes: [{mode}] }}"));
+        await cluster.ApplyAsync(ManifestCluster.Deployment(
+            "db", spec: "", container: "volumeMounts: [{ name: d, mountPath: /d }]",
+            pod: "volumes: [{ name: d, persistentVolumeClaim: { claimName: data } }]"));
+        Assert.That(ServiceOptions.SingleWriter.TextIn(cluster.Service("db").Spec), Is.EqualTo(label));
+    }
+
+    private Task<string> CreateAsync(string name, string arguments) =>
+        _shop.SucceedAsync($"service create -d --no-resolve-image --name {name} {arguments}");
+
+    /// <summary>A task that its node starts only after the old one has stopped does not count yet.</summary>
+    private int MostAtOnce() => Enumerable.Range(0, 40).Max(_ =>
+    {
+        Cluster.Plane.Settle();
+        var writers = Writers.Count(task => task.StartsAfter is not { } old || State.Task(old)!.Status.State.IsTerminal());
+        Cluster.Run(rounds: 1);
+        return writers;
+    });
+}

@@ -1,0 +1,115 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Core.Guesses;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Services;
+
+/// <summary>Describes the defaults in which a service differs from one in Swarm mode. Pure.</summary>
+internal static class DefaultsMapper
+{
+    private const string StopGraceFlag = "--stop-grace-period";
+    private const string StartPeriodFlag = "--health-start-period";
+
+    /// <summary>The spec for <c>insertDefaults=true</c>. Docker's clients get the values of Swarm mode. The swarmnet
+    /// CLI gets those that apply; it sends a user agent only with POST requests.</summary>
+    public static ServiceSpec FilledSpecOf(StateSnapshot state, Service service, string userAgent)
+    {
+        var spec = state.ScaledSpecOf(service);
+        return userAgent is UserAgents.Swarmnet or ""
+            ? SpecDefaults.Insert(SpecDefaults.WithStopGrace(spec, state.DefaultsOf(service)))
+            : SpecDefaults.InsertAsSwarm(spec);
+    }
+
+    /// <returns>null if no such default applies</returns>
+    public static IReadOnlyList<DefaultDto>? Of(StateSnapshot state, Service service)
+    {
+        var (spec, defaults) = (service.Spec, state.DefaultsOf(service));
+        return Wire.OrNull([.. Protections(spec, defaults), .. Others(state, service, defaults)]);
+    }
+
+    /// <summary>Warns if an update ends a protection, as when a known image becomes a custom build.</summary>
+    public static IEnumerable<string> LossWarnings(
+        ServiceSpec old, ResolvedDefaults before, ServiceSpec spec, ResolvedDefaults after)
+    {
+        var container = spec.Template.Container;
+        var lostScope = before.Claims.Max(claim => (ClaimScope?)claim.Scope);
+        var isClaimLost = lostScope is not null && !after.Claims.Any(claim => claim.Scope >= lostScope)
+            && !ServiceOptions.SingleWriter.IsSet(spec);
+        return
+            from item in Protections(old, before)
+            where WritableMounts.Exist(spec.Template) && IsLost(item.Setting)
+            select $"{spec.Name} loses its default {item.Setting} ({item.Value}), which applied because "
+                + $"{item.Reason}. To keep it, set it explicitly";
+
+        bool IsLost(string setting) => setting switch
+        {
+            StopGraceFlag => container.StopGracePeriod is null && after.StopGrace is null,
+            StartPeriodFlag =>
+                container.Health is { StartPeriod.Ticks: 0, Test: not ["NONE", ..] } && after.StartPeriod is null,
+            _ => isClaimLost,
+        };
+    }
+
+    private static IEnumerable<DefaultDto> Protections(ServiceSpec spec, ResolvedDefaults defaults)
+    {
+        var image = $"the image is named {DatabaseImages.NameOf(spec.Template.Container.Image)}";
+        if (defaults.StopGrace is { } grace)
+            yield return Item(StopGraceFlag, DurationSyntax.Format(grace), image);
+        if (defaults.StartPeriod is { } period)
+        {
+            var limit = defaults.HasStartPeriodInUpdates ? "" : ", except in updates";
+            yield return Item(StartPeriodFlag, DurationSyntax.Format(period) + limit, image);
+        }
+        if (ServiceOptions.SingleWriter.IsSet(spec))
+            yield break;
+        // A wider claim on the only writable mount says everything.
+        var isCovered = WritableMounts.Of(spec.Template).Count() == 1
+            && defaults.Claims.Any(claim => claim.Target.Length > 0);
+        foreach (var claim in defaults.Claims.Where(claim => claim.Target.Length > 0 || !isCovered))
+            yield return Item(ServiceOptions.SingleWriter.Flag, ValueOf(claim), ReasonOf(spec, claim, image));
+    }
+
+    private static string ValueOf(WriterClaim claim)
+    {
+        var files = claim.Target.Length == 0 ? "all writable mounts" : claim.Target.TrimEnd('/') + claim.Path;
+        return claim.Scope switch
+        {
+            ClaimScope.Replica => $"{files}, only within a replica",
+            ClaimScope.Service => $"{files}, only within the service",
+            ClaimScope.All => files,
+        };
+    }
+
+    private static string ReasonOf(ServiceSpec spec, WriterClaim claim, string image)
+    {
+        if (claim.CopiedFrom.Length > 0)
+            return $"service {claim.CopiedFrom} declares it, and has the same image and command";
+        return spec.Template.PodContainer(claim.Container) is { } item
+            ? $"the image of container {item.Name} is named {DatabaseImages.NameOf(item.Container.Image)}"
+            : image;
+    }
+
+    private static IEnumerable<DefaultDto> Others(StateSnapshot state, Service service, ResolvedDefaults defaults)
+    {
+        var spec = service.Spec;
+        var names = DatabasePeers.OthersOf(state, service).Select(other => other.Spec.Name);
+        var members = string.Join(", ", names.Order(StringComparer.Ordinal));
+        if (members.Length > 0 && !ServiceOptions.Group.IsSet(spec))
+            yield return Item(
+                ServiceOptions.Group.Flag, $"a group with {members}", "they have one image and their own data");
+        if (members.Length > 0)
+            yield return defaults.MembersCatchUp
+                ? Item("dump restore", "into a copy", "the image's name suggests that standbys catch up")
+                : Item("dump restore", "in place", "the group's members may need each other");
+        if (spec.Update?.Order is null && DefaultOrder.Of(spec) == UpdateOrder.StartFirst)
+            yield return Item("--update-order", "start-first", "the service has a domain and no writable mount");
+        var ownNames = spec.Template.Networks.SelectMany(joined => joined.Aliases.Prepend(spec.Name)).Distinct();
+        foreach (var name in ownNames.Where(HealthCheckHosts.CalledBy(spec.Template.Container).Contains))
+            yield return Item("--host", $"{name} is the task itself", "the health check calls that name");
+    }
+
+    private static DefaultDto Item(string setting, string value, string reason) =>
+        new() { Setting = setting, Value = value, Reason = reason };
+}
