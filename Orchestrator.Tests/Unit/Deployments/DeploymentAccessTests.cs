@@ -28,6 +28,7 @@ public sealed class DeploymentAccessTests
         new("update backup-policy", "shop_data", "POST /swarmnet/v1/volume-backups/shop_data", Policy.Replace("daily", "weekly", StringComparison.Ordinal)),
         new("remove backup-policy", "shop_data", "DELETE /swarmnet/v1/volume-backups/shop_data"),
         new("bind paths", "shop", "POST /swarmnet/v1/paths/bind", """{"Services":[]}"""),
+        new("record paths", "shop", "POST /swarmnet/v1/stacks/shop/paths", """{"Paths":[{"Path":"./a","Source":"/srv/a"}]}"""),
         new("create service", "new", "POST /services/create", Spec("new")),
         new("update service", "shop_old", "POST /services/shop_old/update", Spec("shop_old")),
         new("remove service", "shop_old", "DELETE /services/shop_old"),
@@ -163,6 +164,7 @@ public sealed class DeploymentAccessTests
             .. state.Secrets.Values.Concat<SecretOrConfig>(state.Configs.Values).Select(file => $"labels {file.Name} {file.Labels.Count}"),
             .. state.All(StoredKinds.ServiceNames).Values.Select(name => $"target {name.Spec.ExternalName}"),
             .. state.All(StoredKinds.BackupPolicies).Values.Select(policy => $"policy {policy.Volume} {policy.Meta.Version > before.Index}"),
+            .. state.All(StoredKinds.StackPathTables).Values.Select(table => $"paths {table.Key}"),
             .. state.All(StoredKinds.Namespaces).Values.Select(ns => $"namespace {ns.Key} {ns.Quota}"),
         ];
         Host.Store.Reset(before);

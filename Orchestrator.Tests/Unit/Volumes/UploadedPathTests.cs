@@ -123,7 +123,6 @@ public sealed class UploadedPathTests
 
     [TestCase("./data:/d", "../data:/d")]
     [TestCase("../data:/d", "./data:/d")]
-    [TestCase("./data:/d", "./deploy/data:/d")]
     [TestCase(".:/d", "..:/d")]
     [TestCase("./data:/d ./data/wal:/w", "../data:/d ../data/wal:/w")]
     public async Task A_moved_Compose_file_keeps_the_data(string before, string after)
@@ -139,7 +138,7 @@ public sealed class UploadedPathTests
     public async Task A_moved_path_is_read_from_its_new_place()
     {
         await DeployAsync("./data:/d", "data/a=1");
-        await DeployAsync("./deploy/data:/d", "deploy/data/a=2");
+        await DeployAsync("../data:/d", "../data/a=2");
         Assert.That((Mounts, Files), Is.EqualTo(("shop_path.data:/d", "/d/a=2")));
     }
 
@@ -155,7 +154,7 @@ public sealed class UploadedPathTests
     public async Task A_moved_path_of_a_removed_stack_does_not_start_empty([Values("../data:/d", "./app/data:/d")] string volumes)
     {
         await _host.ApplyAsync(Change.Create(new Volume { Id = "0123456789", Name = "shop_path.data", EngineName = "shop_path.data", NodeId = FakeNode.Id }));
-        Assert.That((await RunAsync(volumes, "")).Error, Does.Contain("would start without the data in volume shop_path.data"));
+        Assert.That((await RunAsync(volumes, "")).Error, Does.Contain("x-swarmnet-volume: shop_path.data\n"));
         Assert.That(_host.State.Services, Is.Empty);
     }
 

@@ -35,6 +35,18 @@ public sealed record StackPlan
     public ImmutableSortedDictionary<string, string> ProjectPaths { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
+    /// <summary>The relative forms as the files have them, once <see cref="ProjectPaths"/> holds the paths after which
+    /// the volumes are named.</summary>
+    public ImmutableSortedDictionary<string, string> WrittenPaths { get; init; } =
+        ImmutableSortedDictionary<string, string>.Empty;
+
+    /// <summary>The volumes that the files choose for project paths, by absolute source.</summary>
+    public ImmutableSortedDictionary<string, PlannedPathVolume> PathVolumes { get; init; } =
+        ImmutableSortedDictionary<string, PlannedPathVolume>.Empty;
+
+    /// <summary>The stack's new path table; null if it does not change.</summary>
+    public PathTableDto? PathTable { get; init; }
+
     /// <summary>The volumes that are initialized with the client's files at a project path.</summary>
     public ImmutableHashSet<string> PopulatedVolumes { get; init; } = [];
 
@@ -73,6 +85,12 @@ public sealed record PlannedNetwork(string Name, NetworkCreateDto? Request, Sour
 {
     /// <summary>It belongs to no stack: it is created if it is missing, and otherwise used as it is.</summary>
     public bool IsShared { get; init; }
+}
+
+/// <summary>The volume that a mount's key chooses for its project path.</summary>
+public sealed record PlannedPathVolume(string Name, SourceLocation Location)
+{
+    public const string Key = "x-swarmnet-volume";
 }
 
 public sealed record PlannedServiceName(ServiceNameSpecDto Spec, SourceLocation Location);

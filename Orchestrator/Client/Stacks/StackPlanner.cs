@@ -82,6 +82,7 @@ public static class StackPlanner
             LocalFolders = [.. stack.LocalFolders],
             BuildableImages = [.. stack.BuildableImages],
             ExplicitlyWritable = [.. stack.ExplicitlyWritable],
+            PathVolumes = stack.PathVolumes.ToImmutableSortedDictionary(StringComparer.Ordinal),
             Folder = folder,
             ProjectPaths = stack.ProjectPaths.ToImmutableSortedDictionary(
                 path => path.Key,

@@ -39,6 +39,27 @@ public sealed record BoundPathsDto
     /// <summary>Set only when listing a namespace: the names of removed, unpinned services with writable bind mounts.
     /// If one is deployed again, the client keeps its bind mounts, because its data may still be on a node.</summary>
     public IReadOnlyList<string> RemovedWriters { get; set; } = [];
+
+    /// <summary>The path table of the stack that a listing names. Null while a manager is older than 0.6.</summary>
+    public IReadOnlyList<RecordedPathDto>? Recorded { get; set; }
+}
+
+/// <summary>Records where the data of a stack's project paths is, for the stack's next deployment.</summary>
+public sealed record PathTableDto
+{
+    public IReadOnlyList<RecordedPathDto> Paths { get; set; } = [];
+}
+
+public sealed record RecordedPathDto
+{
+    /// <summary>Relative to the project folder, as in the last deployment that had the path.</summary>
+    public string Path { get; set; } = "";
+
+    /// <summary>Absolute: on that deployment's client for a volume, and on the node for a bind mount.</summary>
+    public string Source { get; set; } = "";
+
+    /// <summary>The project path after which the volume is named; empty for a bind mount.</summary>
+    public string VolumePath { get; set; } = "";
 }
 
 public sealed record BoundPathDto
@@ -85,6 +106,7 @@ public sealed record PathNodesDto
 [JsonSerializable(typeof(PathNodesDto))]
 [JsonSerializable(typeof(PathBindRequestDto))]
 [JsonSerializable(typeof(BoundPathsDto))]
+[JsonSerializable(typeof(PathTableDto))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class PathJson : JsonSerializerContext
 {

@@ -155,6 +155,9 @@ public static class StoredKinds
     public static readonly StoredKind<OpenProblem> Problems =
         new(Table.Problems, ProblemEvents.Type, Formats.Version05) { Events = ProblemEvents.Rule }; // active alerts
 
+    public static readonly StoredKind<StackPathTable> StackPathTables =
+        new(Table.StackPathTables, "path table", Formats.Version06);
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
@@ -162,7 +165,7 @@ public static class StoredKinds
         Containers, WebUiTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
         ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins, StackRevisions, PrunedFiles,
-        Problems,
+        Problems, StackPathTables,
     ];
 
     public static readonly ImmutableArray<StoredKind> ByTable = [.. All.OrderBy(kind => (int)kind.Table)];

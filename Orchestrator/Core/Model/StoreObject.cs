@@ -38,6 +38,7 @@ namespace Orchestrator.Core.Model;
 [Union(34, typeof(StackRevision))]
 [Union(35, typeof(PrunedFile))]
 [Union(36, typeof(OpenProblem))]
+[Union(37, typeof(StackPathTable))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -115,6 +116,7 @@ public enum Table
     StackRevisions = 34,
     PrunedFiles = 35, // pruned secrets and configs, kept for rollbacks
     Problems = 36, // active alerts
+    StackPathTables = 37, // the volumes and bind mounts of project paths
 }
 
 [MessagePackObject]

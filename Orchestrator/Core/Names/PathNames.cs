@@ -19,14 +19,25 @@ public static class PathNames
 
     public static string FileVolumeOf(string stack, string path) => Encode($"{stack}_file.", path);
 
+    /// <summary>The names that the path's volume can have: that of a file, then that of a folder.</summary>
+    public static string[] VolumesOf(string stack, string path) =>
+        [FileVolumeOf(stack, path), VolumeOrSecretOf(stack, path)];
+
     /// <summary>The name of the secret that is uploaded for a read-only folder that has never had files.</summary>
     public static string EmptyFolderOf(string stack, string path) => Encode($"{stack}_empty.", path);
 
     /// <returns>the path of <see cref="VolumeOrSecretOf"/>; null for other objects, and for names with a hash</returns>
     public static string? Decode(string stack, string volume)
     {
+        var path = DecodeFolderOrFile(stack, volume);
+        return path is not null && VolumeOrSecretOf(stack, path) == volume ? path : null;
+    }
+
+    /// <summary>Like <see cref="Decode"/>, but also for the names of <see cref="FileVolumeOf"/>.</summary>
+    public static string? DecodeFolderOrFile(string stack, string volume)
+    {
         var path = "./" + volume[(volume.IndexOf('.', StringComparison.Ordinal) + 1)..].Replace('.', '/');
-        return VolumeOrSecretOf(stack, path) == volume ? path : null;
+        return VolumesOf(stack, path).Contains(volume) ? path : null;
     }
 
     /// <returns>empty for the same path; null if the inner path is not inside the outer one</returns>

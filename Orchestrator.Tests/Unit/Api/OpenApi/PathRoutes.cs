@@ -8,7 +8,11 @@ internal static class PathRoutes
 
     public static RouteRow[] Rows =>
     [
-        new("GET /swarmnet/v1/paths", "listPaths", "List the host paths that are bound to nodes") { Response = Paths },
+        new("GET /swarmnet/v1/paths", "listPaths", "List the host paths that are bound to nodes")
+        {
+            Parameters = [new("stack", "Also return the recorded project paths of this stack.")],
+            Response = Paths,
+        },
         new("GET /swarmnet/v1/paths/nodes", "findPaths", "List the nodes that have host paths")
         {
             Description = "Also needs `use host-mount`. An empty folder does not count, nor does a node that does not respond.",
@@ -32,6 +36,13 @@ internal static class PathRoutes
             ],
             Response = Paths,
             Errors = [400, 404, 409],
+        },
+        new("POST /swarmnet/v1/stacks/{id}/paths", "recordPaths", "Record the project paths of a stack")
+        {
+            Description = "Replaces the table from which the next deployment learns the volume of each path.",
+            Parameters = [new("id", "Name of the stack.")],
+            Request = RouteBody.Of(PathJson.Wire.PathTableDto),
+            Errors = [400],
         },
         new("GET /swarmnet/v1/nodes/{id}/paths", "listNodePaths", "List a node's bound paths in all namespaces")
         {

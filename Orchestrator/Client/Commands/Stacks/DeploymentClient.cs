@@ -48,6 +48,7 @@ internal static class DeploymentClient
         ServiceNameSpecDto name => JsonSerializer.SerializeToElement(name, ServiceNameJson.Wire.ServiceNameSpecDto),
         NamespaceDto ns => JsonSerializer.SerializeToElement(ns, AccessJson.Wire.NamespaceDto),
         PathBindRequestDto paths => JsonSerializer.SerializeToElement(paths, PathJson.Wire.PathBindRequestDto),
+        PathTableDto table => JsonSerializer.SerializeToElement(table, PathJson.Wire.PathTableDto),
         BackupPolicyDto policy => JsonSerializer.SerializeToElement(policy, VolumeBackupJson.Wire.BackupPolicyDto),
         _ => throw new UnreachableException(),
     };

@@ -1,8 +1,10 @@
 using Orchestrator.Client.Commands.Access;
+using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks.Paths;
 using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -12,8 +14,9 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// volume or an upload (a secret that holds the local files). A pin ties a bind mount's service to one node.</remarks>
 internal static class StackPaths
 {
-    /// <summary>Rewrites the plan's mounts, without changing the cluster. <see cref="PathSelection"/> decides which
-    /// paths become volumes or uploads. A deployed bind mount keeps its source, even from another checkout.</summary>
+    /// <summary>Rewrites the plan's mounts, without changing the cluster. <see cref="PathResolver"/> decides which data
+    /// each path has, and <see cref="PathSelection"/> which paths become volumes or uploads. A deployed bind mount
+    /// keeps its source, even from another checkout.</summary>
     public static async Task<StackPlan> ResolveMountsAsync(Invocation cli, StackPlan plan, CancellationToken ct)
     {
         if (plan.ProjectPaths.IsEmpty)
@@ -23,21 +26,29 @@ internal static class StackPaths
         // A pin is confirmed once a task has run on its node, or a user has chosen the node.
         var deployedBinds = deployed.Pins.Paths.Where(path => path.Confirmed && serviceNames.Contains(path.Service))
             .Concat(deployed.BindMounts(plan)).ToList();
-        if (deployed.Pins.AcceptsUploads) // all managers run version 0.4 or later
-            plan = await ConvertToUploadsAsync(cli, plan, deployed, deployedBinds, ct);
-        return CheckoutSources.KeepOldSources(cli, plan, deployedBinds);
+        if (!deployed.Pins.AcceptsUploads) // a manager is older than version 0.4
+        {
+            if (!plan.PathVolumes.IsEmpty)
+                await cli.Api.RequireFormatAsync(Formats.DataSafety, PlannedPathVolume.Key, ct);
+            return CheckoutSources.KeepOldSources(cli, plan, deployedBinds);
+        }
+        var resolver = new PathResolver(plan, deployed);
+        var resolved = resolver.Resolve();
+        resolver.Notes.ForEach(cli.Error.WriteLine);
+        plan = await ConvertToUploadsAsync(cli, resolved, deployed, deployedBinds, ct);
+        VolumeKey.RequireApplied(plan);
+        var final = CheckoutSources.KeepOldSources(cli, plan, deployedBinds);
+        return final with { PathTable = PathTable.After(resolved, plan.ProjectPaths.Keys, final, deployed) };
     }
 
     private static async Task<StackPlan> ConvertToUploadsAsync(
         Invocation cli, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> deployedBinds, CancellationToken ct)
     {
-        // If moving the Compose file has turned ./data into ../data, the mount keeps the volume named after ./data.
-        plan = MovedPaths.KeepOldPaths(cli, plan, deployed);
         var mayBind = (await cli.Api.GetIdentityAsync(null, null, null, ct)).Permissions.Contains("use host-mount");
         var mounts = new PathSelection(cli, plan, deployed, mayBind).MountsToConvert(deployedBinds);
         var uploads = new PathUploads(cli, plan, deployed, mounts).Prepare(); // only reads; Apply changes the plan
         // A path that is too large or unreadable for an upload stays a bind mount if a node has a copy.
-        var onNodes = await SyncedPaths.FindAsync(cli, deployed, mounts, [.. uploads.Rejected], ct);
+        var onNodes = await SyncedPaths.FindAsync(cli, plan, deployed, mounts, [.. uploads.Rejected], ct);
         if (onNodes.Count > 0)
             uploads = new PathUploads(cli, plan, deployed, mounts.FindAll(mount => !onNodes.Contains(mount))).Prepare();
         // A stored upload is reused if the local files differ from it only by their umask.

@@ -49,6 +49,8 @@ internal sealed class StackRequests
         // Update Kubernetes Services before the workloads, whose tasks resolve their DNS names as soon as they start.
         AddKubeServices(isNew: false);
         AddServices();
+        if (ns.Plan.PathTable is { } table)
+            Add([PathTable.RequestFor(Cli, ns.Plan.Name, table)]);
         var backups = new BackupPolicyRequests(ns);
         Add(backups.Writes(after: [.. _all.Where(x => x.Action is "create secret" or "rotate secret"), .. _services]));
 

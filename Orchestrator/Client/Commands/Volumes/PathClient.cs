@@ -12,10 +12,16 @@ internal static class PathClient
     public static bool IsUnsupported(CliException error) => LegacyErrors.IsUnknownRoute(error)
         || error is { Code: ErrorCodes.UpgradeRequired } or { Status: null, ExitCode: ExitCode.Failed };
 
+    /// <param name="stack">the stack whose path table is included; null for none</param>
     /// <returns>an empty result if the manager is older than version 0.4</returns>
-    public static async Task<BoundPathsDto> ListPathsAsync(this ApiClient api, CancellationToken ct) =>
+    public static async Task<BoundPathsDto> ListPathsAsync(this ApiClient api, string? stack, CancellationToken ct) =>
         await OptionalCall.TryAsync(
-            () => api.GetAsync(Collection, () => PathJson.Wire.BoundPathsDto, ct), IsUnsupported) ?? new();
+            () => api.GetAsync(ApiQuery.With(Collection, ("stack", stack)), () => PathJson.Wire.BoundPathsDto, ct),
+            IsUnsupported) ?? new();
+
+    public static Task RecordPathsAsync(this ApiClient api, string stack, PathTableDto table, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.Path("swarmnet/v1/stacks", stack, "/paths"), ApiBody.Of(table, PathJson.Wire.PathTableDto), ct);
 
     /// <returns>an empty result if the caller may not mount the paths, or the manager is older than 0.5</returns>
     public static async Task<PathNodesDto> FindPathsAsync(

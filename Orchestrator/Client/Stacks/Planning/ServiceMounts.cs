@@ -87,6 +87,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         var (source, target) = (part.Text("source"), part.Text("target"));
         var readOnly = part.Flag("read_only");
         var consistency = part.Text("consistency");
+        var pathVolume = part.Text(PlannedPathVolume.Key);
         var (bind, volume, tmpfs) = (part.Child("bind"), part.Child("volume"), part.Child(Tmpfs));
         part.ReportUnknownKeys();
         CheckRequiredKeys(part, item.Location, type, source, target);
@@ -103,11 +104,28 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         if (readOnly == false)
             stack.ExplicitlyWritable.Add(mount.Source ?? "");
         mount.ReadOnly = readOnly ?? false;
+        if (pathVolume is { Length: > 0 })
+            ChooseVolume(part, mount, pathVolume);
         mount.Consistency = consistency;
         mount.BindOptions = bind?.ReadAll(Bind);
         mount.VolumeOptions = volume is null ? mount.VolumeOptions : Volume(volume, mount.VolumeOptions);
         mount.TmpfsOptions = tmpfs?.ReadAll(TmpfsOptions);
         return mount;
+    }
+
+    private void ChooseVolume(Section part, MountDto mount, string name)
+    {
+        const string Key = PlannedPathVolume.Key;
+        if (mount is not { Type: "bind", Source: { } source } || !stack.ProjectPaths.ContainsKey(source))
+        {
+            part.Error(Key, "applies only to a bind mount of a project path, such as ./data: remove this key");
+            return;
+        }
+        if (stack.PathVolumes.TryGetValue(source, out var other) && other.Name != name)
+            part.Error(Key, $"the same path has the volume {Excerpt.Of(other.Name)} at {other.Location}: choose one");
+        stack.PathVolumes.TryAdd(source, new(name, part.LocationOf(Key)));
+        if (!mount.ReadOnly) // a path that looks like configuration would become an upload
+            stack.ExplicitlyWritable.Add(source);
     }
 
     private void CheckRequiredKeys(Section part, SourceLocation location, string? type, string? source, string? target)

@@ -39,6 +39,9 @@ internal sealed class Stack(Section root, StackNaming naming, ProjectSources pro
     /// <summary>The keys of <see cref="StackPlan.ProjectPaths"/>, each with its form in the file.</summary>
     public Dictionary<string, string> ProjectPaths { get; } = new(StringComparer.Ordinal);
 
+    /// <inheritdoc cref="StackPlan.PathVolumes"/>
+    public Dictionary<string, PlannedPathVolume> PathVolumes { get; } = new(StringComparer.Ordinal);
+
     public SortedSet<string> LocalFolders { get; } = new(StringComparer.Ordinal);
 }
 

@@ -3,8 +3,8 @@ namespace Orchestrator.Client.Stacks.Reading;
 /// <summary>Compose accepts any extension, so a misplaced <c>x-swarmnet</c> key causes only a warning.</summary>
 internal static class MisplacedExtensions
 {
-    public const string Advice = "Write x-swarmnet-backup in an entry of the top-level volumes, and "
-        + "x-swarmnet-autoscale or x-swarmnet-pod directly in a service";
+    public const string Advice = "Write x-swarmnet-backup in an entry of the top-level volumes, "
+        + "x-swarmnet-volume in a mount, and x-swarmnet-autoscale or x-swarmnet-pod directly in a service";
 
     public static bool IsSwarmnetKey(string key) => key.StartsWith("x-swarmnet", StringComparison.OrdinalIgnoreCase);
 

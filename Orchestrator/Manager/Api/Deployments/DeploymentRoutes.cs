@@ -44,6 +44,7 @@ internal sealed class DeploymentRoutes : IEndpointRouteBuilder
         [SetBackupPolicy] = "POST /swarmnet/v1/volume-backups/{name}",
         ["remove backup-policy"] = "DELETE /swarmnet/v1/volume-backups/{name}",
         [BindPaths] = "POST /swarmnet/v1/paths/bind",
+        ["record paths"] = "POST /swarmnet/v1/stacks/{id}/paths",
         [CreateService] = "POST /services/create",
         [UpdateService] = "POST /services/{id}/update",
         ["remove service"] = "DELETE /services/{id}",

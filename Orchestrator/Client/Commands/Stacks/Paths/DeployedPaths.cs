@@ -8,13 +8,16 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 /// file, such as <c>./data</c>. Each is deployed as a bind mount, a volume, or an upload (a secret that contains the
 /// local files). <see cref="PathNames"/> names the volume or secret after the path: <c>STACK_path.data</c> in general,
 /// <c>STACK_file.data</c> for a single file's volume, and <c>STACK_empty.data</c> for an empty upload.</summary>
+/// <param name="volumes">the names of the namespace's volumes; null if the caller may not list them</param>
 internal sealed class DeployedPaths(
-    string stack, BoundPathsDto pins, List<ServiceSpecDto> services, IEnumerable<string> volumes)
+    string stack, BoundPathsDto pins, List<ServiceSpecDto> services, IEnumerable<string>? volumes)
 {
     private readonly HashSet<string> _mountSources =
         [.. services.SelectMany(spec => spec.Mounts()).Select(mount => mount.Source ?? "")];
 
-    private readonly HashSet<string> _volumes = [.. volumes];
+    private readonly HashSet<string> _volumes = [.. volumes ?? []];
+
+    private readonly bool _knowsAllVolumes = volumes is not null;
 
     private readonly ILookup<string?, (string? Service, FileTargetDto Target)> _uploadsBySecret = (
         from spec in services
@@ -29,22 +32,42 @@ internal sealed class DeployedPaths(
 
     public bool HasUploadsOrVolumes => _uploadsBySecret.Count > 0 || MountedVolumePaths.Any();
 
-    /// <summary>The project paths whose volumes a removed stack left behind. Empty while it has services.</summary>
-    public IEnumerable<string> PathsOfRemovedStack =>
-        services.Count > 0 ? [] : _volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>();
+    public bool HasServices => services.Count > 0;
 
-    private IEnumerable<string> MountedVolumePaths => services.SelectMany(spec => spec.Mounts())
-        .Select(mount => mount.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel)).OfType<string>();
+    /// <summary>The path table's entries for volumes. An entry ends when its volume is removed.</summary>
+    public IReadOnlyList<RecordedPathDto> RecordedVolumes => field ??=
+    [
+        .. from entry in pins.Recorded ?? []
+           where entry.VolumePath.Length > 0 && (!_knowsAllVolumes || ReachesVolume(entry.VolumePath))
+           select entry,
+    ];
+
+    /// <summary>The path table's entries for the bind mounts that the services have.</summary>
+    public IEnumerable<RecordedPathDto> RecordedBinds => (pins.Recorded ?? [])
+        .Where(entry => entry.VolumePath.Length == 0 && (IsMounted(entry.Source) || IsMounted(entry.Source + "/")));
+
+    /// <summary>The paths after which the stack's volumes are named, from the mounts, names and table.</summary>
+    public IEnumerable<string> KnownVolumePaths =>
+        MountedVolumePaths.Union(DecodedVolumePaths).Union(RecordedVolumes.Select(entry => entry.VolumePath));
+
+    private IEnumerable<string> MountedVolumePaths => VolumePathsIn(services);
+
+    private List<string> DecodedVolumePaths => field ??=
+        [.. _volumes.Order(StringComparer.Ordinal).Select(name => PathNames.Decode(stack, name)).OfType<string>()];
+
+    public static IEnumerable<string> VolumePathsIn(IEnumerable<ServiceSpecDto> specs) =>
+        specs.SelectMany(spec => spec.Mounts())
+            .Select(mount => mount.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel)).OfType<string>();
 
     public static async Task<DeployedPaths> ReadAsync(Invocation cli, string stack, CancellationToken ct)
     {
-        var pins = await cli.Api.ListPathsAsync(ct);
+        var pins = await cli.Api.ListPathsAsync(stack, ct);
         var services = await cli.Api.ListStackServicesAsync(stack, ct);
         // A custom role may lack permission to list volumes. Then only the volumes that the services mount are known.
         var volumes = pins.AcceptsUploads
             ? await OptionalCall.TryAsync(() => cli.Api.ListVolumesAsync(null, ct), e => e.Status == 403)
             : null;
-        return new(stack, pins, [.. services.Select(item => item.Spec)], volumes?.Select(item => item.Name) ?? []);
+        return new(stack, pins, [.. services.Select(item => item.Spec)], volumes?.Select(item => item.Name));
     }
 
     public static bool IsUpload(SecretReferenceDto secret) =>
@@ -67,8 +90,10 @@ internal sealed class DeployedPaths(
     public bool HasVolumeForPath(string path) => VolumeOf(path) is not null;
 
     /// <returns>the name of the path's own volume; null if none exists</returns>
-    public string? VolumeOf(string path) =>
-        Array.Find([PathNames.FileVolumeOf(stack, path), PathNames.VolumeOrSecretOf(stack, path)], HasVolume);
+    public string? VolumeOf(string path) => Array.Find(PathNames.VolumesOf(stack, path), HasVolume);
+
+    /// <summary>Whether the path, a parent or a child has a volume.</summary>
+    public bool ReachesVolume(string path) => OverlappingVolumePaths([path]).Count > 0;
 
     /// <returns>the project path whose volume the service mounts at this path in its container; null if none</returns>
     public string? VolumePathAt(string service, string target)
@@ -96,14 +121,14 @@ internal sealed class DeployedPaths(
     /// <summary>The project paths that have a volume, and equal, contain or lie inside one of the given ones.</summary>
     public List<string> OverlappingVolumePaths(IReadOnlyCollection<string> paths)
     {
-        var existing = _volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>();
-        var candidates = paths.SelectMany(PathNames.WithParents).Union(MountedVolumePaths).Union(existing);
+        var candidates = paths.SelectMany(PathNames.WithParents).Union(MountedVolumePaths).Union(DecodedVolumePaths);
         return [.. candidates.Where(HasVolumeForPath).Where(path => paths.Any(own => PathNames.Overlap(own, path)))];
     }
 
     /// <summary>Finds the plan's project paths that are already deployed as bind mounts. A deployed spec has only the
-    /// absolute source, which may come from another checkout. So if the plan does not have that source, the path is
-    /// matched by its suffix: <c>./data</c> matches <c>/srv/shop/data</c>.</summary>
+    /// absolute source, which may come from another checkout. If the plan does not have that source, the path table
+    /// names it in this checkout. Otherwise it is matched by its suffix: <c>./data</c> matches <c>/srv/shop/data</c>.
+    /// </summary>
     public IEnumerable<BoundPathDto> BindMounts(StackPlan plan)
     {
         var plannedSources = plan.Services.SelectMany(service => service.Spec.Mounts())
@@ -114,13 +139,16 @@ internal sealed class DeployedPaths(
             where mount is { Type: "bind", Source: not null }
             let path = plannedSources.Contains(mount.Source)
                 ? plan.ProjectPaths.GetValueOrDefault(mount.Source!)
-                : MatchBySuffix(plan, spec.Name, mount)
+                : RecordedNameOf(mount.Source!, plan.Folder) ?? MatchBySuffix(plan, spec.Name, mount)
             where path is not null
             select new BoundPathDto
             {
                 Service = spec.Name!, Source = mount.Source!.TrimEnd('/'), Name = path, Writable = !mount.ReadOnly,
             };
     }
+
+    private string? RecordedNameOf(string source, string folder) => RecordedBinds
+        .FirstOrDefault(entry => entry.Source == source.TrimEnd('/') && PathSpelling.IsValidIn(folder, entry))?.Path;
 
     /// <summary>The path that is planned at the same mount target wins, then the longest suffix, else null.</summary>
     private static string? MatchBySuffix(StackPlan plan, string? service, MountDto deployed) => (

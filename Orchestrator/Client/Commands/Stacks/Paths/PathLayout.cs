@@ -42,8 +42,8 @@ internal sealed class PathLayout(Invocation cli, StackPlan plan, DeployedPaths d
             if (_rules.HasSwitchedToUpload(path))
                 continue;
             if (_rules.SwitchesToUpload(path, tree))
-                warnings.Add($"{path} is now a read-only upload. Volume {deployed.VolumeOf(path)} keeps what tasks "
-                    + "wrote there, and is mounted again if you remove :ro");
+                warnings.Add($"{NameOf(path)} is now a read-only upload. Volume {deployed.VolumeOf(path)} keeps what "
+                    + "tasks wrote there, and is mounted again if you remove :ro");
             else if (deployed.HasVolume(PathNames.FileVolumeOf(plan.Name, path))) // a volume that holds a single file
                 AddVolume(path, tree, isFile: true);
             else if (!tree.IsFile) // ignore a folder volume that was created while this file was missing
@@ -69,14 +69,17 @@ internal sealed class PathLayout(Invocation cli, StackPlan plan, DeployedPaths d
     {
         foreach (var path in binds.Select(bind => bind.ProjectPath).Distinct())
             if (EnclosingVolume(path) is null)
-                Storages.Add(new PathStorage(plan.Name, path, ReadLocalFiles(path), Volume: null));
+                Storages.Add(new(plan.Name, path, ReadLocalFiles(path), Volume: null) { Name = NameOf(path) });
     }
 
     private void AddVolume(string path, LocalTree tree, bool isFile)
     {
         var volume = isFile ? PathNames.FileVolumeOf(plan.Name, path) : PathNames.VolumeOrSecretOf(plan.Name, path);
-        Storages.Add(new PathStorage(plan.Name, path, tree, volume));
+        Storages.Add(new PathStorage(plan.Name, path, tree, volume) { Name = NameOf(path) });
     }
+
+    private string NameOf(string path) =>
+        binds.Find(bind => bind.ProjectPath == path) is { } found ? plan.WrittenPaths[found.Source] : path;
 
     /// <summary>The volume of the path itself, or else that of its closest parent.</summary>
     private PathStorage? EnclosingVolume(string path) => Storages

@@ -8,6 +8,9 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 /// <param name="Volume">null for a read-only upload</param>
 internal sealed record PathStorage(string Stack, string ProjectPath, LocalTree Tree, string? Volume)
 {
+    /// <summary>For messages: the path as the files have it, which differs after the Compose file has moved.</summary>
+    public required string Name { get; init; }
+
     /// <summary>Whether the path is a single file. A volume that holds a single file has a special name.</summary>
     public bool IsFile => Volume is null ? Tree.IsFile : Volume == PathNames.FileVolumeOf(Stack, ProjectPath);
 

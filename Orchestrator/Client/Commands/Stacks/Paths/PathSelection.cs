@@ -19,7 +19,7 @@ internal sealed class PathSelection(Invocation cli, StackPlan plan, DeployedPath
 
         // These paths need the nodes' own files.
         var onNodes = PathsStillOnNodes(earlier).Concat(VolumeDevices(paths)).ToHashSet();
-        AddNewPathsOnNodes(onNodes, mounts.Where(mount => IsNew(mount.ProjectPath, volumePaths)));
+        AddNewPathsOnNodes(onNodes, [.. mounts.Where(mount => IsNew(mount.ProjectPath, volumePaths))]);
 
         // A parent or child of such a path must show the same files, so it stays a bind mount too. So do the parents
         // and children of those: if ./a/b is on the nodes, then ./a stays a bind mount, and therefore ./a/c as well.
@@ -51,20 +51,25 @@ internal sealed class PathSelection(Invocation cli, StackPlan plan, DeployedPath
     private static bool OverlapsAny(string path, IEnumerable<string> others) =>
         others.Any(other => PathNames.Overlap(other, path));
 
-    private void AddNewPathsOnNodes(HashSet<string> onNodes, IEnumerable<ProjectMount> newMounts)
+    private void AddNewPathsOnNodes(HashSet<string> onNodes, List<ProjectMount> newMounts)
     {
+        var chosenVolumes = plan.PathVolumes.Keys.Select(source => plan.ProjectPaths[source]).ToList();
         var bindsAll = BindsAllNewPaths();
         foreach (var mount in newMounts)
         {
             if (onNodes.Contains(mount.ProjectPath))
                 continue;
-            if (bindsAll || HasTemplate(mount) || (mayBind && IsAssumedOnEveryNode(mount)))
+            if (HasTemplate(mount) || onNodes.Contains(plan.WrittenPaths[mount.Source]))
+                onNodes.Add(mount.ProjectPath);
+            else if (chosenVolumes.Exists(outer => PathLayout.IsAtOrBelow(mount.ProjectPath, outer)))
+                continue; // the key overrides the defaults below
+            else if (bindsAll || (mayBind && IsAssumedOnEveryNode(mount)))
                 onNodes.Add(mount.ProjectPath);
             else if (MayHaveOldData(mount))
             {
                 cli.Error.WriteLine($"Warning: {mount.ProjectPath} stays a path on the nodes, where the removed "
                     + $"service {mount.Service.Spec.Name} may have left data. To start without that data, use a named "
-                    + "volume.");
+                    + $"volume, or set {PlannedPathVolume.Key} on the mount.");
                 onNodes.Add(mount.ProjectPath);
             }
         }

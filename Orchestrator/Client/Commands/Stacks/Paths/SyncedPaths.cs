@@ -1,4 +1,5 @@
 using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
@@ -11,7 +12,7 @@ internal static class SyncedPaths
     /// <param name="rejected">the local files and directories that are too large to upload, or unreadable</param>
     /// <returns>the mounts that stay bind mounts; empty if that is not possible</returns>
     public static async Task<List<ProjectMount>> FindAsync(
-        Invocation cli, DeployedPaths deployed, List<ProjectMount> mounts, List<PathStorage> rejected,
+        Invocation cli, StackPlan plan, DeployedPaths deployed, List<ProjectMount> mounts, List<PathStorage> rejected,
         CancellationToken ct)
     {
         // A mounted parent of a rejected path stays a bind mount too, and so does every mount inside that parent.
@@ -22,13 +23,15 @@ internal static class SyncedPaths
         // A bind mount would hide the data in an existing volume.
         if (binds.Count == 0 || deployed.OverlappingVolumePaths(binds.ConvertAll(bind => bind.ProjectPath)).Count > 0)
             return [];
+        if (binds.Exists(bind => plan.PathVolumes.ContainsKey(bind.Source))) // the files ask for a volume
+            return [];
         var sources = binds.Where(bind => rejected.Exists(path => path.ProjectPath == bind.ProjectPath))
             .Select(bind => bind.Source);
         var nodes = (await cli.Api.FindPathsAsync(sources.Distinct(), ct)).Nodes;
         if (nodes.Count == 0)
             return [];
         foreach (var path in rejected)
-            cli.Error.WriteLine($"Warning: {path.ProjectPath} is not uploaded: {path.Tree.Problem}. Tasks mount the "
+            cli.Error.WriteLine($"Warning: {path.Name} is not uploaded: {path.Tree.Problem}. Tasks mount the "
                 + $"copy on their node instead. These nodes have one: {string.Join(", ", nodes)}");
         return binds;
     }

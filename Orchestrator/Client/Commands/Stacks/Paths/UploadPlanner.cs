@@ -23,7 +23,7 @@ internal sealed class UploadPlanner(
     private const string ReadOnlyUploads =
         "These paths are uploaded and mounted read-only. If tasks write to a path, add :rw.";
 
-    private readonly string _path = storage.ProjectPath;
+    private readonly string _path = storage.Name;
     private readonly LocalTree _tree = storage.Tree;
     private readonly string _secretName = PathNames.VolumeOrSecretOf(storage.Stack, storage.ProjectPath);
     private readonly SourceLocation _location = mounts[0].Bind.Service.Location;
@@ -53,12 +53,14 @@ internal sealed class UploadPlanner(
         }
         DescribeReadOnlyUpload();
         var hasNeverHadFiles = !_tree.HasFiles && !_wasUploaded;
-        return TryUpload(hasNeverHadFiles ? PathNames.EmptyFolderOf(storage.Stack, _path) : _secretName) ?? Reject();
+        var name = hasNeverHadFiles ? PathNames.EmptyFolderOf(storage.Stack, storage.ProjectPath) : _secretName;
+        return TryUpload(name) ?? Reject();
     }
 
     private void DescribeReadOnlyUpload()
     {
-        var isNewParentOfVolumes = !_wasUploaded && layout.VolumesInside(_path).Any(); // their files appear in it
+        // The files of nested volumes appear in the folder.
+        var isNewParentOfVolumes = !_wasUploaded && layout.VolumesInside(storage.ProjectPath).Any();
         if (!_tree.HasFiles && !isNewParentOfVolumes)
             messages.Warnings.Add($"{_path} is missing or empty here, so tasks get an empty folder");
         else if (!_wasUploaded && mounts.Exists(mount => mount.Bind.IsWritable))
@@ -80,7 +82,7 @@ internal sealed class UploadPlanner(
         messages.Notes.Add((KnownPaths, $"{_path} -> volume {storage.Volume}"));
         if (!HasContentForVolume)
             return EarlierUpload;
-        var startedWithoutFiles = !_wasUploaded && deployed.MountsUploadOrVolume(_path);
+        var startedWithoutFiles = !_wasUploaded && deployed.MountsUploadOrVolume(storage.ProjectPath);
         if (startedWithoutFiles)
         {
             ReportStartWithoutFiles();

@@ -27,16 +27,18 @@ internal sealed class PathEndpoints(ApiContext context)
         routes.MapPost("/swarmnet/v1/paths/bind", PinAsync).Requires(Verb.Update, "service");
         routes.MapPost("/swarmnet/v1/paths/reset", ResetAsync).Requires(Verb.Update, "volume");
         routes.MapGet("/swarmnet/v1/nodes/{id}/paths", ListForNodeAsync).Requires(Verb.Update, "node");
+        new PathTableEndpoints(context).Map(routes);
     }
 
     private Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var state = manager.State;
+        var (state, stack) = (manager.State, http.Argument("stack"));
         var list = new BoundPathsDto
         {
             Paths = PathsOf(HostPathPins.RecordsIn(state, manager.Namespace)),
             AcceptsUploads = state.Format >= Formats.DataSafety, // all managers run version 0.4 or later
+            Recorded = stack.Length > 0 ? PathTableEndpoints.PathsOf(state.In(manager.Namespace), stack) : null,
             RemovedWriters = // removed services that had writable host paths but no pin
             [
                 .. from record in state.Placements.Values

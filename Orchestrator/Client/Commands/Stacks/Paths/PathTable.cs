@@ -1,0 +1,61 @@
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Stacks.Paths;
+
+/// <summary>Updates the stack's path table, from which the next deployment learns where each path has its data.
+/// </summary>
+internal static class PathTable
+{
+    /// <param name="resolved">the result of <see cref="PathResolver"/></param>
+    /// <param name="boundSources">the sources in that plan that stay bind mounts</param>
+    /// <param name="final">the plan with its final mounts</param>
+    /// <returns>null if the table does not change, or a manager is older than version 0.6</returns>
+    public static PathTableDto? After(
+        StackPlan resolved, IEnumerable<string> boundSources, StackPlan final, DeployedPaths deployed)
+    {
+        if (deployed.Pins.Recorded is not { } stored)
+            return null;
+        var mounted = DeployedPaths.VolumePathsIn(final.Services.Select(service => service.Spec)).ToList();
+        var volumes = (
+            from pair in resolved.ProjectPaths.RemoveRange(boundSources)
+            where deployed.ReachesVolume(pair.Value) || mounted.Exists(path => PathNames.Overlap(path, pair.Value))
+            select new RecordedPathDto
+            {
+                Path = resolved.WrittenPaths[pair.Key], Source = StackPaths.Normalize(pair.Key),
+                VolumePath = pair.Value,
+            }).Distinct().ToList();
+        // A path that leaves the files keeps its entry, so that it finds its data when it returns.
+        var absent = deployed.RecordedVolumes
+            .Where(old => !volumes.Exists(entry => entry.Path == old.Path || entry.VolumePath == old.VolumePath));
+        var binds = final.ProjectPaths
+            .Select(pair => new RecordedPathDto { Path = pair.Value, Source = StackPaths.Normalize(pair.Key) })
+            .UnionBy(deployed.RecordedBinds, entry => entry.Source);
+        var paths = volumes.Concat(absent).Concat(binds).OrderBy(entry => entry.Path, StringComparer.Ordinal).ToList();
+        return paths.ToHashSet().SetEquals(stored) ? null : new() { Paths = paths };
+    }
+
+    /// <summary>A role that may only create services can still deploy, and leaves the table as it is.</summary>
+    public static StackRequest RequestFor(Invocation cli, string stack, PathTableDto table)
+    {
+        return new(cli, "record paths", stack, SendAsync)
+        {
+            Subject = "project paths", Body = table, Tolerates = IsForbidden,
+        };
+
+        async Task SendAsync(CancellationToken ct)
+        {
+            try
+            {
+                await cli.Api.RecordPathsAsync(stack, table, ct);
+            }
+            catch (CliException e) when (IsForbidden(e))
+            {
+                // As in a batch.
+            }
+        }
+
+        static bool IsForbidden(CliException error) => error.Status == 403;
+    }
+}
