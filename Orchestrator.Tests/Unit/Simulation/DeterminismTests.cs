@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
     /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
-    private const string Fingerprint = "63ed3eab58f34621f53b380423e4814d6531de954c0ed18cf1a917633a8897ff";
+    private const string Fingerprint = "f754f709f2573222eeda7bbbeeeb8c87e142a06a5b6beebbaa8dc8b834efe78f";
 
     [Test]
     public void The_same_events_give_the_same_log_and_snapshot_in_every_process()

@@ -56,6 +56,10 @@ public static class DatabasePeers
     public static bool IsCandidate(StateSnapshot state, Service service) =>
         DeclaredBy(service.Spec) is not null || DefaultOf(state, service) is not null;
 
+    /// <summary>An update parallelism of 0 overrides a default group, but not a declared one.</summary>
+    public static bool TakesTurns(Service service, ulong parallelism) =>
+        parallelism > 0 || DeclaredBy(service.Spec) is not null;
+
     public static bool HasOneReplica(StateSnapshot state, Service service) =>
         service.Spec.Mode is { Kind: ModeKind.Replicated, Replicas: 1 } && state.PolicyOf(service) is null;
 

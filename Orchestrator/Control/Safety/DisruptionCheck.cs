@@ -117,8 +117,9 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
             return null;
         foreach (var task in _availability.SlotsLeftUnready(withPeers, [.. counted.Select(item => item.Id)]))
         {
-            if (!rule.IsBackupOrMove && StopLimits.ParallelismOf(State.Service(task.ServiceId)!) == 0)
-                continue; // update parallelism 0 lets all peers stop at once
+            var service = State.Service(task.ServiceId)!;
+            if (!rule.IsBackupOrMove && !DatabasePeers.TakesTurns(service, (ulong)StopLimits.ParallelismOf(service)))
+                continue;
             var awaited = PeersOf(task, rule)
                 .Where(other => !Array.Exists(counted, item => item.ServiceId == other.Id))
                 .Where(other => DatabasePeers.HasOneReplica(State, other)) // larger ones could await each other

@@ -16,10 +16,10 @@ internal sealed class Colocation(StateSnapshot state, CandidateTable table)
 
     public GroupDependencies DependenciesOf(SchedulingRequest request) => SharedTasks.Of(request, state, table, Placed);
 
-    /// <summary>The nodes of the other services that replicate the same database, once per such service.</summary>
+    /// <summary>The nodes of the other members of the service's group, once per such service.</summary>
     public IEnumerable<Candidate> NodesOfDatabasePeers(SchedulingRequest request)
     {
-        if (state.Service(request.Service) is not { } service)
+        if (state.Service(request.Service) is not { } service || !DatabasePeers.IsCandidate(state, service))
             return [];
         return DatabasePeers.OthersOf(state, service).SelectMany(peer =>
             state.TaskCountsByNode(peer.Id).Select(placed => table.Find(placed.Key)).OfType<Candidate>()

@@ -10,6 +10,8 @@ internal sealed class UpdateFailures(TaskPlan plan, Service service, UpdateConte
 {
     private const string UpdateTogether = "If the services must be updated together, set --member-of none on them";
 
+    private bool TakesTurns => DatabasePeers.TakesTurns(service, update.Policy.Parallelism);
+
     /// <summary>The changes that pause or roll back the update if it has failed; otherwise empty.</summary>
     public ImmutableArray<Change> Changes()
     {
@@ -64,7 +66,7 @@ internal sealed class UpdateFailures(TaskPlan plan, Service service, UpdateConte
             return null;
         var lastFailed = slots.LastFailed(failed);
         // Some clustered databases reject peers with different settings, so a member updated alone never becomes ready.
-        var mayNeedPeers = update.Policy.Parallelism > 0 && lastFailed.RunningSince is null
+        var mayNeedPeers = TakesTurns && lastFailed.RunningSince is null
             && !DatabasePeers.OthersOf(plan.State, service).IsEmpty;
         return $"due to failure or early termination of task {lastFailed.Id}{slots.ErrorSuffix(lastFailed)}"
             + (mayNeedPeers ? $". {UpdateTogether}" : "");
@@ -74,7 +76,7 @@ internal sealed class UpdateFailures(TaskPlan plan, Service service, UpdateConte
     /// peer). That protects the old tasks that still serve, so it does not apply once there are none.</summary>
     private string? PeerFailure(DateTimeOffset startedAt)
     {
-        if (update.Status!.State != UpdateState.Updating || update.Policy.Parallelism == 0)
+        if (update.Status!.State != UpdateState.Updating || !TakesTurns)
             return null;
         var brokenPeer = PeerOutages.BrokenByUpdate(plan.State, service, startedAt);
         if (brokenPeer is null || !plan.Active.Any(task => task.Status.IsServing && update.IsOutdated(task)))
