@@ -30,7 +30,7 @@ internal static class BackupOrder
 
     private static ServiceTask[] TasksStoppedBy(StateSnapshot state, BackupRun run)
     {
-        if (!run.IsColdBackup()) // other backups stop no task
+        if (run.Kind != RunKind.ColdBackup) // other backups stop no task
             return [];
         var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume); // several nodes may have the volume
         return [.. copies.SelectMany(copy => VolumeLocks.UsersOf(state, copy))];

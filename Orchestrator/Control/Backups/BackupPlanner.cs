@@ -3,8 +3,7 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Decides the state transitions of backups and restores that need no restic command: leaving the queue,
 /// stopping tasks and timing out. A run is one volume's backup or restore. The runs for all volumes of the same tasks
 /// are the members of a consistency group, which advances as a unit and is represented by its first run.</summary>
-/// <remarks>Pure. A run is Queued, and then Preparing. A backup continues with Precopying and Stopping (if it stops the
-/// tasks), Saving and Pruning. A restore continues with some of Restoring, Stopping, Starting and Importing.</remarks>
+/// <remarks>Pure. <see cref="RunPhases"/> lists the phases.</remarks>
 public static class BackupPlanner
 {
     /// <summary>The timeout of each phase, including the wait in the queue.</summary>
@@ -15,9 +14,7 @@ public static class BackupPlanner
     {
         BackupPhase.Preparing or BackupPhase.Pruning => run.IsFirstInGroup,
         BackupPhase.Saving => run.Snapshot.Length == 0,
-        BackupPhase.Precopying or BackupPhase.Restoring or BackupPhase.Importing => true,
-        BackupPhase.Queued or BackupPhase.Stopping or BackupPhase.Starting => false,
-        BackupPhase.Succeeded or BackupPhase.Failed => false,
+        _ => run.Operation() is not null,
     };
 
     /// <summary>Retries allow for agent restarts and leader changes. A dump's import is never retried.</summary>
@@ -67,11 +64,7 @@ public static class BackupPlanner
         };
     }
 
-    private static bool NeedsRepository(BackupRun restore) => restore.Phase switch
-    {
-        BackupPhase.Preparing or BackupPhase.Restoring or BackupPhase.Importing => true,
-        BackupPhase.Queued => restore.Group.Length > 0, // it has chosen its snapshots, and waits for its group's locks
-        BackupPhase.Stopping or BackupPhase.Starting => restore.LoadsIntoNewVolume, // it has yet to read its dump
-        _ => false,
-    };
+    /// <summary>A queued restore with a group has chosen its snapshots, and waits for the group's locks.</summary>
+    private static bool NeedsRepository(BackupRun restore) =>
+        restore.Phase == BackupPhase.Queued ? restore.Group.Length > 0 : restore.HasOperationsLeft();
 }

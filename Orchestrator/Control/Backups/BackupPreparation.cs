@@ -72,7 +72,7 @@ internal sealed class BackupPreparation(
             volume = MarkReplacedIfOutdated(run, volume);
         if (volume.LineageId != acceptedLineageId)
             _warnings.Add(ReplacedWarning(run));
-        var savesFiles = SnapshotNames.KindOf(first) != SnapshotNames.Dump;
+        var savesFiles = !first.IsDump;
         if (savesFiles && AnonymousVolumeWarnings.WarningOf(state, volume) is { Length: > 0 } unsaved)
             _warnings.Add(unsaved);
         return run with { LineageId = acceptedLineageId };

@@ -4,10 +4,8 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>The phase transitions of a backup with restic, after it has locked its volume. Pure.</summary>
-/// <remarks>A hot backup or a database dump goes through Preparing (lists the snapshots), Saving and Pruning. A cold
-/// backup stops the tasks, and adds Precopying (a first pass while they still run) and Stopping before Saving. The cold
-/// backups of all volumes of the same tasks are the members of a consistency group: each member saves its own volume,
-/// but they stop the tasks and prune together.</remarks>
+/// <remarks><see cref="RunPhases"/> lists the phases. The cold backups of all volumes of the same tasks are the members
+/// of a consistency group: each member saves its own volume, but they stop the tasks and prune together.</remarks>
 internal sealed class BackupTransitions(StateSnapshot state, BackupRun run, RunChangeSet changes)
 {
     /// <param name="updated">the run, with the snapshot ID and warnings of the restic command that has ended</param>
@@ -18,12 +16,11 @@ internal sealed class BackupTransitions(StateSnapshot state, BackupRun run, RunC
         return run.Phase switch
         {
             BackupPhase.Preparing => BeginBackup(new(state, run.Namespace, listings)),
-            BackupPhase.Precopying => changes.Enter(
-                BackupPhase.Stopping, [updated with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
+            BackupPhase.Precopying =>
+                changes.Advance([updated with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
             BackupPhase.Saving when changes.Runs.Length > 1 => [Change.Update(saved)], // see EndSaving
-            BackupPhase.Saving => changes.ReleaseAndEnter(BackupPhase.Pruning, [saved]),
-            BackupPhase.Pruning =>
-                changes.ReleaseAndEnter(BackupPhase.Succeeded, changes.Runs.Select(WithPrunedSnapshots)),
+            BackupPhase.Saving => changes.Advance([saved]),
+            BackupPhase.Pruning => changes.Advance(changes.Runs.Select(WithPrunedSnapshots)),
             _ => throw new UnreachableException(),
         };
 
@@ -45,13 +42,12 @@ internal sealed class BackupTransitions(StateSnapshot state, BackupRun run, RunC
                 $"volume {missing} must be saved in the same stop, but is not on node {active.Hostname}: "
                 + "restore it, start its service, or remove its backup policy");
         var prepared = new BackupPreparation(state, run, changes, history).PrepareGroup();
-        return changes.Enter(run.IsColdBackup() ? BackupPhase.Precopying : BackupPhase.Saving, prepared);
+        return changes.Advance(prepared);
     }
 
     /// <summary>In the phase Saving: lets the tasks start once every volume of the group has its snapshot.</summary>
-    public ImmutableArray<Change> EndSaving() => changes.Runs.All(member => member.Snapshot.Length > 0)
-        ? changes.ReleaseAndEnter(BackupPhase.Pruning, changes.Runs)
-        : [];
+    public ImmutableArray<Change> EndSaving() =>
+        changes.Runs.All(member => member.Snapshot.Length > 0) ? changes.Advance(changes.Runs) : [];
 
     /// <summary>The node has found the volume wiped, and has taken no snapshot. The volume gets a new lineage ID, which
     /// identifies its data, so that the retry's snapshot does not supersede those of the earlier data.</summary>

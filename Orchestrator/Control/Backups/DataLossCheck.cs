@@ -29,7 +29,7 @@ internal static class DataLossCheck
         if (isInGroup)
             return request with { MinDumpBytes = Math.Max(1, baseline.BytesDone / 2) };
         // Dumps are compared even if the user has changed the dump command, because the new one may fail silently.
-        var areBothDumps = request.Operation == ResticOperation.BackUpStream && baseline.IsDump();
+        var areBothDumps = request.Operation == ResticOperation.BackUpStream && baseline.IsDump;
         return areBothDumps ? request with { MinDumpBytes = baseline.BytesDone / 2 } : request;
     }
 
@@ -50,7 +50,7 @@ internal static class DataLossCheck
 
     /// <returns>0 (no limit) after a dump, and for a small volume, whose size varies too much</returns>
     private static long TenthOfFileSize(BackupRun baseline) =>
-        baseline.IsDump() || baseline.BytesDone < SmallVolumeBytes ? 0 : baseline.BytesDone / 10;
+        baseline.IsDump || baseline.BytesDone < SmallVolumeBytes ? 0 : baseline.BytesDone / 10;
 
     private static DateTimeOffset EndOf(BackupRun succeeded) => succeeded.PhaseStartedAt;
 }

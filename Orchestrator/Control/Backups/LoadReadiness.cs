@@ -23,7 +23,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
         if (isolatedTasks.FirstOrDefault(task => task.Status.IsServing) is { } ready)
         {
             // A copy that starts with the old volume's files needs no initialization, so the short delay is enough.
-            var needsShortDelay = HasHealthCheck(state.SpecOf(ready)) || run.CopiesFiles;
+            var needsShortDelay = HasHealthCheck(state.SpecOf(ready)) || run.Kind == RunKind.DumpIntoClone;
             if (now - ready.RunningSince >= (needsShortDelay ? ShortDelay : LongDelay))
                 return null;
             return $"task {state.NameOf(ready)} " + (needsShortDelay
@@ -78,7 +78,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
         if (failed.Count() < Defaults.CrashLoopFailures)
             return null;
         return $"the task on the new copy keeps failing: {failed.MaxBy(task => task.Meta.CreatedAt)!.Status.Error}"
-            + (run.CopiesFiles ? $". {EmptyCopyAdvice(copy)}" : "");
+            + (run.Kind == RunKind.DumpIntoClone ? $". {EmptyCopyAdvice(copy)}" : "");
     }
 
     private static bool HasHealthCheck(ServiceSpec spec) =>

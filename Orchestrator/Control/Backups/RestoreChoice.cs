@@ -35,7 +35,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
 
     private void RequireMatchingCommand(ResticSnapshot snapshot, bool isDump)
     {
-        if (isDump && !run.IsDump())
+        if (isDump && !run.IsDump)
             throw StorageException.Conflict($"snapshot {snapshot.Id[..8]} is a dump: give volume restore the command "
                 + "that reads it with --command, or store that command: swarmnet volume backup --restore-command "
                 + $"COMMAND {BackupCatalog.Arguments(run.Namespace, run.Source)}");

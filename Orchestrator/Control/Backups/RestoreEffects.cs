@@ -12,7 +12,7 @@ public static class RestoreEffects
     /// <summary>The other volumes that the same tasks mount. A file restore also restores those that were saved in the
     /// same cold backup, which means during the same stop of the tasks.</summary>
     public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
-        run.SkipsSiblingVolumes || run.IsDump() || state.Format < Formats.DataSafety
+        run.SkipsSiblingVolumes || run.IsDump || state.Format < Formats.DataSafety
             ? []
             : [.. new VolumeSiblings(state, run.Namespace).Transitive(run.Volume, _ => true)];
 
@@ -26,7 +26,7 @@ public static class RestoreEffects
     public static IEnumerable<string> RisksOf(StateSnapshot state, BackupRun run)
     {
         List<string> risks = [];
-        if (run.IsDump() && !run.LoadsIntoNewVolume)
+        if (run.Kind == RunKind.DumpInPlace)
             risks.Add(RiskOfLoadInPlace(state, run));
         var hasVolumePerReplica = run.Replica is not null;
         if (hasVolumePerReplica || state.Node(run.NodeId) is not { } target)
@@ -66,7 +66,7 @@ public static class RestoreEffects
         if (copies is [var replica] && ReplicaVolumes.MayBeReplica(state, replica))
             return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
                 + "data. This can damage software that replicates its data";
-        if (run.IsDump())
+        if (run.IsDump)
             return null;
         var peer = new VolumeSiblings(state, run.Namespace).ServicesOf(run.Volume)
             .SelectMany(service => DatabasePeers.OthersOf(state, service)).FirstOrDefault();

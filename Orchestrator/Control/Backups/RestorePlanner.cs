@@ -109,7 +109,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
 
     /// <summary>Files are restored without a task, even if step 3 found one to clone.</summary>
     public static bool NeedsTemporaryService(BackupRun run, [NotNullWhen(true)] ServiceTask? taskToClone) =>
-        taskToClone is not null && !run.Settings.Command.IsEmpty;
+        taskToClone is not null && run.IsDump;
 
     /// <summary>Step 6, if a clone from step 3 loads a dump: chooses the node of its temporary service.</summary>
     public BackupRun InTemporaryService(BackupRun run, ServiceTask sourceTask)
@@ -126,7 +126,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string target
         var backupName = _catalog.BackupNameOf(ns, target); // a template if the target belongs to a replicated database
         if (BackupPolicy.IsTemplate(backupName) && !RequestsFilesForOneReplica(backupName))
             return new ReplicaRestorePlanner(state, ns, target, backupName, options).Place(run);
-        if (run.IsDump())
+        if (run.IsDump)
             return new DumpPlacement(state, run, _nodes, options).Place(_targetCopies);
         if (_targetCopies is [var copy] && !_users.IsLost(copy) && _users.StandaloneUserOf(copy) is { } container)
             throw StorageException.Conflict($"container {container} uses volume {target}, and would keep the "

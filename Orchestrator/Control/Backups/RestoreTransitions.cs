@@ -4,41 +4,31 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>The phase transitions of a restore with restic, after it has locked its volume. Pure.</summary>
-/// <remarks>A copy is the Docker volume on one node, and the cutover makes the tasks mount a new copy. The phase
-/// Preparing chooses the snapshots. The later phases depend on what is restored:
-/// <code>
-/// Files                    Restoring (into a new copy), Stopping (the tasks), cutover
-/// Dump in place            Importing (into the running database)
-/// Dump into an empty copy  Stopping, cutover, Starting (a task on the new copy), Importing
-/// Dump into a clone        Stopping, Restoring (clones the old copy), cutover, Starting, Importing
-/// </code>
-/// The last two set <c>LoadsIntoNewVolume</c>. Volumes that the same tasks use form a consistency group. The group has
-/// one run (a member) per volume, and all members cut over together.</remarks>
+/// <remarks><see cref="RunPhases"/> lists the phases. A copy is the Docker volume on one node, and the cutover makes
+/// the tasks mount a new copy. Restored files are cut over at the end. A dump needs a running database, so its cutover
+/// precedes the phase Starting. Volumes that were saved in one stop form a consistency group. The group has one run
+/// (a member) per volume, and all members cut over together.</remarks>
 internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, RunChangeSet changes, DateTimeOffset now)
 {
     private const string ReplacedError = "the volume was replaced during the restore";
 
-    /// <summary>The dump is loaded into a clone of the old copy, to keep data that the dump lacks.</summary>
-    private bool IsDumpIntoClone => run.CopiesFiles;
-
     /// <param name="updated">the run, with the warnings of the restic command that has ended</param>
     public ImmutableArray<Change> AfterSuccess(
-        BackupRun updated, ResticResult result, IReadOnlyList<VolumeSnapshots> listings) => run.Phase switch
+        BackupRun updated, ResticResult result, IReadOnlyList<VolumeSnapshots> listings) => run.Operation() switch
     {
-        BackupPhase.Preparing => changes.FailOnException(() => ChooseSnapshots(new(state, run.Namespace, listings))),
-        BackupPhase.Restoring when IsDumpIntoClone =>
+        ResticOperation.List => changes.FailOnException(() => ChooseSnapshots(new(state, run.Namespace, listings))),
+        ResticOperation.CopyVolume =>
             changes.CopyProblemOf(run) is { } problem ? changes.Fail(problem) : StartTaskForDump(),
-        BackupPhase.Restoring => changes.Enter(BackupPhase.Stopping, [RunChangeSet.WithSize(updated, result.Bytes)]),
-        BackupPhase.Importing => EndRestore([RunChangeSet.WithSize(updated, result.Bytes)]),
+        ResticOperation.RestoreFiles => changes.Advance([RunChangeSet.WithSize(updated, result.Bytes)]),
+        ResticOperation.RestoreStream => EndRestore([RunChangeSet.WithSize(updated, result.Bytes)]),
         _ => throw new UnreachableException(),
     };
 
     private ImmutableArray<Change> ChooseSnapshots(SnapshotHistory history)
     {
         var members = new RestoreChoice(state, run, history).Decide();
-        var isDumpInPlace = members[0].IsDump() && !members[0].LoadsIntoNewVolume;
-        if (isDumpInPlace)
-            return changes.Enter(BackupPhase.Importing, members);
+        if (members[0].Kind == RunKind.DumpInPlace)
+            return changes.Advance(members);
         // A group is queued again, to take all its locks at once without a deadlock. RunAdmission then takes the locks
         // and calls CreateNewCopies.
         return members.Length > 1 ? changes.ReleaseAndEnter(BackupPhase.Queued, members) : CreateNewCopies(members);
@@ -51,8 +41,8 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         foreach (var member in members)
             VolumeCutover.Begin(
                 changes.Volumes, EngineNames.Of(member.Namespace, member.Volume), node, RunChangeSet.LockOf(member));
-        var isDump = members[0].LoadsIntoNewVolume;
-        return changes.Enter(isDump ? BackupPhase.Stopping : BackupPhase.Restoring, members);
+        // The chosen snapshot may have changed the run's kind, and a group has been queued again.
+        return changes.Enter(members[0].PhaseAfter(BackupPhase.Preparing), members);
     }
 
     /// <summary>Ends the phase Stopping. First waits until the tasks are suspended or have ended. Then evicts them, so
@@ -67,9 +57,12 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         var evictions = Suspensions.EvictMountingTasks(state, active, now);
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeLocks.UsersOf(state, copy).Any()))
             return evictions; // waits until the evicted tasks have ended
-        if (!run.LoadsIntoNewVolume) // restores files instead of a dump
-            return CutOverToRestoredFiles();
-        return IsDumpIntoClone ? changes.Enter(BackupPhase.Restoring, changes.Runs) : StartTaskForDump();
+        return run.NextPhase() switch
+        {
+            BackupPhase.Succeeded => CutOverToRestoredFiles(),
+            BackupPhase.Starting => StartTaskForDump(),
+            _ => changes.Advance(changes.Runs),
+        };
     }
 
     private ImmutableArray<Change> CutOverToRestoredFiles()
@@ -89,8 +82,8 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         var temporary = run.UsesTemporaryService ? TemporaryServices.Create(state, run, now) : [];
         if (run.UsesTemporaryService && temporary.IsEmpty)
             return changes.Fail($"no service writes to volume {run.Source} any more");
-        DumpCutover.Begin(changes.Volumes, changes.NewCopyOf(run)!, oldCopies.SingleOrDefault(), IsDumpIntoClone);
-        return changes.Enter(BackupPhase.Starting, [run]).AddRange(temporary);
+        DumpCutover.Begin(changes.Volumes, changes.NewCopyOf(run)!, oldCopies.SingleOrDefault(), run.CopiesFiles);
+        return changes.Advance([run]).AddRange(temporary);
     }
 
     /// <summary>In the phase Starting: waits until the task on the new copy can load the dump.</summary>
@@ -100,7 +93,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
             return changes.Fail(ReplacedError);
         var readiness = new LoadReadiness(state, run, copy, now);
         if (readiness.ReasonToWait() is not { } reason)
-            return changes.Enter(BackupPhase.Importing, [run]);
+            return changes.Advance([run]);
         return readiness.FailureReason() is { } error ? changes.Fail(error) : changes.Wait(reason);
     }
 
@@ -112,8 +105,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         var note = RollbackNote(members);
         // If the restore first dumped the data that it overwrote, the run's note already names that snapshot. That note
         // is kept, because the old copy may hold only a part of the overwritten data.
-        return changes.ReleaseAndEnter(BackupPhase.Succeeded,
-            members.Select(member => member.Note.Length > 0 ? member : member with { Note = note }));
+        return changes.Advance(members.Select(member => member.Note.Length > 0 ? member : member with { Note = note }));
     }
 
     /// <summary>The volumes of a group must be rolled back together, so the note has a command for each.</summary>

@@ -33,8 +33,8 @@ internal sealed class RunAdmission(StateSnapshot state, BackupRun run, RunChange
             return changes.Fail(RunTransitions.MultipleCopiesError(withSeveralCopies.Volume));
         // A backup of the cluster state involves no volume. A restore into a new copy has chosen its node already.
         // Every other run needs an existing copy, and uses that copy's node.
-        var restoresFiles = run.IsRestore && !run.IsDump();
-        if (run.IsCluster || restoresFiles || run.LoadsIntoNewVolume)
+        if (run.Kind is RunKind.ClusterBackup or RunKind.FileRestore or RunKind.DumpIntoEmptyCopy
+            or RunKind.DumpIntoClone)
             return LockAndStart(members, run.NodeId);
         if (changes.ActiveCopies(run) is not [{ IsCreated: true } copy])
             return changes.Fail($"volume {run.Volume} does not exist");

@@ -21,6 +21,15 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
         [.. Runs.Where(member => member.Waiting != reason)
             .Select(member => Change.Update(member with { Waiting = reason }))];
 
+    /// <summary>Enters the next phase of the run's kind. Pruning needs no volume, so the locks end before it.</summary>
+    public ImmutableArray<Change> Advance(IEnumerable<BackupRun> members)
+    {
+        var next = run.NextPhase();
+        return next is BackupPhase.Pruning or BackupPhase.Succeeded
+            ? ReleaseAndEnter(next, members)
+            : Enter(next, members);
+    }
+
     /// <summary>Ends the group. A backup whose snapshots exist has succeeded, even if the pruning fails.</summary>
     /// <remarks>No restic command of the group may be running.</remarks>
     public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
@@ -98,7 +107,7 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
     /// <summary>Adds the downtime and any failure details. <c>run.Phase</c> is the phase that is being left.</summary>
     private BackupRun WithOutcome(BackupRun member, bool hasFailed)
     {
-        if (hasFailed && run is { Phase: BackupPhase.Importing, LoadsIntoNewVolume: false })
+        if (hasFailed && run is { Kind: RunKind.DumpInPlace, Phase: BackupPhase.Importing })
             member = member.WithWarning(
                 "the command may have applied a part of the dump: repeat the restore before you use the data");
         if (hasFailed && run.IsRestore && state.Format >= Formats.Version05)

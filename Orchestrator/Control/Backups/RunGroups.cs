@@ -24,7 +24,7 @@ public static class RunGroups
     /// A restore uses the newest snapshot, so an incomplete backup would shadow the older, complete ones.</summary>
     public static string? FindMissingVolume(StateSnapshot state, BackupRun[] runs, SnapshotHistory history)
     {
-        if (!runs[0].IsColdBackup())
+        if (runs[0].Kind != RunKind.ColdBackup)
             return null;
         var (catalog, ns) = (new BackupCatalog(state), runs[0].Namespace);
         var included = Array.ConvertAll(runs, run => run.Volume);
@@ -51,7 +51,8 @@ public static class RunGroups
     /// <summary>Builds a queued run's group without storing it. Only a cold backup adds the siblings.</summary>
     public static BackupRun[] Create(StateSnapshot state, BackupRun run, DateTimeOffset now)
     {
-        if (!run.IsColdBackup() || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var copy])
+        if (run.Kind != RunKind.ColdBackup
+            || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var copy])
             return RunsOf(state, run);
         var catalog = new BackupCatalog(state);
         var siblings = new VolumeSiblings(state, run.Namespace).BackedUpWith(copy);

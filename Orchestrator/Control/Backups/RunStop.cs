@@ -67,7 +67,7 @@ internal sealed class RunStop(StateSnapshot state, BackupRun run, RunChangeSet c
             ? $"task {state.NameOf(killed)} was killed before it had shut down, and may have lost data: raise its "
                 + "--stop-grace-period"
             : "";
-        return changes.Enter(BackupPhase.Saving, Members.Select(member => member.WithWarning(warning)));
+        return changes.Advance(Members.Select(member => member.WithWarning(warning)));
     }
 
     /// <summary>Whether the tasks have begun to use another volume since the backup's group was formed.</summary>

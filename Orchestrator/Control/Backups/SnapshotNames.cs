@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace Orchestrator.Control.Backups;
 
 /// <summary>The host names, tags and file names of restic snapshots. Users rely on them: never change one.</summary>
@@ -98,11 +100,13 @@ public static class SnapshotNames
     public static bool HasUnlistedSiblings(ResticSnapshot snapshot) =>
         GroupOf(snapshot)?.EndsWith($"/{SiblingsOf(snapshot).Count() + 1}", StringComparison.Ordinal) == false;
 
-    public static string KindOf(BackupRun run) => run.IsCluster ? Cluster : run.Settings.Consistency switch
+    public static string KindOf(BackupRun backup) => backup.Kind switch
     {
-        BackupConsistency.Stop => Stop,
-        BackupConsistency.Live => Live,
-        BackupConsistency.Command => Dump,
+        RunKind.ColdBackup => Stop,
+        RunKind.LiveBackup => Live,
+        RunKind.DumpBackup => Dump,
+        RunKind.ClusterBackup => Cluster,
+        _ => throw new UnreachableException("a restore takes no snapshot of its own kind"),
     };
 
     public static string KindOf(ResticSnapshot snapshot) =>

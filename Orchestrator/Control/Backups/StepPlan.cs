@@ -40,11 +40,11 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     /// <summary>Ends after the first failure.</summary>
     /// <exception cref="StorageException">the step cannot be executed</exception>
-    public IEnumerable<StepCall> Calls() => run.Phase switch
+    public IEnumerable<StepCall> Calls() => run.Operation() switch
     {
-        BackupPhase.Preparing when run.IsRestore => ListGroup(ResticOperation.List).Concat(ListSiblings()),
-        BackupPhase.Preparing => ListGroup(ResticOperation.Prepare),
-        BackupPhase.Pruning => Prune(),
+        ResticOperation.List => ListGroup(ResticOperation.List).Concat(ListSiblings()),
+        ResticOperation.Prepare => ListGroup(ResticOperation.Prepare),
+        ResticOperation.Prune => Prune(),
         _ => Transfer(),
     };
 

@@ -19,16 +19,7 @@ internal sealed class TransferCalls(StateSnapshot state, BackupRun run)
         ? new ReplicaRun(state, run).RequireCopy()
         : LockedVolume(copy => run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive);
 
-    private ResticOperation Operation => (run.Phase, SnapshotNames.KindOf(run)) switch
-    {
-        (BackupPhase.Precopying, _) => ResticOperation.Precopy,
-        (BackupPhase.Saving, SnapshotNames.Stop) => ResticOperation.BackUpStopped,
-        (BackupPhase.Saving, SnapshotNames.Live) => ResticOperation.BackUpLive,
-        (BackupPhase.Saving, _) => ResticOperation.BackUpStream,
-        (BackupPhase.Restoring, _) => run.CopiesFiles ? ResticOperation.CopyVolume : ResticOperation.RestoreFiles,
-        (BackupPhase.Importing, _) => ResticOperation.RestoreStream,
-        _ => throw new UnreachableException(),
-    };
+    private ResticOperation Operation => run.Operation() ?? throw new UnreachableException();
 
     /// <param name="group">the runs of all volumes that are backed up together</param>
     /// <returns>the transfer, and the dump that must first save the data that it overwrites, if any</returns>

@@ -29,7 +29,7 @@ internal static class BackupProblems
             .ToList();
         // A failed import into the running database has changed its data, so that problem does not expire.
         var partialImport = unresolved.Find(
-            run => run is { FailedIn: BackupPhase.Importing, LoadsIntoNewVolume: false });
+            run => run is { Kind: RunKind.DumpInPlace, FailedIn: BackupPhase.Importing });
         var failed = partialImport ?? unresolved.Find(
             run => !run.IsCancelled && now - run.PhaseStartedAt < RestoreReportPeriod);
         if (failed is null)

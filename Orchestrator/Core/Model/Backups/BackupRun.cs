@@ -100,6 +100,13 @@ public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
     /// this, until the old repository is back or a user accepts the new one.</summary>
     [Key(35)] public bool IsRepositoryLost { get; init; }
 
+    /// <summary>Not stored. A restore of a dump becomes a restore of files if the chosen snapshot has files.</summary>
+    public RunKind Kind => IsRestore ? KindOfRestore : KindOfBackup;
+
+    /// <summary>A command in the task writes or loads a database dump. Otherwise restic copies files.</summary>
+    public bool IsDump =>
+        Kind is RunKind.DumpBackup or RunKind.DumpInPlace or RunKind.DumpIntoEmptyCopy or RunKind.DumpIntoClone;
+
     /// <summary>Only the first run of a consistency group prepares and prunes the repository.</summary>
     public bool IsFirstInGroup => Group.Length == 0 || Group == Id;
 
@@ -110,13 +117,33 @@ public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
     public bool IsRestore => Source.Length > 0;
 
     /// <summary>Also true while preparing, so that the task is not stopped just before the import starts.</summary>
-    public bool IsReadingDump =>
-        IsRestore && !Settings.Command.IsEmpty && Phase is BackupPhase.Preparing or BackupPhase.Importing;
+    public bool IsReadingDump => IsRestore && IsDump && Phase is BackupPhase.Preparing or BackupPhase.Importing;
 
     public bool IsFinished => Phase is BackupPhase.Succeeded or BackupPhase.Failed;
 
     /// <summary>Identifies the volume, or the cluster state, across runs.</summary>
     public string TargetKey => BackupPolicy.KeyOf(Namespace, Volume);
+
+    private RunKind KindOfBackup => IsCluster ? RunKind.ClusterBackup : Settings.Consistency switch
+    {
+        BackupConsistency.Stop => RunKind.ColdBackup,
+        BackupConsistency.Live => RunKind.LiveBackup,
+        BackupConsistency.Command => RunKind.DumpBackup,
+    };
+
+    private RunKind KindOfRestore => this switch
+    {
+        { Settings.Command.IsEmpty: true } => RunKind.FileRestore,
+        { CopiesFiles: true } => RunKind.DumpIntoClone,
+        { LoadsIntoNewVolume: true } => RunKind.DumpIntoEmptyCopy,
+        _ => RunKind.DumpInPlace,
+    };
+
+    public BackupRun AsFileRestore() => this with
+    {
+        LoadsIntoNewVolume = false, CopiesFiles = false, UsesTemporaryService = false,
+        Settings = Settings with { Command = [] },
+    };
 
     public BackupRun WithWarning(string warning) =>
         warning.Length == 0 ? this : this with { Warning = Warning.Length > 0 ? $"{Warning}; {warning}" : warning };
