@@ -34,6 +34,9 @@ internal sealed class BackupRig
 
     public Func<ResticStreamRequest, bool> Fails { get; set; } = _ => false;
 
+    /// <summary>Called when a restore command starts.</summary>
+    public Action OnLoad { get; set; } = () => { };
+
     /// <summary>Called after every transaction of a run.</summary>
     public Action Observe { get; set; } = () => { };
 
@@ -60,10 +63,10 @@ internal sealed class BackupRig
             });
     }
 
-    /// <summary>To the current version.</summary>
-    public BackupRig Upgrade()
+    /// <summary>By default to the current version.</summary>
+    public BackupRig Upgrade(int format = Transaction.CurrentFormat)
     {
-        Cluster.Plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
+        Cluster.Plane.Propose(new Transaction { Format = format });
         SetAbilities(AgentCapabilities.DataSafety | AgentCapabilities.SafeRestores);
         return this;
     }
@@ -111,6 +114,18 @@ internal sealed class BackupRig
 
     public BackupRun Restore(string volume, Func<BackupRun, BackupRun>? change = null) => Finish(Queue(volume, run =>
         (change ?? (same => same))(run with { Source = volume, NodeId = new RestoreTargets(State, "", volume).Default()!.Id })));
+
+    /// <summary>The restore of a dump, as the API would plan it.</summary>
+    public BackupRun PlanLoad(string volume = "data") =>
+        new RestorePlanner(State, "", volume, new(false, false, true, null, _ => null!, (_, _) => { })).Place(new BackupRun
+        {
+            Id = Cluster.Plane.Ids.Next(), Meta = ObjectMeta.New(Now), PhaseStartedAt = Now, Volume = volume, Source = volume,
+            Settings = new()
+            {
+                Repository = new() { Location = "/backups", PasswordSecret = "restic" }, Command = ["load"], RestoreCommand = ["load"],
+                CommandAccess = [BackupSettings.AnyAccess], MaxDowntime = TimeSpan.FromMinutes(30),
+            },
+        });
 
     /// <summary>Expects that the restore needs a choice, and takes the earlier data.</summary>
     public (string Refusal, BackupRun Run) RestoreEarlier(string volume)
@@ -165,8 +180,19 @@ internal sealed class BackupRig
             return changes;
         var plan = new StepPlan(State, run);
         foreach (var call in plan.Calls())
-            call.Result = Fails(call.Request) ? new() { Error = "disk full" } : Execute(plan, call.Repository.Location, call.Request);
-        return new RunTransitions(State, run, Now).AfterStep(plan.Result, plan.Listings);
+        {
+            if (call.MessagesToStore is { } messages)
+                Cluster.Plane.Apply([.. Transitions().BeforeCall(messages)]);
+            var (isLoad, fails) = (call.Request.Operation == ResticOperation.RestoreStream, Fails(call.Request));
+            if (isLoad)
+                OnLoad();
+            if (isLoad && fails) // a failed command ends the plan with an exception
+                return Transitions().AfterStep(new() { Error = "disk full" }, []);
+            call.Result = fails ? new() { Error = "disk full" } : Execute(plan, call.Repository.Location, call.Request);
+        }
+        return Transitions().AfterStep(plan.Result, plan.Listings);
+
+        RunTransitions Transitions() => new(State, State.All(StoredKinds.BackupRuns)[run.Id], Now);
     }
 
     private ResticResult Execute(StepPlan plan, string location, ResticStreamRequest request)
@@ -192,8 +218,8 @@ internal sealed class BackupRig
                 _data[plan.Copy.Id] = own.Single(one => one.Snapshot.Id == request.Snapshot).Data;
                 return new() { Bytes = _data[plan.Copy.Id].Length };
             case ResticOperation.CopyVolume:
-                Cluster.AddToEngine(plan.Copy.NodeId.Value, plan.Copy.EngineName, plan.Copy.Id);
-                _data[plan.Copy.Id] = _data[Active.Single(copy => copy.EngineName == request.Source!.EngineName).Id];
+                Cluster.AddToEngine(plan.Copy.NodeId.Value, request.Volume!.EngineName, request.Volume.Id);
+                _data[request.Volume.Id] = _data[Active.Single(copy => copy.EngineName == request.Source!.EngineName).Id];
                 return new();
             case ResticOperation.Prune:
                 Snapshots.RemoveAll(one => own.Contains(one) && request.Forget.Contains(one.Snapshot.Id));

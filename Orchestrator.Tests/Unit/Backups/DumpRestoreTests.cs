@@ -125,10 +125,10 @@ internal sealed class DumpRestoreTests
         await cluster.Host.ApplyAsync(Change.Create(_rig.State.All(StoredKinds.BackupRuns)[_run].WithMeta(new())));
         var command = cluster.RunAsync("volume backup --cancel data");
         await Eventually.True("the cancellation", () => Run().Error.Length > 0);
-        await cluster.Host.ApplyAsync(Change.Update(Run() with { Phase = BackupPhase.Failed, Warning = "partial data" }));
+        await cluster.Host.ApplyAsync(Change.Update(Run() with { Phase = BackupPhase.Failed, Warning = "partial data", Note = "undo it" }));
 
         var outcome = await command;
-        Assert.That((outcome.ExitCode, outcome.Out, outcome.Error), Is.EqualTo((0, "data\n", "Warning: partial data.\n")));
+        Assert.That((outcome.ExitCode, outcome.Out, outcome.Error), Is.EqualTo((0, "data\n", "Warning: partial data.\ndata: undo it\n")));
 
         BackupRun Run() => cluster.State.All(StoredKinds.BackupRuns)[_run];
     }

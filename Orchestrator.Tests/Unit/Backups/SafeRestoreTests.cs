@@ -33,24 +33,12 @@ internal sealed class SafeRestoreTests
         Assert.That(_rig.State.Volumes.Values.MaxBy(copy => copy.Generation)!.IsActive);
     }
 
-    [TestCase("wal", false)]
-    [TestCase("logs", true)]
-    public void A_dump_is_loaded_beside_the_data_only_if_no_other_volume_has_its_log(string other, bool isStaged)
-    {
-        var rig = new BackupRig("data").Upgrade();
-        rig.Cluster.Update(rig.Db, spec => VolumeCluster.Mounting(
-            spec, VolumeCluster.Named("data"), VolumeCluster.Named(other) with { Target = $"/pg_{other}" }));
-        var run = Plan(rig);
-        Assert.That(run.CopiesFiles, Is.EqualTo(isStaged));
-        Assert.That(RestoreEffects.RisksOf(rig.State, run), Has.One.Contains(isStaged ? "has no copy of logs" : "overwrites the data"));
-    }
-
     [Test]
     public void A_second_database_in_the_stack_does_not_make_the_load_overwrite_the_data([Values("postgres:17", "mariadb")] string image)
     {
         _rig.Cluster.Update(_rig.Db, AsDatabase);
         _rig.Cluster.Create("other", VolumeCluster.Named("other"), change: AsDatabase);
-        Assert.That(Plan(_rig).CopiesFiles);
+        Assert.That(_rig.PlanLoad().CopiesFiles);
 
         ServiceSpec AsDatabase(ServiceSpec spec) => spec with
         {
@@ -124,6 +112,30 @@ internal sealed class SafeRestoreTests
     }
 
     [Test]
+    public void A_failed_restore_in_place_names_the_snapshot_that_undoes_it()
+    {
+        _rig.Fails = request => request.Operation == ResticOperation.RestoreStream;
+        var (run, undo) = (_rig.Restore("data"), _rig.Snapshots[^1]);
+
+        Assert.That((run.Phase, undo.Data), Is.EqualTo((BackupPhase.Failed, "today's rows")));
+        Assert.That(run.Note, Is.EqualTo($"to undo the restore, restore snapshot {undo.Snapshot.Id[..8]}"));
+        Assert.That(BackupProblems.Of(_rig.State, _rig.Cluster.Plane.Now).Single().Finding.Fix, Does.EndWith(run.Note));
+    }
+
+    [TestCase(true, "is dumped first")]
+    [TestCase(false, "is not saved first")]
+    public void A_restore_in_place_is_announced_when_it_is_requested(bool hasDumpCommand, string announced)
+    {
+        _rig.SetAbilities(AgentCapabilities.DataSafety); // a node of version 0.4 cannot copy a volume
+        if (!hasDumpCommand)
+            _rig.ChangeSettings(settings => settings with { Consistency = BackupConsistency.Stop, Command = [] });
+        var run = _rig.PlanLoad();
+
+        Assert.That(run.Kind, Is.EqualTo(RunKind.DumpInPlace));
+        Assert.That(RestoreEffects.WarningsOf(_rig.State, run), Has.One.Contains("overwrites the data").And.One.EndsWith(announced));
+    }
+
+    [Test]
     public void A_restore_in_place_ends_if_the_repository_refuses_the_present_data()
     {
         _rig.Fails = request => request.Operation == ResticOperation.BackUpStream;
@@ -159,6 +171,8 @@ internal sealed class SafeRestoreTests
         var scratch = TemporaryServices.Create(_rig.State, run, default).Select(one => one.Value).OfType<Service>().Single();
         Assert.That(scratch.Spec.Template.AllMounts().Last(),
             Is.EqualTo(isKept ? bind with { ReadOnly = true } : new Mount { Type = MountType.Volume, Target = target }));
+        Assert.That(TemporaryServices.WarningsOf(_rig.State, run).Single(),
+            Does.Contain(isKept ? $"mounts {target} read-only" : $"gets an empty {target}"));
     }
 
     [Test]
@@ -218,15 +232,4 @@ internal sealed class SafeRestoreTests
         _rig.Cluster.Run(); // the time for a task without a health check
         return _rig.Finish(run.Id);
     }
-
-    private static BackupRun Plan(BackupRig rig) =>
-        new RestorePlanner(rig.State, "", "data", new(false, false, true, null, _ => null!, (_, _) => { })).Place(new BackupRun
-        {
-            Id = "restore", Volume = "data", Source = "data",
-            Settings = new()
-            {
-                Repository = new() { Location = "/backups", PasswordSecret = "restic" }, Command = ["load"],
-                CommandAccess = [BackupSettings.AnyAccess],
-            },
-        });
 }

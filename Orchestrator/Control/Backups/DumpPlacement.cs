@@ -6,7 +6,8 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Decides where a restore loads a database dump. A copy is the Docker volume on one node. Pure.</summary>
 /// <remarks>The first case that applies is used:
 /// 1. Into an empty new copy, if the current copy is lost, or the user abandons it with <c>--node</c>.
-/// 2. Into a new copy that starts with the current files (staging), so that a failure can be undone.
+/// 2. Into a new copy that starts with the current files (staging), so that a failure can be undone. The task's other
+///    volumes are copied with it where that is possible. They never prevent staging.
 /// 3. In place, into the running database, if staging is not possible.</remarks>
 internal sealed class DumpPlacement(StateSnapshot state, BackupRun run, RestoreTargets nodes, RestoreOptions options)
 {
@@ -43,12 +44,17 @@ internal sealed class DumpPlacement(StateSnapshot state, BackupRun run, RestoreT
             throw StorageException.Conflict(
                 $"{CommandTargets.NoTaskMessage(run.Volume)}. {LoadReadiness.EmptyCopyAdvice(current)}");
         var database = CommandTargets.Find(state, run, current);
-        return CanNodeStage(current) && CanDatabaseStage(current, database)
-            ? run with { NodeId = current.NodeId, LoadsIntoNewVolume = true, CopiesFiles = true }
-            : run;
+        if (!CanNodeStage(state, current) || !CanDatabaseStage(current, database))
+            return run;
+        var mounts = new LoadedMounts(state, current, LoadReadiness.WriterOf(state, current)!);
+        return run with
+        {
+            NodeId = current.NodeId, LoadsIntoNewVolume = true, CopiesFiles = true,
+            CopiedSiblings = mounts.VolumesToCopy(),
+        };
     }
 
-    private bool CanNodeStage(Volume copy)
+    public static bool CanNodeStage(StateSnapshot state, Volume copy)
     {
         var node = state.Node(copy.NodeId)!.Description;
         var isSupported =

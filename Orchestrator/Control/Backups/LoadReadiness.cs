@@ -43,7 +43,9 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     /// <summary>The task may mount other volumes that are being restored too, and needs all of them to start.</summary>
     private string? StartError()
     {
-        var taskVolumes = new VolumeSiblings(state, run.Namespace).MountedWith(run.Volume).ToHashSet();
+        // The restore of a volume that this run has copied waits for this run's lock, so it must not be awaited.
+        var taskVolumes = new VolumeSiblings(state, run.Namespace).MountedWith(run.Volume)
+            .Except(run.CopiedSiblings).ToHashSet();
         var restores = state.All(StoredKinds.BackupRuns).Values.Where(other =>
             other.IsRestore && other.Namespace == run.Namespace && taskVolumes.Contains(other.Volume)).ToList();
         var failedMeanwhile = restores.Find(

@@ -4,9 +4,8 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Describes the side effects of a restore. A copy is the Docker volume on one node. Pure.</summary>
-/// <remarks>A restore of files writes a new copy, and keeps the old one as stale. A database dump is loaded either into
-/// the running database, or into a new copy (<c>LoadsIntoNewVolume</c>). That copy starts empty, or with the files of
-/// the old one (<c>CopiesFiles</c>). If no service mounts the volume, a temporary service loads the dump.</remarks>
+/// <remarks>A restore of files writes a new copy, and keeps the old one as stale. <see cref="DumpPlacement"/> decides
+/// where a dump is loaded. If no service mounts the volume, a temporary service loads the dump.</remarks>
 public static class RestoreEffects
 {
     /// <summary>The other volumes that the same tasks mount. A file restore also restores those that were saved in the
@@ -17,17 +16,25 @@ public static class RestoreEffects
             : [.. new VolumeSiblings(state, run.Namespace).Transitive(run.Volume, _ => true)];
 
     /// <summary>Warnings for the API response, because a client may not wait for the restore to finish.</summary>
-    public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupRun run) =>
-        SiblingsOf(state, run) is { Length: > 0 } siblings
-            ? RisksOf(state, run).Prepend(
-                $"if they were saved in the same stop, these volumes are restored too: {string.Join(", ", siblings)}")
-            : RisksOf(state, run);
+    public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupRun run)
+    {
+        if (SiblingsOf(state, run) is { Length: > 0 } siblings)
+            yield return "if they were saved in the same stop, these volumes are restored too: "
+                + string.Join(", ", siblings);
+        if (!run.CopiedSiblings.IsEmpty)
+            yield return "the load may write to the task's other volumes, so these get a new copy too: "
+                + string.Join(", ", run.CopiedSiblings);
+        foreach (var risk in RisksOf(state, run))
+            yield return risk;
+    }
 
     public static IEnumerable<string> RisksOf(StateSnapshot state, BackupRun run)
     {
         List<string> risks = [];
         if (run.Kind == RunKind.DumpInPlace)
             risks.Add(RiskOfLoadInPlace(state, run));
+        if (run.UsesTemporaryService)
+            risks.AddRange(TemporaryServices.WarningsOf(state, run));
         var hasVolumePerReplica = run.Replica is not null;
         if (hasVolumePerReplica || state.Node(run.NodeId) is not { } target)
             return risks; // the remaining risks concern a single volume on a known target node
@@ -42,23 +49,40 @@ public static class RestoreEffects
         return risks.Concat(olderNodes.OfType<string>());
     }
 
-    /// <summary>Whether the load of a dump may change data that a return to the old copy would not bring back: it runs
-    /// in place, or its task has other data, such as a tablespace.</summary>
-    internal static bool OverwritesData(StateSnapshot state, BackupRun run) => !run.LoadsIntoNewVolume
-        || (run.CopiesFiles && BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume).Any(copy =>
-            LoadReadiness.WriterOf(state, copy) is { } writer && OtherDataOf(state, writer, copy).Any()));
+    /// <summary>Whether the load of a dump may change data that a return to the old copies would not bring back: it
+    /// runs in place, or its task writes to a mount that is not copied.</summary>
+    internal static bool OverwritesData(StateSnapshot state, BackupRun run, Volume copy) =>
+        run.Kind == RunKind.DumpInPlace
+        || (run.Kind == RunKind.DumpIntoClone && LoadReadiness.WriterOf(state, copy) is { } writer
+            && new LoadedMounts(state, copy, writer).UncopiedBy(run).Any());
 
-    /// <summary>The task's mounts of data outside this volume, which a load may change too.</summary>
-    internal static IEnumerable<Mount> OtherDataOf(StateSnapshot state, ServiceTask task, Volume copy) =>
-        WritableMounts.Of(state.SpecOf(task).Template).Where(mount => MountSources.IsData(mount.Source))
-            .Except(VolumeMounts.Of(state, task).Where(named => named.Name == copy.Name).Select(named => named.Mount));
+    internal static string RiskOfUncopiedMount(string source, string reason) =>
+        $"the restore has no copy of {source} ({reason}), so a failure does not undo what the load writes there. If "
+        + "the restored volume has a dump command, the present data is dumped first";
+
+    /// <summary>The uncopied mounts of the tasks that have run on a clone. If one of them has the database's log, only
+    /// the clone matches that log.</summary>
+    internal static string[] ChangedMountsOf(StateSnapshot state, BackupRun run, Volume loading)
+    {
+        if (run.Kind != RunKind.DumpIntoClone)
+            return [];
+        var loaders = VolumeMounts.TasksOn(state, loading)
+            .Where(task => task.IsIsolated && task.Meta.CreatedAt >= run.Meta.CreatedAt);
+        return [.. loaders.SelectMany(task => new LoadedMounts(state, loading, task).UncopiedBy(run)).Distinct()];
+    }
+
+    internal static string KeptCopiesWarning(string[] changedMounts, Volume[] kept) =>
+        $"the load may have changed {string.Join(", ", changedMounts)}, so its copy is kept. If the task cannot start "
+        + $"on the earlier data, scale the service to 0, and run {kept.ResetCommand()} to continue with that copy. "
+        + $"Otherwise run {string.Join(" && ", kept.Select(copy => copy.RemoveIncompleteCommand()))} to delete it";
 
     private static string RiskOfLoadInPlace(StateSnapshot state, BackupRun run)
     {
         var policy = new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume);
-        return "the dump overwrites the data in the running task, because the volume is replicated or cannot "
-            + "be copied alone, so stop its clients"
-            + (policy is { Settings.Command.IsEmpty: false } ? ". The present data is dumped first" : "");
+        return "the dump overwrites the data in the running task, because the volume may be replicated or cannot "
+            + "be copied, so stop its clients. " + (policy is { Settings.Command.IsEmpty: false }
+                ? "The present data is dumped first"
+                : "The volume has no dump command, so the present data is not saved first");
     }
 
     private static string? RiskToReplication(StateSnapshot state, BackupRun run, Volume[] copies)
@@ -79,15 +103,14 @@ public static class RestoreEffects
         StateSnapshot state, BackupRun run, Volume old, Node target)
     {
         // With a temporary service, no task uses the old files, so none will miss them.
-        var dropsFilesInUse = !run.CopiesFiles && !run.UsesTemporaryService;
+        var dropsFilesInUse = run is { Kind: RunKind.DumpIntoEmptyCopy, UsesTemporaryService: false };
         if (dropsFilesInUse && !new VolumeUsers(state).IsLost(old))
             yield return "the new copy gets only what the dump has. The present files stay as a stale copy";
         if (LoadReadiness.WriterOf(state, old) is not { } writer)
             yield break;
-        if (run.CopiesFiles)
-            foreach (var mount in OtherDataOf(state, writer, old))
-                yield return $"the restore has no copy of {mount.Source}, so a failure does not undo what the load "
-                    + "writes there. If the volume has a dump command, the present data is dumped first";
+        var mounts = new LoadedMounts(state, old, writer);
+        foreach (var source in run.Kind == RunKind.DumpIntoClone ? mounts.UncopiedBy(run) : [])
+            yield return RiskOfUncopiedMount(source, mounts.ReasonNotToCopy(source) ?? "the service has changed");
         if (state.SpecOf(writer).UsesHostNetwork() || !target.Description.RunsContainers) // or is a host process
             yield return $"task {state.NameOf(writer)} may listen on the address of node "
                 + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";

@@ -18,7 +18,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
     {
         ResticOperation.List => changes.FailOnException(() => ChooseSnapshots(new(state, run.Namespace, listings))),
         ResticOperation.CopyVolume =>
-            changes.CopyProblemOf(run) is { } problem ? changes.Fail(problem) : StartTaskForDump(),
+            changes.CopyProblemOf(run) is { } problem ? changes.Fail(problem) : StartTaskOnClones(listings),
         ResticOperation.RestoreFiles => changes.Advance([RunChangeSet.WithSize(updated, result.Bytes)]),
         ResticOperation.RestoreStream => EndRestore([RunChangeSet.WithSize(updated, result.Bytes)]),
         _ => throw new UnreachableException(),
@@ -29,6 +29,8 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         var members = new RestoreChoice(state, run, history).Decide();
         if (members[0].Kind == RunKind.DumpInPlace)
             return changes.Advance(members);
+        if (members[0].Kind == RunKind.FileRestore) // no dump is loaded after all, so no other volume is copied
+            Array.ForEach(run.PerVolume()[1..], changes.Release);
         // A group is queued again, to take all its locks at once without a deadlock. RunAdmission then takes the locks
         // and calls CreateNewCopies.
         return members.Length > 1 ? changes.ReleaseAndEnter(BackupPhase.Queued, members) : CreateNewCopies(members);
@@ -38,7 +40,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
     {
         if (state.Node(run.NodeId!.Value) is not { } node)
             return changes.Fail("the node was removed");
-        foreach (var member in members)
+        foreach (var member in members.SelectMany(member => member.PerVolume()))
             VolumeCutover.Begin(
                 changes.Volumes, EngineNames.Of(member.Namespace, member.Volume), node, RunChangeSet.LockOf(member));
         // The chosen snapshot may have changed the run's kind, and a group has been queued again.
@@ -60,7 +62,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         return run.NextPhase() switch
         {
             BackupPhase.Succeeded => CutOverToRestoredFiles(),
-            BackupPhase.Starting => StartTaskForDump(),
+            BackupPhase.Starting => StartTaskForDump(run),
             _ => changes.Advance(changes.Runs),
         };
     }
@@ -72,26 +74,49 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         return EndRestore(changes.Runs);
     }
 
-    /// <summary>Cuts over, so that a task starts on the new copy. If no service mounts the volume, a temporary service
-    /// provides that task. It is modeled on the service that writes to the backed-up volume.</summary>
-    private ImmutableArray<Change> StartTaskForDump()
+    /// <summary>Continues without the other volumes that the node could not copy, as on a full disk. A failure would
+    /// leave the user no way to restore the dump.</summary>
+    private ImmutableArray<Change> StartTaskOnClones(IReadOnlyList<VolumeSnapshots> siblingResults)
     {
-        var oldCopies = changes.ActiveCopies(run);
-        if (oldCopies.Length > 1 || (oldCopies.Length == 0 && !run.UsesTemporaryService))
+        var remaining = run;
+        foreach (var failed in siblingResults.Where(sibling => sibling.Result.Error.Length > 0))
+        {
+            changes.Release(run.PerVolume().Single(view => view.Volume == failed.Volume));
+            remaining = remaining.WithWarning(RestoreEffects.RiskOfUncopiedMount(failed.Volume, failed.Result.Error))
+                with { CopiedSiblings = remaining.CopiedSiblings.Remove(failed.Volume) };
+        }
+        return StartTaskForDump(remaining);
+    }
+
+    /// <summary>Cuts over, so that a task starts on the new copies. If no service mounts the volume, a temporary
+    /// service provides that task. It is modeled on the service that writes to the backed-up volume.</summary>
+    private ImmutableArray<Change> StartTaskForDump(BackupRun updated)
+    {
+        if (updated.PerVolume().Any(WasReplaced))
             return changes.Fail(ReplacedError);
         var temporary = run.UsesTemporaryService ? TemporaryServices.Create(state, run, now) : [];
         if (run.UsesTemporaryService && temporary.IsEmpty)
             return changes.Fail($"no service writes to volume {run.Source} any more");
-        DumpCutover.Begin(changes.Volumes, changes.NewCopyOf(run)!, oldCopies.SingleOrDefault(), run.CopiesFiles);
-        return changes.Advance([run]).AddRange(temporary);
+        foreach (var view in updated.PerVolume())
+            DumpCutover.Begin(changes.Volumes, changes.NewCopyOf(view)!, changes.ActiveCopies(view).SingleOrDefault(),
+                isCreated: run.Kind == RunKind.DumpIntoClone);
+        return changes.Advance([updated]).AddRange(temporary);
+
+        bool WasReplaced(BackupRun view) => changes.NewCopyOf(view) is null || changes.ActiveCopies(view).Length switch
+        {
+            0 => !run.UsesTemporaryService, // only a spare volume may have no copy yet
+            1 => false,
+            _ => true,
+        };
     }
 
     /// <summary>In the phase Starting: waits until the task on the new copy can load the dump.</summary>
     public ImmutableArray<Change> AwaitTask()
     {
-        if (changes.DumpTarget is not { } copy)
+        var loading = changes.LoadingCopies;
+        if (loading.Length != run.PerVolume().Length)
             return changes.Fail(ReplacedError);
-        var readiness = new LoadReadiness(state, run, copy, now);
+        var readiness = new LoadReadiness(state, run, loading[0], now);
         if (readiness.ReasonToWait() is not { } reason)
             return changes.Advance([run]);
         return readiness.FailureReason() is { } error ? changes.Fail(error) : changes.Wait(reason);
@@ -108,14 +133,14 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         return changes.Advance(members.Select(member => member.Note.Length > 0 ? member : member with { Note = note }));
     }
 
-    /// <summary>The volumes of a group must be rolled back together, so the note has a command for each.</summary>
+    /// <summary>The volumes of a restore must be rolled back together, so the note has a command for each.</summary>
     /// <returns>empty if no old copy is left, or if the cluster's state format cannot store a note</returns>
     private string RollbackNote(BackupRun[] members)
     {
-        var commands = members.Select(OldCopyOf).OfType<Volume>().Select(copy => copy.ResetCommand()).ToArray();
-        if (commands.Length == 0 || state.Format < Formats.Version05)
+        var oldCopies = members.SelectMany(member => member.PerVolume()).Select(OldCopyOf).OfType<Volume>().ToArray();
+        if (oldCopies.Length == 0 || state.Format < Formats.Version05)
             return "";
-        return $"to return to the earlier data, scale the service to 0, and run {string.Join(" && ", commands)}";
+        return $"to return to the earlier data, scale the service to 0, and run {oldCopies.ResetCommand()}";
     }
 
     /// <returns>the replaced copy, which this restore has locked and which the pending changes leave stale; null if

@@ -29,7 +29,9 @@ internal sealed class RunAdmission(StateSnapshot state, BackupRun run, RunChange
             return changes.Fail($"more than {RunGroups.MaxVolumes} volumes would have to be saved in one stop");
         if (changes.LockConflictOf(members) is { } reason)
             return changes.Wait(reason);
-        if (Array.Find(members, member => changes.ActiveCopies(member).Length > 1) is { } withSeveralCopies)
+        var withSeveralCopies = members.SelectMany(member => member.PerVolume())
+            .FirstOrDefault(member => changes.ActiveCopies(member).Length > 1);
+        if (withSeveralCopies is not null)
             return changes.Fail(RunTransitions.MultipleCopiesError(withSeveralCopies.Volume));
         // A backup of the cluster state involves no volume. A restore into a new copy has chosen its node already.
         // Every other run needs an existing copy, and uses that copy's node.
@@ -45,7 +47,7 @@ internal sealed class RunAdmission(StateSnapshot state, BackupRun run, RunChange
 
     private ImmutableArray<Change> LockAndStart(BackupRun[] members, NodeId? node)
     {
-        foreach (var member in members)
+        foreach (var member in members.SelectMany(member => member.PerVolume()))
             VolumeLocks.Lock(changes.Volumes, changes.ActiveCopies(member), RunChangeSet.LockOf(member));
         // A restore gets its group in the phase Preparing. So if it has a group, this is its second admission.
         var isPrepared = run is { IsRestore: true, Group.Length: > 0 };

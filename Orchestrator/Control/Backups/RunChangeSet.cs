@@ -13,9 +13,11 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
     /// <summary>The members of the group whose ID is <c>run.Group</c>; only this run if that ID is empty.</summary>
     public BackupRun[] Runs => field ??= RunGroups.RunsOf(state, run);
 
-    /// <summary>The new copy into which the run is loading a database dump; null if there is none.</summary>
-    public Volume? DumpTarget =>
-        Array.Find(ActiveCopies(run), copy => DumpLoads.IsLoading(copy) && IsLockedBy(copy, run));
+    /// <summary>The active copies of all volumes that the group locks.</summary>
+    public Volume[] ActiveCopiesOfGroup => [.. Runs.SelectMany(member => member.PerVolume()).SelectMany(ActiveCopies)];
+
+    /// <summary>The new copies into which the run is loading a database dump, the restored volume's first.</summary>
+    public Volume[] LoadingCopies => [.. run.PerVolume().SelectMany(LockedCopies).Where(DumpLoads.IsLoading)];
 
     public ImmutableArray<Change> Wait(string reason) =>
         [.. Runs.Where(member => member.Waiting != reason)
@@ -86,22 +88,39 @@ internal sealed class RunChangeSet(StateSnapshot state, BackupRun run, DateTimeO
 
     public bool IsReachable(Volume copy) => state.Node(copy.NodeId) is { IsDown: false };
 
-    public string? LockConflictOf(BackupRun[] members) => members
+    public string? LockConflictOf(BackupRun[] members) => members.SelectMany(member => member.PerVolume())
         .SelectMany(member => CopiesOf(member).Where(copy => !IsLockedBy(copy, member)))
         .Select(VolumeLocks.ReasonOf).FirstOrDefault(text => text is not null);
+
+    /// <summary>Unlocks the copies of one volume. A new copy that is still incomplete is deleted.</summary>
+    public void Release(BackupRun member)
+    {
+        foreach (var copy in LockedCopies(member).ToArray())
+            VolumeLocks.Release(Volumes, copy);
+    }
 
     /// <summary>Enters the phase, releases the group's locks, and completes or undoes the load of a dump.</summary>
     public ImmutableArray<Change> ReleaseAndEnter(BackupPhase phase, IEnumerable<BackupRun> members)
     {
-        IEnumerable<Change> taskChanges = [];
-        if (DumpTarget is { } loading)
-            taskChanges = phase == BackupPhase.Succeeded
-                ? DumpCutover.Complete(state, Volumes, loading, now)
-                : DumpCutover.Undo(state, Volumes, loading, now);
-        foreach (var copy in Runs.SelectMany(LockedCopies).ToArray())
-            VolumeLocks.Release(Volumes, copy);
-        return Enter(phase, members.Select(member => WithOutcome(member, hasFailed: phase == BackupPhase.Failed)))
-            .AddRange(taskChanges).AddRange(TemporaryServices.Remove(state, run));
+        var (taskChanges, warning) = EndLoad(hasSucceeded: phase == BackupPhase.Succeeded);
+        foreach (var member in Runs.SelectMany(member => member.PerVolume()))
+            Release(member);
+        var ended = members.Select(
+            member => WithOutcome(member.WithWarning(warning), hasFailed: phase == BackupPhase.Failed));
+        return Enter(phase, ended).AddRange(taskChanges).AddRange(TemporaryServices.Remove(state, run));
+    }
+
+    private (IEnumerable<Change> TaskChanges, string Warning) EndLoad(bool hasSucceeded)
+    {
+        var loading = LoadingCopies;
+        if (loading.Length == 0)
+            return ([], "");
+        if (hasSucceeded)
+            return (DumpCutover.Complete(state, Volumes, loading, now), "");
+        var changedMounts = RestoreEffects.ChangedMountsOf(state, run, loading[0]);
+        var keepsCopies = changedMounts.Length > 0;
+        return (DumpCutover.Undo(state, Volumes, loading, keepsCopies, now),
+            keepsCopies ? RestoreEffects.KeptCopiesWarning(changedMounts, loading) : "");
     }
 
     /// <summary>Adds the downtime and any failure details. <c>run.Phase</c> is the phase that is being left.</summary>

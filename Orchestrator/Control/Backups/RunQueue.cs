@@ -11,7 +11,7 @@ internal sealed class RunQueue(BackupRun[] unfinished)
 
     private readonly BackupRun[] _started = Array.FindAll(unfinished, run => run.Phase != BackupPhase.Queued);
     private readonly HashSet<string> _restoreTargets =
-        [.. unfinished.Where(run => run.IsRestore).Select(run => run.TargetKey)];
+        [.. unfinished.Where(run => run.IsRestore).SelectMany(run => run.PerVolume()).Select(run => run.TargetKey)];
 
     public static bool IsPostponedBackup(BackupRun run) => !run.IsRestore && IsPostponed(run);
 

@@ -26,7 +26,7 @@ internal sealed class RunStop(StateSnapshot state, BackupRun run, RunChangeSet c
             return changes.Fail(error);
         if (changes.LockConflictOf(Members) is { } reason)
             return changes.Wait(reason);
-        Volume[] copies = [.. Members.SelectMany(changes.ActiveCopies)];
+        var copies = changes.ActiveCopiesOfGroup;
         var isStopRequested = copies.All(copy => copy.Lock is { StopsTasks: true });
         if (!isStopRequested)
             return RequestStop(copies);

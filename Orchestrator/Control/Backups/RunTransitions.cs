@@ -23,7 +23,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         + $"backups need one copy for each name: name it {volume}-{BackupPolicy.SlotTemplate}";
 
     /// <summary>Advances the run after the restic command of its current phase has ended.</summary>
-    /// <param name="listings">the snapshots of each volume, from <see cref="StepPlan"/></param>
+    /// <param name="listings">the result for each volume, from <see cref="StepPlan"/></param>
     public ImmutableArray<Change> AfterStep(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
     {
         if (run.Replica is not null && new ReplicaRun(state, run).Retry(result) is { } retry) // a replica's dump failed
@@ -31,15 +31,23 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         // IsEmptied means that the backup found the volume wiped, and took no snapshot.
         if (result.IsEmptied && _changes.ActiveCopies(run) is [var wiped] && RunChangeSet.IsLockedBy(wiped, run))
             return new BackupTransitions(state, run, _changes).RetryAfterWipe(wiped, result.Error);
-        var updated = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
-        if (result.Note.Length > 0 && state.Format >= Formats.Version05)
-            updated = updated with { Note = result.Note };
-        updated = updated.WithWarning(result.Warning);
+        var updated = WithMessagesOf(result);
+        if (run.Phase == BackupPhase.Saving)
+            updated = updated with { Snapshot = result.Snapshot };
         if (result.Error.Length > 0)
             return AfterError(updated, result.Error);
         return run.IsRestore
             ? new RestoreTransitions(state, run, _changes, now).AfterSuccess(updated, result, listings)
             : new BackupTransitions(state, run, _changes).AfterSuccess(updated, result, listings);
+    }
+
+    /// <summary>Stores <see cref="StepCall.MessagesToStore"/>.</summary>
+    public ImmutableArray<Change> BeforeCall(ResticResult messages) => [Change.Update(WithMessagesOf(messages))];
+
+    private BackupRun WithMessagesOf(ResticResult result)
+    {
+        var storesNote = result.Note.Length > 0 && state.Format >= Formats.Version05;
+        return run.WithWarning(result.Warning) with { Note = storesNote ? result.Note : run.Note };
     }
 
     private ImmutableArray<Change> AfterError(BackupRun updated, string error)

@@ -6,6 +6,10 @@ public sealed record StepCall(BackupRepository Repository, ResticStreamRequest R
     /// <summary>Set only for the safety dump before a restore, which may fail because the data is damaged.</summary>
     public BackupSettings? SafetyDumpSettings { get; init; }
 
+    /// <summary>A note or warning that the caller must store in the run before it sends the request. The load of a
+    /// dump can end without a result, as when it is cancelled or the leader changes.</summary>
+    public ResticResult? MessagesToStore { get; init; }
+
     /// <summary>The safety dump's command has failed, as opposed to its repository.</summary>
     public bool HasCommandFailed { get; set; }
 
@@ -45,6 +49,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         ResticOperation.List => ListGroup(ResticOperation.List).Concat(ListSiblings()),
         ResticOperation.Prepare => ListGroup(ResticOperation.Prepare),
         ResticOperation.Prune => Prune(),
+        ResticOperation.CopyVolume => Transfer().Concat(CopySiblings()),
         _ => Transfer(),
     };
 
@@ -69,16 +74,28 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
             };
             yield break;
         }
+        if (safetyDump is not null)
+            transfer = transfer with { MessagesToStore = UndoHint(safetyDump.Result) };
         yield return transfer;
-        Result = safetyDump is null ? transfer.Result : WithUndoHint(transfer.Result, safetyDump.Result);
+        Result = transfer.Result;
     }
 
-    private static ResticResult WithUndoHint(ResticResult restore, ResticResult safetyDump)
+    private static ResticResult UndoHint(ResticResult safetyDump) => safetyDump.Error.Length == 0
+        ? new() { Note = $"to undo the restore, restore snapshot {safetyDump.Snapshot[..8]}" }
+        : new() { Warning = $"the earlier data could not be saved first ({safetyDump.Error})" };
+
+    /// <summary>Copies the other volumes of the task that loads a dump. A failure is stored in that volume's listing,
+    /// and does not fail the phase.</summary>
+    private IEnumerable<StepCall> CopySiblings()
     {
-        if (safetyDump.Error.Length == 0)
-            return restore with { Note = $"to undo the restore, restore snapshot {safetyDump.Snapshot[..8]}" };
-        var warning = $"the earlier data could not be saved first ({safetyDump.Error})";
-        return restore with { Warning = restore.Warning.Length > 0 ? $"{warning}; {restore.Warning}" : warning };
+        if (HasFailed)
+            yield break;
+        foreach (var sibling in run.PerVolume()[1..])
+        {
+            var call = new TransferCalls(state, sibling).Create(_groupRuns).Transfer;
+            yield return call;
+            _listings.Add(new(sibling.Volume, call.Repository, call.Result));
+        }
     }
 
     /// <summary>Lists the snapshots of each volume in the group. The calls are sequential, because two concurrent

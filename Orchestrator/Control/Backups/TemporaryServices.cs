@@ -38,7 +38,7 @@ internal static class TemporaryServices
         {
             if (mount.Type == MountType.Volume && sourceMounts.Contains(mount.Source))
                 return mount with { Source = run.Volume };
-            if (mount.ReadOnly || mount.Source.Length == 0 || mount.IsScratch()) // read-only, anonymous or emptyDir
+            if (!IsSharedAndWritable(mount))
                 return mount;
             return LooksLikeConfiguration(mount)
                 ? mount with { ReadOnly = true }
@@ -46,8 +46,25 @@ internal static class TemporaryServices
         }
     }
 
+    /// <summary>Reports how each writable bind mount is treated, because that depends on a guess.</summary>
+    public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupRun run)
+    {
+        if (SourceTaskOf(state, run.Namespace, run.Source) is not { } sourceTask)
+            return [];
+        return state.SpecOf(sourceTask).Template.AllMounts()
+            .Where(mount => mount.Type == MountType.Bind && IsSharedAndWritable(mount))
+            .Select(mount => LooksLikeConfiguration(mount)
+                ? $"the temporary service mounts {mount.Target} read-only, because it looks like configuration"
+                : $"the temporary service gets an empty {mount.Target}. If it needs those files, make that mount "
+                    + "read-only").Distinct();
+    }
+
     public static IEnumerable<Change> Remove(StateSnapshot state, BackupRun run) =>
         run.UsesTemporaryService && state.Service(new ServiceId(run.Id)) is { } service ? [Change.Delete(service)] : [];
+
+    /// <summary>False for read-only mounts, anonymous volumes and emptyDir volumes.</summary>
+    private static bool IsSharedAndWritable(Mount mount) =>
+        mount is { ReadOnly: false, Source.Length: > 0 } && !mount.IsScratch();
 
     /// <summary>Detects configuration mounts, on which Compose files often omit <c>:ro</c>. They are mounted read-only,
     /// so a wrong guess can only make the temporary service fail to start.</summary>

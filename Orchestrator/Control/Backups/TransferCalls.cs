@@ -61,7 +61,7 @@ internal sealed class TransferCalls(StateSnapshot state, BackupRun run)
     /// <returns>null if the transfer overwrites no data, or the volume has no dump command</returns>
     private StepCall? SafetyDumpOf(Volume copy)
     {
-        if (Operation != ResticOperation.RestoreStream || !RestoreEffects.OverwritesData(state, run))
+        if (Operation != ResticOperation.RestoreStream || !RestoreEffects.OverwritesData(state, run, copy))
             return null;
         if (_catalog.PolicyOf(run.Namespace, run.Volume) is not { Settings: { Command.IsEmpty: false } settings })
             return null;

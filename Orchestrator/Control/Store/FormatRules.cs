@@ -94,6 +94,7 @@ public static class FormatRules
 
     internal static int OfBackupRun(BackupRun run) => run switch
     {
+        { CopiedSiblings.IsEmpty: false } => V19,
         { CopiesFiles: true } or { UsesTemporaryService: true } or { FailedIn: not null } => V18,
         { Removed.IsEmpty: false } or { Note.Length: > 0 } or { IsCancelled: true } => V18,
         { IsRepositoryLost: true } => V18,

@@ -7,6 +7,7 @@ namespace Orchestrator.Control.Volumes;
 ///   Begin      active, locked   stale, locked   isolated                the new copy's
 ///   Complete   active           stale           serving                 both
 ///   Undo       being deleted    active          evicted                 not the earlier copy's
+/// The volumes of one load pass each step in one transaction.
 /// Each copy has a generation, which normally rises when the copy becomes active or stale. Nodes store it beside the
 /// data, so that managers restored from a backup can find the newest active copy. During a load, nodes keep the old
 /// generations, because the load may still be undone.</remarks>
@@ -34,22 +35,32 @@ internal static class DumpCutover
     /// <summary>Raises both generations, so that the nodes record the switch. The loaded copy's is higher.</summary>
     /// <returns>changes for the transaction that releases the locks</returns>
     public static IEnumerable<Change> Complete(
-        StateSnapshot state, VolumeChangeSet changeSet, Volume loaded, DateTimeOffset now)
+        StateSnapshot state, VolumeChangeSet changeSet, Volume[] loaded, DateTimeOffset now)
     {
-        if (EarlierCopyOf(changeSet, loaded) is { } earlier)
-            changeSet.Put(changeSet.WithNextGeneration(earlier));
-        changeSet.Put(changeSet.WithNextGeneration(loaded));
+        foreach (var copy in loaded)
+        {
+            if (EarlierCopyOf(changeSet, copy) is { } earlier)
+                changeSet.Put(changeSet.WithNextGeneration(earlier));
+            changeSet.Put(changeSet.WithNextGeneration(copy));
+        }
         return DumpLoads.EndIsolation(state, loaded, now);
     }
 
+    /// <param name="keepsCopies">the new copies stay as incomplete ones, instead of being deleted</param>
     /// <returns>changes to commit in one transaction with the change set</returns>
     public static IEnumerable<Change> Undo(
-        StateSnapshot state, VolumeChangeSet changeSet, Volume loading, DateTimeOffset now)
+        StateSnapshot state, VolumeChangeSet changeSet, Volume[] loading, bool keepsCopies, DateTimeOffset now)
     {
-        VolumeLocks.Release(changeSet, AsIncomplete(loading)); // also requests an incomplete copy's removal
-        if (EarlierCopyOf(changeSet, loading) is { } earlier)
-            changeSet.PutKeepingGeneration(Reactivated(earlier, loading));
-        return DumpLoads.EvictIsolated(state, [loading], now);
+        foreach (var copy in loading)
+        {
+            if (keepsCopies)
+                changeSet.Put(AsIncomplete(copy) with { Lock = null });
+            else
+                VolumeLocks.Release(changeSet, AsIncomplete(copy)); // also requests an incomplete copy's removal
+            if (EarlierCopyOf(changeSet, copy) is { } earlier)
+                changeSet.PutKeepingGeneration(Reactivated(earlier, copy));
+        }
+        return DumpLoads.EvictIsolated(state, loading, now);
     }
 
     /// <summary>Undoes the unfinished loads in a cluster state that was restored from a backup. A load may have

@@ -48,17 +48,20 @@ public static class DumpLoads
     }
 
     /// <summary>Lets the tasks that wait for no other load receive traffic.</summary>
-    internal static IEnumerable<Change> EndIsolation(StateSnapshot state, Volume loaded, DateTimeOffset now)
+    /// <param name="loaded">the copies of one load, beginning with that of the restored volume</param>
+    internal static IEnumerable<Change> EndIsolation(StateSnapshot state, Volume[] loaded, DateTimeOffset now)
     {
-        var others = state.VolumesOn(loaded.NodeId).Where(copy => IsLoading(copy) && copy.Key != loaded.Key).ToArray();
+        var others = state.VolumesOn(loaded[0].NodeId).Where(IsLoading)
+            .ExceptBy(loaded.Select(copy => copy.Key), copy => copy.Key).ToArray();
         var waiting = others.SelectMany(copy => IsolatedUsersOf(state, copy)).Select(task => task.Id).ToHashSet();
         // Without these version checks, two loads that finish concurrently would both leave a shared task isolated.
         foreach (var other in others)
             yield return Change.Precondition(other);
         var ignoringBudgets = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
-        foreach (var task in IsolatedUsersOf(state, loaded).Where(task => !waiting.Contains(task.Id)))
+        var isolated = loaded.SelectMany(copy => IsolatedUsersOf(state, copy)).DistinctBy(task => task.Id);
+        foreach (var task in isolated.Where(task => !waiting.Contains(task.Id)))
             yield return Change.Update(HasUnpublishedHostPorts(state, task) // only a new task can publish them
-                ? ignoringBudgets.Evict(task, $"volume {loaded.DisplayName} is restored")
+                ? ignoringBudgets.Evict(task, $"volume {loaded[0].DisplayName} is restored")
                 : task with { IsIsolated = false, Meta = task.Meta.Touched(now) });
     }
 

@@ -20,4 +20,11 @@ public static class VolumeCopies
     /// <summary>The command with which a user makes the tasks mount this copy.</summary>
     internal static string ResetCommand(this Volume copy) =>
         $"swarmnet volume reset --node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}";
+
+    /// <summary>For the volumes of one task, which are consistent only with each other.</summary>
+    internal static string ResetCommand(this IEnumerable<Volume> copies) =>
+        string.Join(" && ", copies.Select(copy => copy.ResetCommand()));
+
+    internal static string RemoveIncompleteCommand(this Volume copy) =>
+        $"swarmnet volume rm --node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}";
 }

@@ -47,7 +47,8 @@ public static class VolumeLocks
             return null;
         foreach (var copy in state.VolumesOn(node))
             if (copy is { IsActive: true, Lock: { Table: Table.BackupRuns } volumeLock }
-                && state.All(StoredKinds.BackupRuns).GetValueOrDefault(volumeLock.Operation) is { IsReadingDump: true }
+                && state.All(StoredKinds.BackupRuns).GetValueOrDefault(volumeLock.Operation) is { } run
+                && run.IsReadingDump && run.Volume == copy.DisplayName // not a volume that is merely copied with it
                 && VolumeMounts.CanWrite(state, task, copy))
                 return copy;
         return null;

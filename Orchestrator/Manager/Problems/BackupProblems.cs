@@ -41,7 +41,8 @@ internal static class BackupProblems
         var finding = new Finding(Severity.Warn, Check,
             $"the restore of {BackupCatalog.Describe(failed.Namespace, failed.Volume)} failed: {failed.Error}",
             partialImport is null ? "the backup may be unusable" : "the volume may have only a part of the dump",
-            $"fix the cause, and run swarmnet volume restore {sourceFlag} {arguments}");
+            $"fix the cause, and run swarmnet volume restore {sourceFlag} {arguments}"
+            + (partialImport is { Note.Length: > 0 } ? $"; or, {partialImport.Note}" : ""));
         var subject = $"restore/{Namespaces.Qualify(failed.Namespace, failed.Volume)}";
         return new Problem(ProblemKind.Backup, subject, finding)
         {

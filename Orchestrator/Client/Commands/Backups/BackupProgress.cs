@@ -15,6 +15,9 @@ internal sealed class BackupProgress(Invocation cli, string volume)
     /// <summary>The IDs of the runs whose end has not been reported.</summary>
     private readonly HashSet<string> _pending = [];
 
+    /// <summary>By run ID, the length of the warning that was printed. A restore only appends to its warning.</summary>
+    private readonly Dictionary<string, int> _printedLengths = new(StringComparer.Ordinal);
+
     private IReadOnlyList<BackupRunDto> _lastPolled = [];
     private string _lastLine = "";
     private bool _hasFailed;
@@ -54,7 +57,7 @@ internal sealed class BackupProgress(Invocation cli, string volume)
         return _hasFailed ? ExitCode.Failed : ExitCode.Ok;
     }
 
-    /// <summary>Cancels the runs. Waits for restores, whose warnings report any partial data.</summary>
+    /// <summary>Cancels the runs. Waits for restores, whose messages report partial data and its undo.</summary>
     public async Task CancelAsync(CancellationToken ct)
     {
         _pending.UnionWith((await cli.Api.ListBackupRunsAsync(volume, ct))
@@ -67,8 +70,8 @@ internal sealed class BackupProgress(Invocation cli, string volume)
         async Task<bool> ReportEndedAsync()
         {
             foreach (var ended in (await cli.Api.ListBackupRunsAsync(volume, ct)).Where(HasEnded))
-                if (_pending.Remove(ended.Id) && ended.Warning is { } warning)
-                    cli.Error.WriteLine($"Warning: {warning}.");
+                if (_pending.Remove(ended.Id))
+                    ShowMessages(ended);
             return _pending.Count == 0;
         }
     }
@@ -83,6 +86,9 @@ internal sealed class BackupProgress(Invocation cli, string volume)
         foreach (var ended in _lastPolled.Where(HasEnded))
             if (_pending.Remove(ended.Id))
                 Report(ended);
+        // A user may want to cancel a restore because of its warning, so that is not held back until the end.
+        foreach (var restore in _lastPolled.Where(run => run.Operation == "restore" && _pending.Contains(run.Id)))
+            ShowNewWarning(restore);
         // Shows the progress of one run, and prefers a run that is not waiting.
         var current = _lastPolled.Where(run => _pending.Contains(run.Id)).MinBy(run => run.Waiting is not null);
         if (current is not null)
@@ -102,12 +108,25 @@ internal sealed class BackupProgress(Invocation cli, string volume)
 
     private static bool HasEnded(BackupRunDto run) => run.Phase is BackupRunDto.Succeeded or BackupRunDto.Failed;
 
-    private void Report(BackupRunDto ended)
+    private void ShowNewWarning(BackupRunDto run)
     {
-        if (ended.Warning is { } warning)
-            cli.Error.WriteLine($"Warning: {warning}.");
+        var printed = _printedLengths.GetValueOrDefault(run.Id);
+        if (run.Warning is not { } warning || warning.Length <= printed)
+            return;
+        cli.Error.WriteLine($"Warning: {warning[printed..].TrimStart(';', ' ')}.");
+        _printedLengths[run.Id] = warning.Length;
+    }
+
+    private void ShowMessages(BackupRunDto ended)
+    {
+        ShowNewWarning(ended);
         if (ended.Note is { } note)
             cli.Error.WriteLine($"{NameOf(ended)}: {note}");
+    }
+
+    private void Report(BackupRunDto ended)
+    {
+        ShowMessages(ended);
         if (ended.Phase == BackupRunDto.Failed)
         {
             new CliException(ExitCode.Failed, $"the {ended.Operation} of {NameOf(ended)} failed: {ended.Error}")

@@ -100,6 +100,10 @@ public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
     /// this, until the old repository is back or a user accepts the new one.</summary>
     [Key(35)] public bool IsRepositoryLost { get; init; }
 
+    /// <summary>With <see cref="CopiesFiles"/>: the task's other volumes that get a new Docker volume too, because the
+    /// load may write to them. The names have no namespace prefix.</summary>
+    [Key(36)] public ImmutableArray<string> CopiedSiblings { get; init; } = [];
+
     /// <summary>Not stored. A restore of a dump becomes a restore of files if the chosen snapshot has files.</summary>
     public RunKind Kind => IsRestore ? KindOfRestore : KindOfBackup;
 
@@ -141,9 +145,14 @@ public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
 
     public BackupRun AsFileRestore() => this with
     {
-        LoadsIntoNewVolume = false, CopiesFiles = false, UsesTemporaryService = false,
+        LoadsIntoNewVolume = false, CopiesFiles = false, UsesTemporaryService = false, CopiedSiblings = [],
         Settings = Settings with { Command = [] },
     };
+
+    /// <summary>This run, and then a view of it for each of <see cref="CopiedSiblings"/>, which has that volume's name.
+    /// The views share this run's ID and lock, and must not be stored.</summary>
+    public BackupRun[] PerVolume() =>
+        [this, .. CopiedSiblings.Select(sibling => this with { Volume = sibling, CopiedSiblings = [] })];
 
     public BackupRun WithWarning(string warning) =>
         warning.Length == 0 ? this : this with { Warning = Warning.Length > 0 ? $"{Warning}; {warning}" : warning };

@@ -3,8 +3,10 @@ using Orchestrator.Control.Backups;
 namespace Orchestrator.Manager.Leader.Backups;
 
 /// <summary>Sends the restic requests that <see cref="StepPlan"/> lists for one phase of a backup or restore.</summary>
+/// <param name="storeMessages">stores a note or warning in the run, or throws</param>
 internal sealed class BackupStep(
-    BackupContext context, StateSnapshot state, BackupRun run, Action<ResticReport> progress)
+    BackupContext context, StateSnapshot state, BackupRun run, Action<ResticReport> progress,
+    Func<ResticResult, CancellationToken, Task> storeMessages)
 {
     private readonly StepPlan _plan = new(state, run);
 
@@ -20,6 +22,8 @@ internal sealed class BackupStep(
         var warning = images is not null && run.Phase == BackupPhase.Saving ? await images.SaveAsync(ct) : "";
         foreach (var call in _plan.Calls()) // lazy: the plan reads each call's Result to choose the next call
         {
+            if (call.MessagesToStore is { } messages)
+                await storeMessages(messages, ct);
             var result = await SendAsync(call, ct);
             call.Result = result with { Error = BackupWorker.Sanitize(result.Error) };
         }

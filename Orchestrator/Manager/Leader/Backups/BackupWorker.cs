@@ -78,7 +78,8 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     private async Task<ResticResult> ExecuteAsync(BackupRun run, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var step = new BackupStep(context, context.Store.Current, run, report => _progress = report);
+        var step = new BackupStep(
+            context, context.Store.Current, run, report => _progress = report, StoreMessagesAsync);
         _listings = step.Listings;
         var work = step.RunAsync(lifetime.Token);
         try
@@ -105,6 +106,14 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
 
     private Task FinishAsync(ResticResult result, CancellationToken ct) => WriteAsync(
         (state, run) => new RunTransitions(state, run, context.Time.GetUtcNow()).AfterStep(result, _listings), ct);
+
+    private async Task StoreMessagesAsync(ResticResult messages, CancellationToken ct)
+    {
+        await WriteAsync(
+            (state, run) => new RunTransitions(state, run, context.Time.GetUtcNow()).BeforeCall(messages), ct);
+        if (FindPendingRun(context.Store.Current) is null) // nothing may have been stored, so nothing may be loaded
+            throw StorageException.Conflict("the restore was cancelled");
+    }
 
     private Task UpdateAsync(Func<BackupRun, BackupRun> change, CancellationToken ct) => WriteAsync((_, run) =>
     {
