@@ -74,4 +74,27 @@ internal sealed class RestoreCommandTests
         Assert.That(outcome.ExitCode, Is.EqualTo(1));
         Assert.That(outcome.Error, Does.Contain("--accept requires"));
     }
+
+    [Test]
+    public async Task Each_warning_of_a_restore_is_printed_once_when_it_appears()
+    {
+        const string Path = "/swarmnet/v1/volume-backups/data";
+        await using var daemon = await FakeDaemon.StartAsync();
+        daemon.On($"POST {Path}/restore", $$"""{"Runs":{{Runs("queued", "")}},"Warnings":[]}""")
+            .On($"GET {Path}/runs", Runs("starting", "no copy"))
+            .On($"GET {Path}/runs", Runs("importing", "no copy"))
+            .On($"GET {Path}/runs", Runs("failed", "no copy; partial data"));
+
+        var outcome = await CliRun.RunAsync(daemon, "volume", "restore", "data");
+
+        Assert.That(outcome.Error, Does.StartWith("""
+            Warning: no copy.
+            data: starting the task on the new copy, without traffic
+            data: running the restore command
+            Warning: partial data.
+            """));
+
+        static string Runs(string phase, string warning) =>
+            $$"""[{"Id":"1","Volume":"data","Operation":"restore","Phase":"{{phase}}","Warning":"{{warning}}"}]""";
+    }
 }

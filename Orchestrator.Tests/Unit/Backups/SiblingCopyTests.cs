@@ -174,6 +174,18 @@ internal sealed class SiblingCopyTests
     }
 
     [Test]
+    public void A_load_times_out_although_the_restore_of_a_copied_volume_waits_for_it()
+    {
+        Begin("wal");
+        var (first, second) = (_rig.PlanLoad(), _rig.PlanLoad("wal"));
+        _rig.Cluster.Plane.Apply(Change.Create(first), Change.Create(second));
+        var starting = first with { Phase = BackupPhase.Starting };
+
+        var late = _rig.Cluster.Plane.Now + LoadReadiness.StartTimeout + TimeSpan.FromSeconds(1);
+        Assert.That(new LoadReadiness(_rig.State, starting, _rig.Active[0], late).FailureReason(), Does.StartWith("no task became ready"));
+    }
+
+    [Test]
     public void The_hint_to_cancel_a_load_names_the_restored_volume()
     {
         Begin("archive");

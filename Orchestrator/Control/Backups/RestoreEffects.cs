@@ -72,9 +72,10 @@ public static class RestoreEffects
     }
 
     internal static string KeptCopiesWarning(string[] changedMounts, Volume[] kept) =>
-        $"the load may have changed {string.Join(", ", changedMounts)}, so its copy is kept. If the task cannot start "
-        + $"on the earlier data, scale the service to 0, and run {kept.ResetCommand()} to continue with that copy. "
-        + $"Otherwise run {string.Join(" && ", kept.Select(copy => copy.RemoveIncompleteCommand()))} to delete it";
+        $"the load may have changed {string.Join(", ", changedMounts)}, so the failed copy is kept. If the task cannot "
+        + $"start on the earlier data, scale the service to 0, and run {kept.ResetCommand()} to continue with the "
+        + "failed copy. Otherwise run "
+        + $"{string.Join(" && ", kept.Select(copy => copy.RemoveIncompleteCommand()))} to delete it";
 
     private static string RiskOfLoadInPlace(StateSnapshot state, BackupRun run)
     {
