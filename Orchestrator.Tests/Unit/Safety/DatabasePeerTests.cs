@@ -43,8 +43,8 @@ public sealed class DatabasePeerTests
         Add("reader", Named("reader") with { ReadOnly = true });
         Add("web", Named("uploads"));
         Add("worker", Named("uploads"));
-        Assert.That(DatabasePeers.OthersOf(State, State.Service(_members[0])!).Select(one => one.Spec.Name), Is.EqualTo(["db2", "db3"]));
-        Assert.That(DatabasePeers.OthersOf(State, State.ServiceNamed("web")!), Is.Empty);
+        Assert.That(ServiceGroups.OthersOf(State, State.Service(_members[0])!).Select(one => one.Spec.Name), Is.EqualTo(["db2", "db3"]));
+        Assert.That(ServiceGroups.OthersOf(State, State.ServiceNamed("web")!), Is.Empty);
     }
 
     [Test]
@@ -53,7 +53,7 @@ public sealed class DatabasePeerTests
         var path = new Mount { Type = MountType.Bind, Source = "/srv/db", Target = "/data" };
         Add("left", path, spec => Only(spec, "a"));
         Add("right", path, spec => Only(spec, "b"));
-        Assert.That(DatabasePeers.OthersOf(State, State.ServiceNamed("left")!).Select(one => one.Spec.Name), Does.Contain("right"));
+        Assert.That(ServiceGroups.OthersOf(State, State.ServiceNamed("left")!).Select(one => one.Spec.Name), Does.Contain("right"));
     }
 
     [Test]

@@ -34,7 +34,17 @@ public sealed class DeclaredGroupTests
     public async Task Two_services_are_members(string one, string two, bool areMembers)
     {
         await CreateAsync(one, two);
-        Assert.That(State.Services.Values.Select(service => DatabasePeers.OthersOf(State, service).Any()), Is.All.EqualTo(areMembers));
+        Assert.That(State.Services.Values.Select(service => ServiceGroups.OthersOf(State, service).Any()), Is.All.EqualTo(areMembers));
+    }
+
+    [TestCase("mongo", "mongo", true), TestCase("--member-of db mongo", "--member-of db mongo", true)]
+    [TestCase("mariadb --wsrep-on", "mariadb --wsrep-on", true), TestCase("mariadb", "mariadb", false)]
+    [TestCase("--member-of none mongo", "mongo", false), TestCase("--member-of db primary", "--member-of db standby", false)]
+    public async Task A_declared_group_turns_no_restore_into_a_load_in_place(string one, string two, bool isInPlace)
+    {
+        await CreateAsync($"--mount src=one,dst=/data {one}", $"--mount src=two,dst=/data {two}");
+        Assert.That(ServiceGroups.NeedsMembersDuringLoad(State, State.ServiceNamed("db0")!), Is.EqualTo(isInPlace));
+        Assert.That((await _shop.RunAsync("service inspect --pretty db0")).Out.Contains("dump restore: in place", StringComparison.Ordinal), Is.EqualTo(isInPlace));
     }
 
     [Test]

@@ -82,7 +82,7 @@ public sealed class ExplicitSettingsProperties
             var oneOff = OneOffPlan.For(state, service, null, "job", new("a"), cluster.Plane.Now);
             var tasks = state.TasksOf(service.Id).Values.Where(task => !task.Status.State.IsTerminal())
                 .Select(task => $"{task.Slot} r{task.Revision} {task.Desired} {task.Status.State} {Settings(cluster, task)}");
-            yield return $"{service.Spec.Name} {service.UpdateStatus?.State}, {DatabasePeers.OthersOf(state, service).Length} peers, "
+            yield return $"{service.Spec.Name} {service.UpdateStatus?.State}, {ServiceGroups.OthersOf(state, service).Length} peers, "
                 + $"read-only {oneOff.Spec.Template.Container.Mounts[0].ReadOnly}: {string.Join("; ", tasks.Order(StringComparer.Ordinal))}";
         }
     }

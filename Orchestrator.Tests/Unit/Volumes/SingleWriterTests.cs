@@ -46,6 +46,21 @@ public sealed class SingleWriterTests
         Assert.That(outcome.Error, Does.Contain("volume data"));
     }
 
+    [TestCase("--single-writer /data store"), TestCase("store"), TestCase("other")]
+    public async Task A_claim_on_a_host_path_reveals_no_name_of_another_namespace(string arguments)
+    {
+        const string Target = "/var/lib/mysql";
+        var mount = new Mount { Type = MountType.Bind, Source = "/srv/db", Target = Target };
+        Cluster.Plane.AddService("hidden", 1, spec => spec with
+        {
+            Namespace = "blue", Labels = spec.Labels.Add(ServiceOptions.SingleWriter.Label, Target),
+            Template = new() { Container = new() { Image = "store", Mounts = [mount] } },
+        });
+        var outcome = await _shop.RunAsync(
+            $"service create -d --no-resolve-image --name two --mount type=bind,src=/srv/db,dst={Target} {arguments.Replace("/data", Target, StringComparison.Ordinal)}");
+        Assert.That(outcome.Error, Does.Contain("a service of another namespace").And.Not.Contain("hidden"));
+    }
+
     [TestCase($"{Data} backup"), TestCase($"{Data} store:1 dump"), TestCase($"{Data},readonly store:1")]
     [TestCase($"{Data} --single-writer none store:1")]
     public async Task A_service_without_a_claim_runs_beside_it(string arguments)

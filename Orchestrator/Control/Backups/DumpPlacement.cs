@@ -66,11 +66,9 @@ internal sealed class DumpPlacement(StateSnapshot state, BackupRun run, RestoreT
     private bool CanDatabaseStage(Volume copy, ServiceTask database)
     {
         // A staged task gets no traffic, but a replica must stay connected to its peers to replicate the dump.
-        if (ReplicaVolumes.MayBeReplica(state, copy) || NeedsPeersDuringLoad(state.Service(database.ServiceId)!))
+        var service = state.Service(database.ServiceId)!;
+        if (ReplicaVolumes.MayBeReplica(state, copy) || ServiceGroups.NeedsMembersDuringLoad(state, service))
             return false;
         return LoadReadiness.WriterOf(state, copy) is not null; // a service must start the task on the new copy
     }
-
-    private bool NeedsPeersDuringLoad(Service service) =>
-        !state.DefaultsOf(service).MembersCatchUp && !DatabasePeers.OthersOf(state, service).IsEmpty;
 }

@@ -94,7 +94,7 @@ public static class RestoreEffects
         if (run.IsDump)
             return null;
         var peer = new VolumeSiblings(state, run.Namespace).ServicesOf(run.Volume)
-            .SelectMany(service => DatabasePeers.OthersOf(state, service)).FirstOrDefault();
+            .SelectMany(service => ServiceGroups.OthersOf(state, service)).FirstOrDefault();
         return peer is null ? null : $"if the service of volume {run.Volume} replicates its data with "
             + $"{peer.Spec.Name}, a return to older data can damage it: let it start empty instead, with swarmnet "
             + "volume reset";

@@ -108,7 +108,7 @@ public static class NodeEviction
         return mustStayAvailable && withSidecars.Any(t => VolumeFailover.IsPinnedByData(state, t));
 
         bool IsDatabaseReplica(ServiceTask member) =>
-            state.Service(member.ServiceId) is { } service && !DatabasePeers.OthersOf(state, service).IsEmpty;
+            state.Service(member.ServiceId) is { } service && !ServiceGroups.OthersOf(state, service).IsEmpty;
     }
 
     /// <summary>Whether the task is a sidecar of a protected task that has not been told to stop yet.</summary>

@@ -37,7 +37,7 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
 
     public static bool HasBudget(ServiceSpec spec) => !spec.Mode.IsJob
         && (ServiceOptions.MaxUnavailable.Of(spec) is not null || DisruptionBudget.Of(spec).Any()
-            || DatabasePeers.DeclaredBy(spec) is not null);
+            || ServiceGroups.DeclaredBy(spec) is not null);
 
     /// <param name="tasks">tasks that stop together; the tasks that depend on them are included automatically</param>
     /// <returns>why the tasks must keep running; null if they may stop now</returns>
@@ -118,11 +118,11 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
         foreach (var task in _availability.SlotsLeftUnready(withPeers, [.. counted.Select(item => item.Id)]))
         {
             var service = State.Service(task.ServiceId)!;
-            if (!rule.IsBackupOrMove && !DatabasePeers.TakesTurns(service, (ulong)StopLimits.ParallelismOf(service)))
+            if (!rule.IsBackupOrMove && !ServiceGroups.TakesTurns(service, (ulong)StopLimits.ParallelismOf(service)))
                 continue;
             var awaited = PeersOf(task, rule)
                 .Where(other => !Array.Exists(counted, item => item.ServiceId == other.Id))
-                .Where(other => DatabasePeers.HasOneReplica(State, other)) // larger ones could await each other
+                .Where(other => ServiceGroups.HasOneReplica(State, other)) // larger ones could await each other
                 .FirstOrDefault(other => PeerOutages.MustWaitFor(State, other, task, _availability.IsReady, now));
             if (awaited is null)
                 continue;
@@ -136,6 +136,6 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
     {
         if (rule.StopConcurrency == StopConcurrency.None) // no limit on concurrent stops
             return [];
-        return _peers.GetOrAdd(task.ServiceId, id => DatabasePeers.OthersOf(State, State.Service(id)!));
+        return _peers.GetOrAdd(task.ServiceId, id => ServiceGroups.OthersOf(State, State.Service(id)!));
     }
 }

@@ -39,14 +39,14 @@ internal static class PeerOutages
     /// break it in the same way, and the database would lose its quorum.</summary>
     /// <param name="since">when the service's own update began</param>
     public static Service? BrokenByUpdate(StateSnapshot state, Service service, DateTimeOffset since) =>
-        DatabasePeers.OthersOf(state, service).FirstOrDefault(peer => peer.Meta.UpdatedAt >= since
+        ServiceGroups.OthersOf(state, service).FirstOrDefault(peer => peer.Meta.UpdatedAt >= since
             && HasFailedUpdate(peer) && new PeerHealth(state, peer).HasStoppedHealthyTaskSince(since));
 
     /// <summary>Whether the task history must keep this task, as the last evidence that a peer was healthy.</summary>
     public static bool IsLastHealthyTask(StateSnapshot state, ServiceTask task, IEnumerable<ServiceTask> slotTasks) =>
-        state.Service(task.ServiceId) is { } service && DatabasePeers.IsCandidate(state, service)
+        state.Service(task.ServiceId) is { } service && ServiceGroups.IsCandidate(state, service)
         && slotTasks.Where(PeerHealth.WasHealthy).MaxBy(t => t.Meta.CreatedAt)?.Id == task.Id
-        && !DatabasePeers.OthersOf(state, service).IsEmpty;
+        && !ServiceGroups.OthersOf(state, service).IsEmpty;
 
     /// <summary>The peer's new task may not start yet. With <c>depends_on</c>, it may be waiting for the update of the
     /// very service that is to stop, so waiting for it in turn would be a deadlock.</summary>

@@ -54,9 +54,9 @@ internal sealed class StopLimits(StateSnapshot state, TaskAvailability availabil
             yield return new(
                 covered, allowed, allowsOneStop, $"disruption budget {budget.Name} allows {allowed} unavailable");
         }
-        if (DatabasePeers.DeclaredBy(service.Spec) is { } group)
+        if (ServiceGroups.DeclaredBy(service.Spec) is { } group)
         {
-            ServiceId[] members = [service.Id, .. DatabasePeers.OthersOf(state, service).Select(other => other.Id)];
+            ServiceId[] members = [service.Id, .. ServiceGroups.OthersOf(state, service).Select(other => other.Id)];
             yield return new(members, 1, AllowsOneStop: true, $"group {group} stops one replica at a time");
         }
         if (ServiceOptions.MaxUnavailable.Of(service.Spec) is { } max)

@@ -19,9 +19,9 @@ internal sealed class Colocation(StateSnapshot state, CandidateTable table)
     /// <summary>The nodes of the other members of the service's group, once per such service.</summary>
     public IEnumerable<Candidate> NodesOfDatabasePeers(SchedulingRequest request)
     {
-        if (state.Service(request.Service) is not { } service || !DatabasePeers.IsCandidate(state, service))
+        if (state.Service(request.Service) is not { } service || !ServiceGroups.IsCandidate(state, service))
             return [];
-        return DatabasePeers.OthersOf(state, service).SelectMany(peer =>
+        return ServiceGroups.OthersOf(state, service).SelectMany(peer =>
             state.TaskCountsByNode(peer.Id).Select(placed => table.Find(placed.Key)).OfType<Candidate>()
                 .Union(Placed.Of(peer.Id).Select(placed => table[placed.Node])));
     }

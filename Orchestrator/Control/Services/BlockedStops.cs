@@ -68,7 +68,7 @@ public sealed class BlockedStops(StateSnapshot state)
     /// another member. A task record is written when that wait ends, so the latest write serves as "now".</summary>
     private DisruptionCheck BudgetCheckOf(Service service)
     {
-        if (!DatabasePeers.IsCandidate(state, service))
+        if (!ServiceGroups.IsCandidate(state, service))
             return _budgetsWithoutTime;
         var metadata = state.TasksOf(service.Id).Values.Select(task => task.Meta).Append(service.Meta);
         return new(state, metadata.Max(meta => meta.UpdatedAt));

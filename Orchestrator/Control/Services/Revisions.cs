@@ -141,10 +141,11 @@ public static class Revisions
         };
         if (!ServiceAllocator.TryAllocate(state, desired, out var allocated, out _))
             return [];
+        var revision = NewRevision(service.Id, allocated.Revision, spec, ObjectMeta.New(now), before.StoredDefaults);
         return
         [
             Change.Update(allocated),
-            Change.Create(NewRevision(service.Id, allocated.Revision, spec, ObjectMeta.New(now), before.StoredDefaults)),
+            Change.Create(revision),
             .. state.NetworksOf(spec).Select(Change.Precondition),
             .. ServiceFiles.Of(state, spec).Select(Change.Precondition),
         ];

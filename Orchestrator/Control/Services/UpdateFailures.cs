@@ -10,7 +10,7 @@ internal sealed class UpdateFailures(TaskPlan plan, Service service, UpdateConte
 {
     private const string UpdateTogether = "If the services must be updated together, set --member-of none on them";
 
-    private bool TakesTurns => DatabasePeers.TakesTurns(service, update.Policy.Parallelism);
+    private bool TakesTurns => ServiceGroups.TakesTurns(service, update.Policy.Parallelism);
 
     /// <summary>The changes that pause or roll back the update if it has failed; otherwise empty.</summary>
     public ImmutableArray<Change> Changes()
@@ -67,7 +67,7 @@ internal sealed class UpdateFailures(TaskPlan plan, Service service, UpdateConte
         var lastFailed = slots.LastFailed(failed);
         // Some clustered databases reject peers with different settings, so a member updated alone never becomes ready.
         var mayNeedPeers = TakesTurns && lastFailed.RunningSince is null
-            && !DatabasePeers.OthersOf(plan.State, service).IsEmpty;
+            && !ServiceGroups.OthersOf(plan.State, service).IsEmpty;
         return $"due to failure or early termination of task {lastFailed.Id}{slots.ErrorSuffix(lastFailed)}"
             + (mayNeedPeers ? $". {UpdateTogether}" : "");
     }

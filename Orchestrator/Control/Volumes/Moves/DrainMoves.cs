@@ -99,7 +99,7 @@ public static class DrainMoves
     private static IEnumerable<Node> TargetsOf(StateSnapshot state, MoveGroup group)
     {
         var servicesUsingVolumes = group.Copies.SelectMany(new InUse(state).Volumes.ServicesOf);
-        var peerNodes = servicesUsingVolumes.SelectMany(service => DatabasePeers.OthersOf(state, service))
+        var peerNodes = servicesUsingVolumes.SelectMany(service => ServiceGroups.OthersOf(state, service))
             .SelectMany(peer => state.ActiveTasksOf(peer.Id))
             .Select(task => task.NodeId ?? task.PinnedNode).ToHashSet();
         return state.Nodes.Values.Where(node => node.IsSchedulable && MemoryPressure.Of(node) is null)

@@ -135,7 +135,7 @@ internal sealed class DeploymentCommit
         Warnings.AddRange(changed.SelectMany(service => MaintenanceWarnings.OfMovedRoutes(service, before)));
         Warnings.AddRange(changed.Select(service => OneShotWaits.DescribeAwaited(after, service)).OfType<string>()
             .Distinct().Select(running => $"the update waits for {running}"));
-        Warnings.AddRange(DatabasePeers.UpdatedOneAtATime(before, after, changed).Select(names =>
+        Warnings.AddRange(ServiceGroups.UpdatedOneAtATime(before, after, changed).Select(names =>
             $"services {string.Join(", ", names)} are updated one at a time, because they have the same image and "
             + "their own volumes. To update them together, add swarmnet.group: none to their deploy.labels"));
     }

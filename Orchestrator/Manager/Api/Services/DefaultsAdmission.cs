@@ -3,6 +3,7 @@ using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Volumes;
 
 namespace Orchestrator.Manager.Api.Services;
 
@@ -45,10 +46,10 @@ internal static class DefaultsAdmission
             && RunSameProgram(spec.Template.Container, other.Spec.Template.Container)
         from declared in ClaimedFiles.Of(other.Spec, WriterClaims.Of(state, other))
         from mount in WritableMounts.Of(spec.Template.Container)
-        let claim = new WriterClaim { Target = mount.Target, Scope = ClaimScope.All, CopiedFrom = other.Spec.Name }
+        let owner = SecondWriters.NameOf(other, spec.Namespace)
+        let claim = new WriterClaim { Target = mount.Target, Scope = ClaimScope.All, CopiedFrom = owner }
         where ClaimedFiles.Of(spec.Namespace, mount, claim).ConflictsWith(declared, isSameService: false)
-        select other.Namespace == spec.Namespace ? claim : claim with { CopiedFrom = "of another namespace" })
-        .DistinctBy(claim => claim.Target);
+        select claim).DistinctBy(claim => claim.Target);
 
     private static bool RunSameProgram(ContainerSpec one, ContainerSpec other) =>
         ImageName.NamesOf(one.Image)[0] == ImageName.NamesOf(other.Image)[0]

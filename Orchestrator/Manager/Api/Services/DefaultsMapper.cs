@@ -23,11 +23,8 @@ internal static class DefaultsMapper
     }
 
     /// <returns>null if no such default applies</returns>
-    public static IReadOnlyList<DefaultDto>? Of(StateSnapshot state, Service service)
-    {
-        var (spec, defaults) = (service.Spec, state.DefaultsOf(service));
-        return Wire.OrNull([.. Protections(spec, defaults), .. Others(state, service, defaults)]);
-    }
+    public static IReadOnlyList<DefaultDto>? Of(StateSnapshot state, Service service) =>
+        Wire.OrNull([.. Protections(service.Spec, state.DefaultsOf(service)), .. Others(state, service)]);
 
     /// <summary>Warns if an update ends a protection, as when a known image becomes a custom build.</summary>
     public static IEnumerable<string> LossWarnings(
@@ -85,24 +82,22 @@ internal static class DefaultsMapper
     private static string ReasonOf(ServiceSpec spec, WriterClaim claim, string image)
     {
         if (claim.CopiedFrom.Length > 0)
-            return $"service {claim.CopiedFrom} declares it, and has the same image and command";
+            return $"{claim.CopiedFrom} declares it, and has the same image and command";
         return spec.Template.PodContainer(claim.Container) is { } item
             ? $"the image of container {item.Name} is named {DatabaseImages.NameOf(item.Container.Image)}"
             : image;
     }
 
-    private static IEnumerable<DefaultDto> Others(StateSnapshot state, Service service, ResolvedDefaults defaults)
+    private static IEnumerable<DefaultDto> Others(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
-        var names = DatabasePeers.OthersOf(state, service).Select(other => other.Spec.Name);
+        var names = ServiceGroups.OthersOf(state, service).Select(other => other.Spec.Name);
         var members = string.Join(", ", names.Order(StringComparer.Ordinal));
         if (members.Length > 0 && !ServiceOptions.Group.IsSet(spec))
             yield return Item(
                 ServiceOptions.Group.Flag, $"a group with {members}", "they have one image and their own data");
-        if (members.Length > 0)
-            yield return defaults.MembersCatchUp
-                ? Item("dump restore", "into a copy", "the image's name suggests that standbys catch up")
-                : Item("dump restore", "in place", "the group's members may need each other");
+        if (ServiceGroups.NeedsMembersDuringLoad(state, service))
+            yield return Item("dump restore", "in place", "the members of its group may have to replicate the load");
         if (spec.Update?.Order is null && DefaultOrder.Of(spec) == UpdateOrder.StartFirst)
             yield return Item("--update-order", "start-first", "the service has a domain and no writable mount");
         var ownNames = spec.Template.Networks.SelectMany(joined => joined.Aliases.Prepend(spec.Name)).Distinct();

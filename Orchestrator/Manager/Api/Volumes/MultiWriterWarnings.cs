@@ -47,8 +47,8 @@ internal static class MultiWriterWarnings
             where other.Id != old?.Id && other.Spec.Template.HasMounts()
                 && MayBeClaimed(other.Spec).Any(used => files.ConflictsWith(used, isSameService: false))
                 && !AreKeptApart(other) && SecondWriters.MayShareNode(state, other.Spec, spec)
-            select $"{spec.Name} and service {other.Spec.Name} both write to the data directory on {files.Text}, "
-                + "which two database servers would corrupt: use another one, or mount it read-only";
+            select $"{spec.Name} and {SecondWriters.NameOf(other, spec.Namespace)} both write to the data directory on "
+                + $"{files.Text}, which two database servers would corrupt: use another one, or mount it read-only";
         return warnings.FirstOrDefault();
 
         bool AreKeptApart(Service other) => ExcludesAll(spec, DefaultsAdmission.Resolve(state, spec))

@@ -25,14 +25,15 @@ internal static class SecondWriters
                     return Refusal(ReplicasOf(spec), files, "keep one replica");
                 if (!hadClaim && OtherHolder(state, changes, service, files) is { } other)
                     return Refusal(
-                        $"{spec.Name} and service {other.Spec.Name}", files,
-                        $"use another one, or first remove {other.Spec.Name}");
+                        $"{spec.Name} and {NameOf(other, spec.Namespace)}", files,
+                        "use another one, or first remove that service");
             }
         }
         return null;
     }
 
-    /// <summary>Checks a standalone container that would start on the node. It has Docker's volume names.</summary>
+    /// <summary>Checks a standalone container that would start on the node. It has Docker's volume names.
+    /// Only users with a cluster-wide role can start one.</summary>
     /// <returns>why the container must be refused, or null</returns>
     public static string? Problem(StateSnapshot state, ContainerSpec container, NodeId node)
     {
@@ -55,6 +56,10 @@ internal static class SecondWriters
             Location = CurrentCopies.On(all, node, held.Volume).EngineName + held.Location[held.Volume.Length..],
         };
     }
+
+    /// <summary>Namespaces share the hosts' paths, but must not learn each other's names.</summary>
+    public static string NameOf(Service other, string viewer) =>
+        other.Namespace == viewer ? $"service {other.Spec.Name}" : "a service of another namespace";
 
     /// <summary>The claims of a service that keeps running. Only a task can expand a template.</summary>
     public static ClaimedFiles[] FilesOf(ServiceSpec spec, ResolvedDefaults defaults)

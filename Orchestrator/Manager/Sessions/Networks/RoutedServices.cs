@@ -55,7 +55,7 @@ internal static class RoutedServices
             return PlannedOutages.QueuesConnections(state, service);
         if (state.Task(id)!.Status.Detected is { Listening.IsEmpty: false })
             return false;
-        return PlannedOutages.QueuesConnections(state, service) && DatabasePeers.OthersOf(state, service).IsEmpty;
+        return PlannedOutages.QueuesConnections(state, service) && ServiceGroups.OthersOf(state, service).IsEmpty;
     }
 
     /// <summary>The tasks of an earlier version keep their aliases until they stop. An update of aliases alone replaces

@@ -2,7 +2,7 @@ namespace Orchestrator.Control.Safety;
 
 /// <summary>Finds the members of a group: services of one stack that stop one at a time, such as the replicas of a
 /// database. The label <c>swarmnet.group</c> declares a group. Without it, the stored default applies. Pure.</summary>
-public static class DatabasePeers
+public static class ServiceGroups
 {
     private const string None = "none";
 
@@ -51,6 +51,12 @@ public static class DatabasePeers
                 yield return [.. group.Select(peer => peer.Spec.Name).Order(StringComparer.Ordinal)];
         }
     }
+
+    /// <summary>Whether a dump must be loaded in place, where the other members can reach the task. Declaring a group
+    /// must not cost a service its safer restore into a copy, so only members with the same default count.</summary>
+    public static bool NeedsMembersDuringLoad(StateSnapshot state, Service service) =>
+        state.DefaultsOf(service) is { MembersCatchUp: false, Group: { } group }
+        && OthersOf(state, service).Any(other => state.DefaultsOf(other).Group?.Name == group.Name);
 
     /// <summary>A quick test. If it is false, the service is in no group.</summary>
     public static bool IsCandidate(StateSnapshot state, Service service) =>
