@@ -44,7 +44,8 @@ public static class PathVolumeAdmission
         }
 
         // The name is referenced by a service, or is a volume that has data on some node.
-        bool IsStored(string name) => namesInUse.Contains(name) || CurrentCopies.Of(state, name).Length > 0;
+        bool IsStored(string name) =>
+            namesInUse.Contains(name) || CurrentCopies.Of(state, EngineNames.Of(next.Namespace, name)).Length > 0;
     }
 
     /// <summary>The names of the volumes and secrets that could store this path. The client has made the path
