@@ -17,6 +17,7 @@ public sealed class SingleWriterTests
 {
     private const string Data = "--mount src=data,dst=/data";
     private const string Claimed = $"{Data} --single-writer /data";
+    private const string Postgres = "--mount src=data,dst=/var/lib/postgresql/data";
     private const string Nfs = "--mount src=nfs,dst=/data,volume-opt=type=nfs,volume-opt=device=:/export";
 
     private CommandCluster _shop = null!;
@@ -114,6 +115,44 @@ public sealed class SingleWriterTests
         await _shop.SucceedAsync($"service update -d --no-resolve-image {updated} db");
         Assert.That(MostAtOnce(), Is.EqualTo(most));
         Assert.That(State.ServiceNamed("db")!.UpdateStatus!.State, Is.EqualTo(UpdateState.Completed));
+    }
+
+    [TestCase($"{Claimed} store", $"{Data} store", true), TestCase($"{Claimed} store", $"{Data} store dump", false)]
+    [TestCase($"{Postgres} postgres:17", $"{Postgres} postgres:17", true), TestCase($"{Postgres} postgres", $"{Postgres} pgautoupgrade", false)]
+    [TestCase($"{Postgres} postgres", $"{Postgres} -e PGDATA=/var/lib/postgresql/data/two postgres", false)]
+    public async Task A_job_that_runs_the_program_of_the_holder_waits(string service, string job, bool waits)
+    {
+        await CreateAsync("db", service);
+        var said = await CreateAsync("job", $"--mode replicated-job {job}");
+        Assert.That(State.ServiceNamed("job")!.Job!.Runs.Single().IsActive, Is.EqualTo(waits));
+        Assert.That(said.Contains("waits while service db runs", StringComparison.Ordinal), Is.EqualTo(waits), said);
+    }
+
+    [TestCase("/archive", true), TestCase("/archive,/var/lib/postgresql/data", false), TestCase("none", false)]
+    public async Task A_label_that_leaves_out_the_data_directory_gets_a_warning(string targets, bool warns)
+    {
+        await CreateAsync("db", $"{Postgres} --mount src=archive,dst=/archive postgres");
+        var said = await _shop.SucceedAsync($"service update -d --single-writer {targets} db");
+        Assert.That(said.Contains("replaces the default claim", StringComparison.Ordinal), Is.EqualTo(warns), said);
+    }
+
+    [TestCase($"{Claimed} store", 4, true), TestCase($"{Data} postgres", 1, true), TestCase($"{Data} postgres", 4, false)]
+    public async Task A_command_just_after_a_restart_waits_only_for_a_crash_loop_under_a_default_claim(string service, int failures, bool isReadOnly)
+    {
+        await CreateAsync("db", service);
+        var restart = new RestartRecord { Replaces = new("crashed"), NotBefore = Cluster.Plane.Now, Failures = failures };
+        Cluster.Plane.Apply(Change.Update(Writers.Single() with { Restart = restart, RunningSince = Cluster.Plane.Now }));
+        var plan = OneOffPlan.For(State, State.ServiceNamed("db")!, null, "job", new("a"), Cluster.Plane.Now);
+        Assert.That(plan.Spec.Template.Container.Mounts.Single().ReadOnly, Is.EqualTo(isReadOnly));
+    }
+
+    [Test]
+    public async Task The_advice_for_a_command_names_all_writers()
+    {
+        await CreateAsync("db", $"{Claimed} store");
+        await CreateAsync("dump", $"{Data} tar");
+        Assert.That(OneOffPlan.For(State, State.ServiceNamed("db")!, null, "job", new("a"), Cluster.Plane.Now).Warning,
+            Does.EndWith("swarmnet service scale db=0 dump=0"));
     }
 
     [TestCase(Data), TestCase(Nfs)]

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Jobs;
 /// <param name="Warning">about the data that the command shares with the service; null if it shares none</param>
 public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
 {
-    /// <summary>A restarted task that has run for less time may still be in a crash loop.</summary>
+    /// <summary>After several failures, a task that has run for less time may still be in a crash loop.</summary>
     private static readonly TimeSpan MinUptime = TimeSpan.FromSeconds(10);
 
     private static readonly ServiceOption[] KeptOptions =
@@ -63,7 +63,8 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         var shared = (
             from mount in data
             from task in WriterGate.WritersOf(state, spec.Namespace, mount)
-            where IsOutOfCrashLoop(task, now) // the command may be meant to repair the data of a crashing service
+            // The command may be meant to repair the data of a crashing service. A stated claim needs no such guess.
+            where IsOutOfCrashLoop(task, now) || WriterClaims.Of(state, task).Any(claim => claim.IsDeclared)
             select (Mount: mount, Writer: task)).ToList();
         var claims = WriterClaims.Of(state, source);
         if (shared.Count == 0)
@@ -74,23 +75,28 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
             || ServiceOptions.Exclusive.Of(state.SpecOf(use.Writer)));
         var writers = string.Join(", ", shared.Select(use => state.SpecOf(use.Writer).Name).Distinct());
         var plan = unsafeToShare.Count > 0
-            ? AsReadOnly(spec, unsafeToShare.ConvertAll(use => use.Mount), state.SpecOf(unsafeToShare[0].Writer))
+            ? AsReadOnly(
+                spec, unsafeToShare.ConvertAll(use => use.Mount), unsafeToShare.Select(use => state.SpecOf(use.Writer)))
             : new(spec, $"this command can write to {TargetsOf(shared.Select(use => use.Mount))} at the same time "
                 + $"as service {writers}");
         return plan with { OwnMounts = [.. claimed.Except(shared.Select(use => use.Mount))] };
     }
 
-    private static OneOffPlan AsReadOnly(ServiceSpec spec, List<Mount> readOnly, ServiceSpec writer)
+    private static OneOffPlan AsReadOnly(ServiceSpec spec, List<Mount> readOnly, IEnumerable<ServiceSpec> users)
     {
         var template = spec.Template.MapContainers(container => container with
         {
             Mounts = [.. container.Mounts.Select(use => readOnly.Contains(use) ? use with { ReadOnly = true } : use)],
         });
-        var fix = writer.Mode.IsJob
+        var writers = users.DistinctBy(writer => (writer.Namespace, writer.Name))
+            .OrderBy(writer => writer.Name, StringComparer.Ordinal).ToList();
+        var scales = writers.Where(writer => !writer.Mode.IsJob).Select(writer => $"{writer.Name}=0").ToList();
+        var fix = scales.Count == 0
             ? "wait for it to end"
-            : $"first run: swarmnet service scale {writer.Name}=0{Namespaces.Flag(writer.Namespace)}";
-        var warning = $"{TargetsOf(readOnly)} is read-only, because service {writer.Name} is running on it. "
-            + $"To write there, {fix}";
+            : $"first run: swarmnet service scale {string.Join(' ', scales)}{Namespaces.Flag(writers[0].Namespace)}";
+        var names = string.Join(", ", writers.Select(writer => writer.Name));
+        var subject = writers.Count == 1 ? $"service {names} is" : $"services {names} are";
+        var warning = $"{TargetsOf(readOnly)} is read-only, because {subject} running on it. To write there, {fix}";
         return new(spec with { Template = template }, warning);
     }
 
@@ -109,7 +115,8 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         WritableMounts.Of(spec.Template).Where(mount => MountSources.IsData(mount.Source));
 
     private static bool IsOutOfCrashLoop(ServiceTask task, DateTimeOffset now) =>
-        task.Restart is not { Failures: > 0 } || now - task.RunningSince >= MinUptime;
+        task is { Restart: null or { Failures: 0 } } or { Restart.Failures: 1, RunningSince: not null }
+        || now - task.RunningSince >= MinUptime;
 
     private static ImmutableSortedDictionary<string, string> LabelsOf(ServiceSpec source)
     {

@@ -25,7 +25,7 @@ public sealed record WriterClaim
     /// <summary>See <see cref="DataDirectory.IsAssumed"/>.</summary>
     [Key(6)] public bool IsPathAssumed { get; init; }
 
-    /// <summary>Describes the service that declares the claim for the same image and command; usually empty.</summary>
+    /// <summary>Describes the service that has the claim with the same image and command; usually empty.</summary>
     [Key(7)] public string CopiedFrom { get; init; } = "";
 }
 

@@ -34,22 +34,34 @@ internal static class DefaultsAdmission
         {
             // A group that version 0.5 has deployed keeps its members through their updates.
             Group = oldGroup?.Name == defaults.Group?.Name ? oldGroup : defaults.Group,
-            Claims = defaults.Claims.AddRange(CopiedClaims(state, spec, old)),
+            Claims = defaults.Claims.AddRange(CopiedClaims(state, spec, defaults, old)),
         };
     }
 
-    /// <summary>A second copy of a service that declares a claim would be the second writer that the claim forbids.
-    /// Another program on the same files, such as a backup, gets no claim.</summary>
-    private static IEnumerable<WriterClaim> CopiedClaims(StateSnapshot state, ServiceSpec spec, Service? old) => (
-        from other in state.AllNamespaces.Services.Values
-        where !spec.Mode.IsJob && other.Id != old?.Id && ServiceOptions.SingleWriter.IsSet(other.Spec)
-            && RunSameProgram(spec.Template.Container, other.Spec.Template.Container)
-        from declared in ClaimedFiles.Of(other.Spec, WriterClaims.Of(state, other))
-        from mount in WritableMounts.Of(spec.Template.Container)
-        let owner = SecondWriters.NameOf(other, spec.Namespace)
-        let claim = new WriterClaim { Target = mount.Target, Scope = ClaimScope.All, CopiedFrom = owner }
-        where ClaimedFiles.Of(spec.Namespace, mount, claim).ConflictsWith(declared, isSameService: false)
-        select claim).DistinctBy(claim => claim.Target);
+    /// <summary>A second copy of a service with a claim would be the second writer that the claim forbids. Another
+    /// program on the same files, such as a backup or an upgrade job, gets no claim.</summary>
+    private static IEnumerable<WriterClaim> CopiedClaims(
+        StateSnapshot state, ServiceSpec spec, ResolvedDefaults defaults, Service? old)
+    {
+        // A service that runs a known server has its own claim, and exec --new runs another command.
+        if (defaults.Claims.Any(claim => claim.Scope == ClaimScope.All) || spec.Labels.ContainsKey(OneOffLabels.Source))
+            return [];
+        var server = defaults.Claims.FirstOrDefault(claim => claim is { Server: not DatabaseKind.None, Container: "" });
+        IEnumerable<WriterClaim> candidates = server is null
+            ? WritableMounts.Of(spec.Template.Container).Select(mount => new WriterClaim { Target = mount.Target })
+            : [server];
+        var copies =
+            from other in state.AllNamespaces.Services.Values
+            where other.Id != old?.Id && (server is not null || ServiceOptions.SingleWriter.IsSet(other.Spec))
+                && RunSameProgram(spec.Template.Container, other.Spec.Template.Container)
+            from held in ClaimedFiles.Of(other.Spec, WriterClaims.Of(state, other))
+            from candidate in candidates
+            let owner = SecondWriters.NameOf(other, spec.Namespace)
+            let claim = candidate with { Scope = ClaimScope.All, CopiedFrom = owner }
+            where ClaimedFiles.Of(spec, [claim]).Any(files => files.ConflictsWith(held, isSameService: false))
+            select claim;
+        return copies.DistinctBy(claim => claim.Target);
+    }
 
     private static bool RunSameProgram(ContainerSpec one, ContainerSpec other) =>
         ImageName.NamesOf(one.Image)[0] == ImageName.NamesOf(other.Image)[0]

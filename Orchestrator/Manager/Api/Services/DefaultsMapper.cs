@@ -82,7 +82,7 @@ internal static class DefaultsMapper
     private static string ReasonOf(ServiceSpec spec, WriterClaim claim, string image)
     {
         if (claim.CopiedFrom.Length > 0)
-            return $"{claim.CopiedFrom} declares it, and has the same image and command";
+            return $"{claim.CopiedFrom} has that claim, and the same image and command";
         return spec.Template.PodContainer(claim.Container) is { } item
             ? $"the image of container {item.Name} is named {DatabaseImages.NameOf(item.Container.Image)}"
             : image;

@@ -27,11 +27,35 @@ internal static class MultiWriterWarnings
         foreach (var (name, policy) in new[] { ("update", spec.Update), ("rollback", spec.Rollback) })
             if (policy?.Order == UpdateOrder.StartFirst && !claims.IsEmpty)
                 yield return $"{prefix}the {name} order start-first would let two {writer}s write to {data}, "
-                    + "so the old task stops first" + (isDeclared ? "" : ". To allow it, set --single-writer none");
+                    + "so the old task stops first"
+                    + (isDeclared ? "" : ". If they cannot corrupt it, set --single-writer none");
             else if (policy?.Order == UpdateOrder.StartFirst && !isDeclared)
                 yield return $"{prefix}with the {name} order start-first, the old and the new task write to {data} at "
                     + $"the same time, which corrupts a database. Use stop-first (--{name}-order, {name}_config.order "
                     + "in Compose, strategy Recreate in Kubernetes), or mount it read-only";
+    }
+
+    /// <summary>Warns about a label that weakens a default by omission, and about a job that cannot start.</summary>
+    public static IEnumerable<string> OfClaims(StateSnapshot state, ServiceSpec spec)
+    {
+        var (defaults, targets) = (DefaultsAdmission.Resolve(state, spec), ServiceOptions.SingleWriter.Of(spec));
+        var omitted = defaults.Claims.Where(claim => claim.Scope >= ClaimScope.Service)
+            .Select(claim => MountSources.Normalize(claim.Target)).Except(targets.Select(MountSources.Normalize));
+        foreach (var target in targets.IsEmpty ? [] : omitted)
+            yield return $"{spec.Name}: {ServiceOptions.SingleWriter.DisplayName} replaces the default claim on "
+                + $"{target}, so a second server could start there: add that target";
+        if (!spec.Mode.IsJob)
+            yield break;
+        var waits =
+            from files in ClaimedFiles.Of(spec, SingleWriter.ClaimsOf(spec, defaults))
+            from holder in state.AllNamespaces.Services.Values
+            where SecondWriters.FilesOf(holder.Spec, state.DefaultsOf(holder))
+                .Any(held => files.ConflictsWith(held, isSameService: false))
+                && (files.SpansNodes || SecondWriters.MayShareNode(state, holder.Spec, spec))
+            select $"job {spec.Name} waits while {SecondWriters.NameOf(holder, spec.Namespace)} runs, because "
+                + $"{files.Text} allows a single writer: scale that service to 0 for the run";
+        foreach (var warning in waits.Distinct())
+            yield return warning;
     }
 
     /// <summary>Covers the services that no claim keeps apart. Either may be a database, or only a tool.</summary>

@@ -18,7 +18,7 @@ internal static class VolumeWarnings
             yield break;
         spec = spec with { Namespace = state.Scope ?? spec.Namespace };
         var old = state.ServiceNamed(spec.Name);
-        foreach (var warning in MultiWriterWarnings.Of(state, spec))
+        foreach (var warning in MultiWriterWarnings.Of(state, spec).Concat(MultiWriterWarnings.OfClaims(state, spec)))
             yield return warning;
         if (MultiWriterWarnings.OfOtherService(state, spec, old) is { } secondDatabaseServer)
             yield return secondDatabaseServer;
