@@ -1,6 +1,5 @@
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Volumes;

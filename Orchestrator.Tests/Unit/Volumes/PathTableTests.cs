@@ -3,7 +3,6 @@ using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Access;
-using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Deployments;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 
@@ -194,7 +193,7 @@ public sealed partial class PathTableTests
     public async Task A_new_table_deletes_those_without_services_and_volumes()
     {
         Expect(201, await _host.PostAsync("/swarmnet/v1/namespaces", """{"Name":"blue"}"""));
-        Expect(200, await _host.PostAsync("/swarmnet/v1/stacks/elsewhere/paths", "{}"));
+        Expect(200, await _host.PostAsync("/swarmnet/v1/stacks/elsewhere/paths", """{"Paths":[]}"""));
         _user = await _host.CreateUserAsync("bob", "deployer:blue");
         await SucceedAsync("a", "./data:/d", $"-n blue {Deploy}");
         await CreateVolumeAsync(EngineNames.Of("blue", "kept_path.data"));

@@ -47,7 +47,8 @@ public sealed record BoundPathsDto
 /// <summary>Records where the data of a stack's project paths is, for the stack's next deployment.</summary>
 public sealed record PathTableDto
 {
-    public IReadOnlyList<RecordedPathDto> Paths { get; set; } = [];
+    /// <summary>Required, because it replaces the stored list.</summary>
+    public IReadOnlyList<RecordedPathDto>? Paths { get; set; }
 }
 
 public sealed record RecordedPathDto

@@ -1,6 +1,5 @@
 using System.Collections.Frozen;
 using Orchestrator.Core.Model;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Guesses;
 

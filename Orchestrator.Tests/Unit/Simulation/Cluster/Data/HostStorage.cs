@@ -64,7 +64,7 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
             throw new RuntimeException(RuntimeFailure.Pending, $"volume {missing.EngineName} is missing");
         foreach (var mount in Specs.VolumeMountsOf(task.Template))
             CreateIfMissing(
-                Specs.VolumeOf(task.Namespace, mount, task.Slot), EngineNameOf(task, mount),
+                Specs.VolumeOf(task.Namespace, task.ServiceName, mount, task.Slot), EngineNameOf(task, mount),
                 mount.Volume?.Labels.GetValueOrDefault(LabelNames.VolumeId) ?? "");
     }
 

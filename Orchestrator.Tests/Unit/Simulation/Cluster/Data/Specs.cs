@@ -154,12 +154,13 @@ internal static class Specs
 
     public static string Expand(string source, int slot) => source.Replace(Slot, $"{slot}", StringComparison.Ordinal);
 
-    /// <summary>Managers rewrite a mount's source, so the checks derive the volume's name from the target.</summary>
-    public static string VolumeOf(string space, Mount mount, int slot) =>
-        EngineNames.Of(space, mount.Target[1..].Replace("SLOT", $"{slot}", StringComparison.Ordinal));
+    /// <summary>Managers rewrite a mount's source, so the checks derive the volume's name from the target. The members
+    /// of a group have one target, and volumes that are named after them.</summary>
+    public static string VolumeOf(string space, string service, Mount mount, int slot) => EngineNames.Of(
+        space, Members.Contains(service) ? service : mount.Target[1..].Replace("SLOT", $"{slot}", StringComparison.Ordinal));
 
     public static IEnumerable<string> VolumesOf(ServiceSpec spec, int slot) =>
-        VolumeMountsOf(spec.Template).Select(mount => VolumeOf(spec.Namespace, mount, slot));
+        VolumeMountsOf(spec.Template).Select(mount => VolumeOf(spec.Namespace, spec.Name, mount, slot));
 
     public static IEnumerable<string> VolumesOf(ServiceSpec spec) =>
         Enumerable.Range(1, spec.Name == Database ? 3 : 1).SelectMany(slot => VolumesOf(spec, slot));
@@ -171,6 +172,7 @@ internal static class Specs
 
     private static Mount MountOf(string volume) => new()
     {
-        Type = MountType.Volume, Source = volume, Target = "/" + volume.Replace(Slot, "SLOT", StringComparison.Ordinal),
+        Type = MountType.Volume, Source = volume,
+        Target = Members.Contains(volume) ? "/data" : "/" + volume.Replace(Slot, "SLOT", StringComparison.Ordinal),
     };
 }
