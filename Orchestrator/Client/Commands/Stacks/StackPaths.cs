@@ -38,7 +38,7 @@ internal static class StackPaths
         plan = await ConvertToUploadsAsync(cli, resolved, deployed, deployedBinds, ct);
         VolumeKey.RequireApplied(plan);
         var final = CheckoutSources.KeepOldSources(cli, plan, deployedBinds);
-        return final with { PathTable = PathTable.After(resolved, plan.ProjectPaths.Keys, final, deployed) };
+        return final with { PathTable = PathTableUpdate.After(resolved, plan.ProjectPaths.Keys, final, deployed) };
     }
 
     private static async Task<StackPlan> ConvertToUploadsAsync(

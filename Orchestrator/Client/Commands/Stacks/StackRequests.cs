@@ -50,7 +50,7 @@ internal sealed class StackRequests
         AddKubeServices(isNew: false);
         AddServices();
         if (ns.Plan.PathTable is { } table)
-            Add([PathTable.RequestFor(Cli, ns.Plan.Name, table)]);
+            Add([PathTableUpdate.RequestFor(Cli, ns.Plan.Name, table)]);
         var backups = new BackupPolicyRequests(ns);
         Add(backups.Writes(after: [.. _all.Where(x => x.Action is "create secret" or "rotate secret"), .. _services]));
 

@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>Updates the stack's path table, from which the next deployment learns where each path has its data.
 /// </summary>
-internal static class PathTable
+internal static class PathTableUpdate
 {
     /// <param name="resolved">the result of <see cref="PathResolver"/></param>
     /// <param name="boundSources">the sources in that plan that stay bind mounts</param>
