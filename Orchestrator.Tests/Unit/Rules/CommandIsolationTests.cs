@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Unit.Rules;
 public sealed class CommandIsolationTests
 {
     /// <summary>Only the context of a real process leads to these files.</summary>
-    private const string Adapters = "Browser|CredentialHelper|HttpDownload|LocalDocker|OutputFile|PrivateFolder|SecretFile|SecretPrompt|SshLogins|SshStream";
+    private const string Adapters = "Browser|CredentialHelper|Git|HttpDownload|LocalDocker|OutputFile|PrivateFolder|SecretFile|SecretPrompt|SshLogins|SshStream";
 
     [TestCase(
         $@"(ChildProcess|LibC|Posix|Console|Directory|Dns|DurableFile|Environment|File|PosixSignalRegistration|Process|RandomAccess|RestrictedFile|ScratchFile|SocketCalls|{Adapters})\.\w+"

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Commands.Recovery;
+using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Contexts;
 using Orchestrator.Client.Credentials;
 using Orchestrator.Client.Transport;
@@ -51,6 +52,10 @@ public sealed record CliContext
 
     internal Func<DockerCall, Stream, CancellationToken, Task<int>> RunDocker { get; init; } = (_, _, _) =>
         throw new CliException(ExitCode.Failed, "this command is not allowed to run programs: docker");
+
+    /// <inheritdoc cref="Git.RunAsync"/>
+    internal Func<string, IEnumerable<string>, CancellationToken, Task<string?>> RunGit { get; init; } =
+        (_, _, _) => Task.FromResult<string?>(null);
 
     /// <summary>Runs ssh with these arguments, and returns its standard input and output.</summary>
     internal Func<IReadOnlyList<string>, Stream> StartSsh { get; init; } = _ =>
@@ -138,6 +143,7 @@ public sealed record CliContext
         RunHelper = (name, action, input, ct) =>
             CredentialHelper.RunAsync(name, action, input, TimeProvider.System, ct),
         RunDocker = LocalDocker.RunAsync,
+        RunGit = Git.RunAsync,
         StartSsh = arguments => SshLogins.Shared.Start(arguments),
         Download = HttpDownload.GetAsync,
         OpenInput = Console.OpenStandardInput,
