@@ -273,10 +273,11 @@ public sealed class StackHistoryTests
                   web: { image: "web:{{version}}", depends_on: { migrate: { condition: service_completed_successfully } } }
                 secrets: { token: { content: hidden{{version}} } }
                 """);
-        var migration = _cluster.Service("shop_migrate").Revision;
+        var lastRun = _cluster.Service("shop_migrate").Job?.LastRun;
         var outcome = await _cluster.RunAsync(Rollback);
-        Assert.That(_cluster.Service("shop_migrate").Revision, Is.EqualTo(migration));
-        Assert.That(outcome.Error, Does.Contain("shop_migrate does not run again"));
+        var migration = _cluster.Service("shop_migrate");
+        Assert.That((migration.IsHeld, migration.Job?.LastRun), Is.EqualTo((true, lastRun)));
+        Assert.That(outcome.Error, Does.Contain("shop_migrate is skipped: a rollback runs no one-shot"));
         var web = _cluster.Service("shop_web");
         Assert.That((web.Spec.Template.Container.Image, StartGate.ReasonToWait(State, web)), Is.EqualTo(("web:1", (string?)null)));
     }

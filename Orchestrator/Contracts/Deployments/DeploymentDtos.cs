@@ -25,6 +25,8 @@ public sealed record DeploymentDto
 
     /// <summary>The images that were built for this deployment, as the specs name them.</summary>
     public IReadOnlyList<string>? BuiltImages { get; set; }
+
+    public IReadOnlyList<ProjectFilesDto>? ProjectFiles { get; set; }
 }
 
 public sealed record DeploymentRequestDto
@@ -84,6 +86,9 @@ public sealed record DeploymentPlanDto
 
     /// <summary>After a submission: for each namespace, the stack revision whose rollout the client watches.</summary>
     public IReadOnlyDictionary<string, ulong>? Revisions { get; set; }
+
+    /// <summary>Absent if there is no one-shot, and while a manager is older than version 0.6.</summary>
+    public IReadOnlyList<OneShotVerdictDto>? OneShots { get; set; }
 
     /// <summary>After a submission: the warnings that concern no single request.</summary>
     public IReadOnlyList<string>? Warnings { get; set; }

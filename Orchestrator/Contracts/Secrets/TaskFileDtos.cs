@@ -153,4 +153,7 @@ public sealed record FileUserDto
 
     /// <inheritdoc cref="INamedFile.Follow"/>
     public bool? Follow { get; set; }
+
+    /// <summary>The <see cref="OneShotDto.State"/>; absent unless the service is a one-shot.</summary>
+    public string? OneShot { get; set; }
 }

@@ -26,6 +26,9 @@ public sealed record ServiceDto
 
     public JobStatusDto? JobStatus { get; set; }
 
+    /// <summary>Not in Docker's API; absent unless the service is a one-shot.</summary>
+    public OneShotDto? OneShot { get; set; }
+
     /// <summary>URLs of the service's domains; only if the gateway uses ports other than 80 and 443.</summary>
     [JsonPropertyName("URLs")]
     public IReadOnlyList<string>? Urls { get; set; }

@@ -63,6 +63,9 @@ public sealed record StackRollbackDto
 
     public IReadOnlyList<string> Warnings { get; set; } = [];
 
+    /// <summary>Absent in a plan, if there is no one-shot, and while a manager is older than version 0.6.</summary>
+    public IReadOnlyList<OneShotVerdictDto>? OneShots { get; set; }
+
     /// <summary>The number of the revision to follow; absent in a plan.</summary>
     public ulong? Deployment { get; set; }
 }

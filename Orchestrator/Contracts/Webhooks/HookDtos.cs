@@ -167,4 +167,7 @@ public sealed record ServiceHookAnswerDto
     public bool Changed { get; set; }
 
     public string? Warning { get; set; }
+
+    /// <summary>The one-shots that the service awaits; absent if there is none, or if nothing has changed.</summary>
+    public IReadOnlyList<OneShotVerdictDto>? OneShots { get; set; }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
@@ -127,10 +128,33 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
         foreach (var member in members.Where(member => member.LineageId.Length > 0))
             if (changes.ActiveCopies(member) is [var copy] && copy.NodeId == member.NodeId)
                 changes.Volumes.Put(copy.WithLineageId(member.LineageId)); // the restored data's lineage ID
+        foreach (var member in members)
+            foreach (var copy in changes.Volumes.CopiesOf(RestoredVolumeOf(member)).Where(c => c.IsActive).ToList())
+                changes.Volumes.Put(copy.WithRewind(state, member.SnapshotAt, now));
         var note = RollbackNote(members);
         // If the restore first dumped the data that it overwrote, the run's note already names that snapshot. That note
         // is kept, because the old copy may hold only a part of the overwritten data.
-        return changes.Advance(members.Select(member => member.Note.Length > 0 ? member : member with { Note = note }));
+        var ended = changes.Advance(members.Select(member => member.Note is "" ? member with { Note = note } : member));
+        return WithDueOneShots(ended, members);
+    }
+
+    private static string RestoredVolumeOf(BackupRun member) => EngineNames.Of(
+        member.Namespace, member.Replica is { Volume.Length: > 0 } replica ? replica.Volume : member.Volume);
+
+    /// <summary>A restore runs no one-shot, so its note names those that the restored data needs.</summary>
+    private ImmutableArray<Change> WithDueOneShots(ImmutableArray<Change> ended, BackupRun[] members)
+    {
+        if (StateStore.After(state, new() { Changes = ended }, out _) is not { } after)
+            return ended;
+        var due = members.Select(RestoredVolumeOf)
+            .SelectMany(volume => OneShotPlan.DueAfterRestore(after.In(run.Namespace), volume))
+            .Select(service => service.Spec.Name).Distinct().Order(StringComparer.Ordinal).ToList();
+        if (due.Count == 0)
+            return ended;
+        var text = $"the next deployment runs one-shot {string.Join(", ", due)} on the restored data";
+        return ImmutableArray.CreateRange(ended, change => change.Value is BackupRun member
+            ? change with { Value = member with { Note = member.Note.Length > 0 ? $"{text}; {member.Note}" : text } }
+            : change);
     }
 
     /// <summary>The volumes of a restore must be rolled back together, so the note has a command for each.</summary>

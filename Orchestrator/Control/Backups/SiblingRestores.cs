@@ -77,6 +77,7 @@ internal sealed class SiblingRestores(
         {
             Id = RunGroups.RunIdOf(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
             Volume = volume, Source = volume, Snapshot = match.Id, LineageId = lineageId,
+            SnapshotAt = state.Format >= Formats.Version06 ? match.Time : null,
             Settings = run.Settings with { Repository = listing!.Repository, Command = [] },
         };
     }

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Legacy;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 
@@ -28,32 +29,16 @@ internal static class ServiceRotation
         bool IsRotated(FileReference use) => !use.IsPinned && replaced.Any(file => file.Id == use.Id);
     }
 
-    /// <summary>An update would start an ordinary service again that is meant to run only once, as Compose files often
-    /// describe a migration. A real job needs no such protection, because a rotation starts no new run.</summary>
+    /// <summary>An update would start an ordinary service again that is meant to run only once. A real job needs no
+    /// such protection, because a rotation starts no new run. A one-shot is left to <see cref="OneShotRule"/>, unless a
+    /// client is sending a deployment step by step, and will update the one-shot itself.</summary>
     private static bool MustNotRunAgain(StateSnapshot state, Service service)
     {
         if (service.Spec.Mode.IsJob || !OneShots.RunsToCompletion(service.Spec))
             return false;
+        if (OneShotHistory.IsKept(state, service) && !StackRevisions.IsUnfinished(state, service))
+            return JobDependencies.IsRolledBackUnderDependent(state, service);
         return StartConditions.HasReached(state, service, StartCondition.Completed)
-            || (OneShots.IsMigration(state, service) && IsAbandoned(state, service));
-    }
-
-    /// <summary>Whether a rollback has left the migration behind: no service needs its current version.</summary>
-    private static bool IsAbandoned(StateSnapshot state, Service migration)
-    {
-        var deployedAt = state.Revision(migration.Id, migration.TemplateRevision)!.Meta.CreatedAt;
-        return state.In(migration.Namespace).Services.Values
-            .Where(other => OneShots.AwaitsCompletion(other.Spec, migration.Spec))
-            .All(dependent => HasReturnedToImage(state, dependent, deployedAt));
-    }
-
-    /// <summary>Whether the service's images were A, B and now A again, where B is from that time or later.</summary>
-    private static bool HasReturnedToImage(StateSnapshot state, Service service, DateTimeOffset since)
-    {
-        var sinceFirstUse = state.RevisionsOf(service.Id).SkipWhile(HasOtherImage);
-        return sinceFirstUse.Any(revision => HasOtherImage(revision) && revision.Meta.CreatedAt >= since);
-
-        bool HasOtherImage(ServiceRevision revision) =>
-            revision.Spec.Template.Container.Image != service.Spec.Template.Container.Image;
+            || (OneShots.IsMigration(state, service) && LegacyOneShots.IsAbandoned(state, service));
     }
 }

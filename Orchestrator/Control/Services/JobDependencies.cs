@@ -1,4 +1,5 @@
 using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Stacks;
 
 namespace Orchestrator.Control.Services;
 
@@ -16,6 +17,8 @@ internal static class JobDependencies
     /// <summary>The job's outcome, as far as the dependent service's update is concerned.</summary>
     public static JobOutcome OutcomeFor(StateSnapshot state, Service job, Service dependent)
     {
+        if (job.IsHeld)
+            return JobOutcome.Complete;
         if (job.Job is not { } status)
             return WasRolledBackFor(state, job, dependent) ? JobOutcome.Failed : OutcomeOfTasks(state, job);
         // The last run that was not scheduled (no DueAt) decides. A later scheduled run counts only if it succeeds.
@@ -23,8 +26,13 @@ internal static class JobDependencies
         return decisiveRun?.Outcome ?? JobOutcome.Complete;
     }
 
-    public static bool HasFailed(StateSnapshot state, Service job) =>
-        (job.Job is { } status ? status.Newest?.Outcome : OutcomeOfTasks(state, job)) == JobOutcome.Failed;
+    public static bool HasFailed(StateSnapshot state, Service job) => !job.IsHeld
+        && (job.Job is { } status ? status.Newest?.Outcome : OutcomeOfTasks(state, job)) == JobOutcome.Failed;
+
+    /// <summary>Whether a dependent's update still waits for a version that the job was rolled back from. An update of
+    /// the job would hide that rollback, and its earlier version would then release the dependent.</summary>
+    public static bool IsRolledBackUnderDependent(StateSnapshot state, Service job) => OneShots.DependentsOf(state, job)
+        .Any(dependent => IsUpdatingTemplate(dependent) && WasRolledBackFor(state, job, dependent));
 
     /// <summary>The service's direct and indirect jobs, as in Compose. The search continues through jobs and through
     /// services that are being updated: if web depends on api, whose update awaits a migration, web does too.</summary>
@@ -74,7 +82,7 @@ internal static class JobDependencies
     }
 
     /// <summary>The outcome of a job that is an ordinary service, and so has no runs.</summary>
-    private static JobOutcome OutcomeOfTasks(StateSnapshot state, Service job)
+    public static JobOutcome OutcomeOfTasks(StateSnapshot state, Service job)
     {
         var tasks = state.ActiveTasksOf(job.Id).ToList();
         if (tasks.Count == 0)

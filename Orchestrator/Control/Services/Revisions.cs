@@ -2,6 +2,7 @@ using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Serialization;
 
@@ -108,6 +109,7 @@ public static class Revisions
             .Concat([service.Revision, service.TemplateRevision, service.PreviousRevision ?? 0])
             .Append(service.UpdateStatus?.From ?? 0)
             .Concat(service.Job?.Runs.Select(run => run.Revision) ?? [])
+            .Concat(OneShotHistory.NeededRevisions(service))
             .ToHashSet();
         var firstNeeded = AbandonedUpdates.RevisionsWithKeptRules(context.State, service).FirstOrDefault()?.Number;
         var unused = stored.SkipLast(MinKeptRevisions).TakeWhile(revision => revision.Number != firstNeeded)

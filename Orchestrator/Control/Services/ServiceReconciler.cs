@@ -15,6 +15,8 @@ public static class ServiceReconciler
         isSteady = false;
         if (context.State.Service(id) is not { } service)
             return Removal.Decide(new TaskPlan(context, id), id);
+        if (OneShotHistory.Unstored(context.State, service) is { } record)
+            return new Decision([record], null);
         isSteady = SteadyService.IsSteady(context.State, service, HistoryLimitOf(context.State));
         return isSteady ? Decision.Nothing : Reconcile(context, service);
     }
@@ -34,7 +36,10 @@ public static class ServiceReconciler
             return new Decision(serviceChanges, null);
         if (OneShotWaits.DescribeAwaited(context.State, service) is not null) // the update waits for a job
             plan.RequeueAt(plan.Now + OneShots.PollInterval);
-        ReconcileTasks(plan, service, progress);
+        if (service.IsHeld)
+            HeldTasks.Apply(plan);
+        else
+            ReconcileTasks(plan, service, progress);
         Reaper.Apply(plan, historyLimit); // deletes removed tasks, and history beyond the limit
         var decision = plan.ToDecision();
         // Checking for the update's end may request a requeue, so the decision is built again.

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Jobs;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Traffic;
 using Orchestrator.Core.Serialization;
 
@@ -22,20 +23,34 @@ internal sealed class ServiceTransition(
         var joinedUpdate = UpdateToJoin();
         var keepsRollbackTarget = joinedUpdate is not null || KeepsRollbackTarget();
         var rollbackAuth = keepsRollbackTarget ? old.PreviousRegistryAuth : old.RegistryAuth;
+        var job = JobUpdates.AfterUpdate(state, old, next.Spec, next.TemplateRevision, now);
+        var status = joinedUpdate is null ? NewStatus(message, now) : ResumedIfFailed(joinedUpdate, now);
+        var staysHeld = old.IsHeld && !RequestsRun(job);
         return next with
         {
             Meta = old.Meta.Touched(now),
             Revision = revision,
             PreviousRevision = keepsRollbackTarget ? old.PreviousRevision : old.Revision,
             PreviousRegistryAuth = state.Format < Formats.Images ? "" : rollbackAuth,
-            Job = JobUpdates.AfterUpdate(state, old, next.Spec, next.TemplateRevision, now),
+            Job = job,
+            OneShot = old.OneShot is { } oneShot ? oneShot with { IsHeld = staysHeld } : null,
             AwaitedTasks = ChangesTemplate ? [] : old.AwaitedTasks, // such as a migration that the update waits for
             // The routes whose maintenance page a user turned on, as opposed to a deployment or a rollback.
             ManualMaintenance = state.Format < Formats.Version05
                 ? []
                 : MaintenancePages.ManualAfter(old, next.Spec, isManual: !IsRollback && !isStackDeploy),
-            UpdateStatus = joinedUpdate is null ? NewStatus(message, now) : ResumedIfFailed(joinedUpdate, now),
+            UpdateStatus = staysHeld ? null : status,
         };
+    }
+
+    /// <summary>Whether the change would start tasks, or makes a held one-shot another kind of service.</summary>
+    private bool RequestsRun(JobStatus? job)
+    {
+        if (!OneShotHistory.MayBeKept(state, next.Spec))
+            return true;
+        return job is null
+            ? !TemplateIdentity.AreEquivalent(old.Spec, next.Spec) || old.Spec.Mode.Replicas != next.Spec.Mode.Replicas
+            : job.LastRun != old.Job?.LastRun;
     }
 
     /// <summary>The unfinished update or rollback that this change joins, or null. For example, after scaling during a

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Stacks;
 
 namespace Orchestrator.Control.Services;
 
@@ -7,6 +8,8 @@ public static class StartConditions
 {
     public static bool HasReached(StateSnapshot state, Service service, StartCondition condition) => condition switch
     {
+        StartCondition.Started or StartCondition.Healthy or StartCondition.Completed when service.IsHeld =>
+            !state.TasksOf(service.Id).Values.Any(task => OneShots.IsInProgress(state, task)),
         // An idle service was ready when it was scaled to zero, and only a request starts it again.
         StartCondition.Started or StartCondition.Healthy when state.IsIdle(service) => true,
         StartCondition.Started => ReliableTasks(state, service).Any(

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Legacy;
 using Orchestrator.Control.Stacks;
 
 namespace Orchestrator.Control.Services;
@@ -15,7 +16,7 @@ public static class StartGate
     {
         if (OneShotWaits.DescribeAwaited(state, service) is { } oneShot && !RestartGate.IsRestart(state, service))
             return $"waiting for {oneShot}";
-        if (HasCancelledRetry(state, service))
+        if (LegacyOneShots.HasCancelledRetry(state, service))
             return "waiting for the next deployment, because a rollback has ended the retries";
         var dependencies = ServiceOptions.DependsOn.Of(service.Spec);
         if (dependencies.IsEmpty)
@@ -52,19 +53,6 @@ public static class StartGate
         // A task that runs only once must not run against a partly updated dependency.
         var runsOnce = OneShots.IsOneShot(state, service) || OneShots.IsComposeJobRerun(state, service);
         return runsOnce ? $"waiting for the update of {other.Spec.Name} to complete" : null;
-    }
-
-    /// <summary>A rollback ends the retries of a failing migration by setting its restart policy to none. A retry that
-    /// was created under the earlier policy may already be waiting to start, and must not start either.</summary>
-    private static bool HasCancelledRetry(StateSnapshot state, Service service)
-    {
-        if (AllowsRestarts(service.Spec))
-            return false;
-        var waiting = state.TasksOf(service.Id).Values.Where(task => task.Desired == TaskState.Ready).ToList();
-        return waiting.Count > 0 && OneShots.IsMigration(state, service)
-            && waiting.TrueForAll(task => OneShots.IsPendingRetry(task) && AllowsRestarts(state.SpecOf(task)));
-
-        static bool AllowsRestarts(ServiceSpec spec) => spec.Template.Restart?.Condition != RestartCondition.None;
     }
 
     /// <summary>After a failed migration, <c>JobRuns</c> starts a scheduled job with its last successfully deployed

@@ -1,15 +1,20 @@
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>Records a stack revision's images, so that a later deployment without a build can reuse them.</summary>
-/// <remarks>Pure. A rollback does not rerun a one-shot service, such as a migration. After a rollback from v2 to v1,
-/// that service's spec therefore still has the image v2. Its <see cref="RecordedService.RolledBackImage"/> is then v1,
+/// <remarks>Pure. A rollback skips some services that run only once, and before version 0.6 every migration. After one
+/// from v2 to v1, such a spec still has the image v2. Its <see cref="RecordedService.RolledBackImage"/> is v1,
 /// the image that was rolled back to, and that the next deployment must reuse.</remarks>
 public static class DeployedImages
 {
     public static string Of(RecordedService service) =>
         service.RolledBackImage ?? service.Spec.Template.Container.Image;
 
+    /// <summary>Services that are built from one source differ in the image's name, but not in its digest.</summary>
+    /// <returns>the whole name if the image is not pinned</returns>
     public static string DigestOf(string image) => image.Split('@')[^1];
+
+    /// <inheritdoc cref="DigestOf(string)"/>
+    public static string DigestOf(ServiceSpec spec) => DigestOf(spec.Template.Container.Image);
 
     /// <summary>Sets each service's RolledBackImage, and the list of images that a deployment has built.</summary>
     /// <param name="current">the new revision, with the images that its own deployment has built</param>

@@ -19,11 +19,16 @@ public static class DeploymentLifecycle
     /// <summary>Adds an already applied deployment or rollback to the history, and supersedes the active deployments
     /// that conflict with it. Call <see cref="StackHistorySync.Sync"/> first.</summary>
     /// <param name="incoming">the new revision with its deployment, but without its number and objects</param>
-    public static (ulong Number, ImmutableArray<Change> Changes) Start(ReconcileContext context, StackRevision incoming)
+    /// <param name="changesRuns">see <see cref="OneShotPlan.ChangesRuns"/></param>
+    public static (ulong Number, ImmutableArray<Change> Changes) Start(
+        ReconcileContext context, StackRevision incoming, bool changesRuns = false)
     {
         var history = new StackRevisions(context.State, incoming.Stack);
         var snapshot = history.Snapshot(incoming with { Number = StackRevisions.NumberAfter(history.All) });
         if (history.Newest is not { } newest || !Redeployments.IsRedeployment(newest, snapshot, context.State))
+            return Append(history.All, snapshot);
+        // A new run has an outcome of its own, and so has the rollback that abandons it.
+        if (changesRuns && (newest.HasSucceeded || incoming.RollbackTo is not null))
             return Append(history.All, snapshot);
         // Deploying the same objects again replaces the newest revision instead of adding one.
         var redeployed = Redeployments.MergeIntoNewest(newest, snapshot);

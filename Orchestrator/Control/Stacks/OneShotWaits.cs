@@ -24,7 +24,7 @@ public static class OneShotWaits
             var awaited = started.FindAll(task => task.ServiceId == service.Id || migrations.Contains(task.ServiceId));
             var old = before.Service(service.Id);
             var mustWait = old is null ? OneShots.IsOneShot(after, service) : GetsNewTasks(old, service);
-            if (mustWait && awaited.Count > 0)
+            if (mustWait && awaited.Count > 0 && !service.IsHeld)
                 yield return Change.Update(service with
                 {
                     AwaitedTasks = [.. awaited.Select(task => task.Id)], Job = KeepRunsActive(service, old, awaited),
@@ -43,6 +43,17 @@ public static class OneShotWaits
         return changes;
     }
 
+    /// <summary>Makes a one-shot's new run wait for the tasks of its earlier one.</summary>
+    internal static Service AfterOwnRun(StateSnapshot before, Service next)
+    {
+        var running = before.TasksOf(next.Id).Values.Where(task => OneShots.MayBeRunning(before, task)).ToList();
+        return running.Count == 0 ? next : next with
+        {
+            AwaitedTasks = [.. next.AwaitedTasks.Union(running.Select(task => task.Id))],
+            Job = KeepRunsActive(next, before.Service(next.Id), running),
+        };
+    }
+
     /// <returns>the <see cref="Describe"/> text of the task that the service waits for; null if there is none</returns>
     public static string? DescribeAwaited(StateSnapshot state, Service service)
     {
@@ -57,9 +68,11 @@ public static class OneShotWaits
     {
         var spec = state.SpecOf(task);
         // Suggest a forced update only if there is a newer version. Otherwise it would rerun the same one.
-        var advice = state.Service(task.ServiceId)?.TemplateRevision == task.Revision
-            ? "To stop that run: swarmnet service rm"
-            : "To stop that run, and start the new one: swarmnet service update --force";
+        var hasNewVersion = state.Service(task.ServiceId) is { IsHeld: false } service
+            && service.TemplateRevision != task.Revision;
+        var advice = hasNewVersion
+            ? "To stop that run, and start the new one: swarmnet service update --force"
+            : "To stop that run: swarmnet service rm";
         return $"{spec.Name}, which is still running. {advice} {spec.Name}{Namespaces.Flag(spec.Namespace)}";
     }
 

@@ -22,7 +22,7 @@ public static class OneShots
         var spec = service.Spec;
         if (ServiceOptions.Schedule.IsSet(spec))
             return false;
-        if (spec.Labels.ContainsKey(WorkloadLabels.Hook))
+        if (spec.Labels.ContainsKey(WorkloadLabels.Hook) || service.IsHeld || ServiceOptions.Run.IsSet(spec))
             return true;
         foreach (var key in KeysOfDependents(state, service))
         {
@@ -44,7 +44,24 @@ public static class OneShots
         KeepsCompletedTasks(service.Spec) && service.UpdateStatus is { IsInProgress: true }
         && state.TasksOf(service.Id).Values.Any(task => task.Status.State == TaskState.Complete);
 
-    internal static bool AwaitsCompletion(ServiceSpec dependent, ServiceSpec job) =>
+    /// <summary>The services that await this one's completion.</summary>
+    public static IEnumerable<Service> DependentsOf(StateSnapshot state, Service service) =>
+        KeysOfDependents(state, service).Select(key => state.Services.GetValueOrDefault(key)).OfType<Service>()
+            .Where(dependent => AwaitsCompletion(dependent.Spec, service.Spec));
+
+    /// <summary>The direct and indirect dependencies, whatever their conditions.</summary>
+    public static IEnumerable<Service> DependenciesOf(StateSnapshot state, Service service)
+    {
+        List<Service> found = [service];
+        for (var index = 0; index < found.Count; index++)
+            foreach (var dependency in ServiceOptions.DependsOn.Of(found[index].Spec))
+                if (state.In(service.Namespace).ResolveService(dependency.Service) is { } other
+                    && !found.Exists(known => known.Id == other.Id))
+                    found.Add(other);
+        return found.Skip(1);
+    }
+
+    private static bool AwaitsCompletion(ServiceSpec dependent, ServiceSpec job) =>
         ServiceOptions.DependsOn.Of(dependent).Any(dependency => dependency.Condition == StartCondition.Completed
             && dependency.Service.Equals(job.Name, StringComparison.OrdinalIgnoreCase));
 

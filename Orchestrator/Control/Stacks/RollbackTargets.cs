@@ -15,7 +15,8 @@ internal sealed class RollbackTargets(IReadOnlyList<StackRevision> history)
             && rollback is { IsUnfinished: true } or { Deployment.WasReady: false })
             return target;
         var current = history.Count - 1;
-        while (current > 0 && OnlyRotatesFiles(history[current - 1], history[current]))
+        while (current > 0 && (OnlyRotatesFiles(history[current - 1], history[current])
+            || OnlyRunsOneShots(history[current - 1], history[current])))
             current--;
         var earlier = history.Take(current).ToList();
         return (earlier.FindLast(IsSafe) ?? earlier.FindLast(revision => !revision.HasFailed))?.Number;
@@ -52,6 +53,11 @@ internal sealed class RollbackTargets(IReadOnlyList<StackRevision> history)
         // Only the stack's files have changed, so no task mounts them: they are certificates or password files.
         return StackRevisions.HaveSameObjects(before, revision with { Files = [] });
     }
+
+    /// <summary>A rollback cannot undo a completed run, so returning to the revision before changes nothing.</summary>
+    private static bool OnlyRunsOneShots(StackRevision before, StackRevision revision) =>
+        revision is { HasSucceeded: true, RollbackTo: null, IsExternal: false } && before.HasSucceeded
+        && StackRevisions.HaveSameObjects(before, revision);
 
     private static StackRevision WithoutFileVersions(StackRevision revision) => revision with
     {

@@ -52,6 +52,8 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     public RolloutStatus Decide()
     {
+        if (service.IsHeld) // a one-shot that its release skips
+            return RolloutStatus.Ready;
         if (service.Spec.Mode.IsJob)
             return StatusOfJob();
         return UpdateGate.StatusOf(_state, service) switch

@@ -40,6 +40,10 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     public bool HasFailed(StackRevision revision) =>
         revision.HasFailed || (Legacy.HasOpenOutcome(revision) && Legacy.HasFailedUpdate(revision));
 
+    /// <summary>Whether a client is still sending the changes of the service's stack one by one.</summary>
+    public static bool IsUnfinished(StateSnapshot state, Service service) => StackObjects.StackOf(service) is { } name
+        && new StackRevisions(state.In(service.Namespace), name).Unfinished is not null;
+
     public static ulong NumberAfter(IReadOnlyList<StackRevision> all) => all.Count == 0 ? 1 : all[^1].Number + 1;
 
     /// <summary>Compares the services, Kubernetes Services (<c>ServiceNames</c>), backup policies, secrets and configs.

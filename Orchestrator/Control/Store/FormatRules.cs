@@ -74,6 +74,7 @@ public static class FormatRules
 
     internal static int OfVolume(Volume volume) => volume switch
     {
+        { Rewinds.IsEmpty: false } => V19,
         { IsTombstone: true } => V18,
         { Lock.IsBroken: true } => V17, // a task has resumed although its volume was locked
         { Lock.MaxDowntime: not null } or { StoredGeneration: > 0 } => V17,
@@ -94,7 +95,7 @@ public static class FormatRules
 
     internal static int OfBackupRun(BackupRun run) => run switch
     {
-        { CopiedSiblings.IsEmpty: false } => V19,
+        { CopiedSiblings.IsEmpty: false } or { SnapshotAt: not null } => V19,
         { CopiesFiles: true } or { UsesTemporaryService: true } or { FailedIn: not null } => V18,
         { Removed.IsEmpty: false } or { Note.Length: > 0 } or { IsCancelled: true } => V18,
         { IsRepositoryLost: true } => V18,
@@ -128,6 +129,7 @@ public static class FormatRules
 
     internal static int OfService(Service service) => Math.Max(OfSpec(service.Spec), service switch
     {
+        { OneShot: not null } => V19,
         { UpdateStatus.StoredReason: not UpdateReason.None } => V18,
         { UpdateStatus.StoredWait.Length: > 0 } => V18, // what a canary analysis waits for
         { AwaitedTasks.IsEmpty: false } or { ManualMaintenance.IsEmpty: false } => V18,

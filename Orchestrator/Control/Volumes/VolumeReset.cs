@@ -41,6 +41,8 @@ internal sealed class VolumeReset(StateSnapshot state, string name, string reque
             IsLabelled = false, // may be hand-made; VolumeController sets this again if it finds the ID label
             Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))], // takes over their replicas
         };
+        if (target.IsStale) // its generation is the time when it became stale
+            activated = activated.WithRewind(state, DateTimeOffset.FromUnixTimeMilliseconds(target.Generation), now);
         // A cluster that is restored from a backup uses the copy with the highest generation (a timestamp). The user's
         // choice must win there, so the target gets a new generation even if it was active already.
         var newest = _changeSet.WithNextGeneration(activated);

@@ -86,6 +86,16 @@ public static class ServiceOptions
         RequiredFormat = Formats.Lifecycle,
     });
 
+    public static readonly ServiceOption<RunPolicy?> Run = Add<RunPolicy?>(new(
+        "swarmnet.run",
+        Optional(Choice([("on-change", RunPolicy.OnChange), ("every-release", RunPolicy.EveryRelease)])))
+    {
+        Flag = "--run",
+        Help = "Make the service a one-shot that runs when its inputs change, or in every deployment of its stack",
+        RequiredFormat = Formats.Version06,
+        Conflict = RunConflict,
+    });
+
     // Node failure and draining
 
     public static readonly ServiceOption<TimeSpan?> Reschedule = Add<TimeSpan?>(new(
@@ -359,6 +369,17 @@ public static class ServiceOptions
     /// a label, but stored services may, and it must stay part of their task templates.</summary>
     private static ServiceOption<string?>? OptionByPrefix(ProbeOptions probe, string label) =>
         probe.HasLabel(label) ? probe.Targets[0] : null;
+
+    private static string? RunConflict(ServiceSpec spec)
+    {
+        if (Schedule.IsSet(spec))
+            return "label swarmnet.run: a job with a schedule is not a one-shot: remove one of the two labels";
+        var restart = spec.Template.Restart?.Condition;
+        return spec.Mode.IsJob || restart is RestartCondition.None or RestartCondition.OnFailure
+            ? null
+            : "label swarmnet.run: a one-shot must not restart after it completes: use the restart condition none or "
+                + "on-failure";
+    }
 
     private static ServiceOption<T> Add<T>(ServiceOption<T> option)
     {

@@ -21,7 +21,7 @@ internal static class RolloutProblems
             if (hasFailed || deployment.IsActive)
                 reported.UnionWith(deployment.Services.Select(name => (newest.Namespace, name)));
         }
-        foreach (var service in state.Services.Values)
+        foreach (var service in state.Services.Values.Where(service => !service.IsHeld)) // its release was abandoned
         {
             if (reported.Contains((service.Namespace, service.Spec.Name))
                 && !ServiceOptions.Schedule.IsSet(service.Spec))

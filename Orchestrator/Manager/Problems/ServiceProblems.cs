@@ -25,7 +25,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private Explainer? _explainer;
     private int _explained;
 
-    public IEnumerable<Problem> All() => CandidateServices()
+    public IEnumerable<Problem> All() => CandidateServices().Where(service => !service.IsHeld)
         .Select(service => OfUnscheduledGlobal(service, state.TasksOf(service.Id).Values) ?? OfReplicas(service))
         .OfType<Problem>();
 

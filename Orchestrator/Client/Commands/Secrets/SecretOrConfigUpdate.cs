@@ -99,7 +99,12 @@ internal static class SecretOrConfigUpdate
         var after = await SecretOrConfigHistory.VersionsAsync(cli, kind, name, ct);
         var created = after.FirstOrDefault(version => version.Id == response.Id) ?? after[0];
         cli.Out.WriteLine($"{name}: version {created.Number}" + NamesWithPrefix(", rolling out to ", created.Services));
-        // The managers skip a one-shot service that has run, because an update would repeat it.
+        foreach (var service in created.Services.Where(service => service.OneShot is not null))
+            cli.Error.WriteLine(service.OneShot == OneShotDto.Skipped
+                ? cli.Hints.Apply($"Warning: one-shot {service.Name} is skipped, because a rollback has abandoned its "
+                    + $"last run. To run it anyway: swarmnet service run {service.Name}")
+                : $"One-shot {service.Name} runs with version {created.Number}");
+        // The managers skip any other service that has completed, because an update would repeat it.
         var skipped = after.SelectMany(version => version.Services).Where(service => service.Follow != false)
             .ExceptBy(created.Services.Select(service => service.Name), service => service.Name);
         foreach (var service in created == after[0] ? skipped : [])

@@ -22,6 +22,7 @@ internal static class PrettyService
         if (AutoscaledService.PolicyOf(spec) is { } policy)
             text.Line("Autoscaled", $"from {policy.Min} to {policy.Max} replicas", 1);
         WriteJob(text, service.JobStatus, now);
+        WriteOneShot(text, service.OneShot, now);
         WriteUpdate(text, service.UpdateStatus, now);
         WritePlacement(text, spec.TaskTemplate?.Placement);
         WriteRollout(text, "UpdateConfig", spec.UpdateConfig);
@@ -55,6 +56,14 @@ internal static class PrettyService
         text.Line("Next Run", job.NextExecution?.UtcDateTime.ToString("u", CultureInfo.InvariantCulture));
         text.List("Runs", job.Runs?.Select(run => $"{run.Number}: {run.Outcome}, started {Ages.Ago(run.StartedAt, now)}"
             + (run.Message is { } reason ? $": {reason}" : "")));
+    }
+
+    private static void WriteOneShot(PrettyText text, OneShotDto? oneShot, DateTimeOffset now)
+    {
+        text.Line("One-Shot", oneShot?.State);
+        text.List("One-Shot Runs", oneShot?.Runs.Select(run =>
+            $"{run.Outcome}{(run.Abandoned ? " (abandoned)" : "")}, {TextFormat.Image(run.Image, inFull: false)}, "
+            + $"requested {Ages.Ago(run.RequestedAt, now)}{(run.Reason is { } reason ? $": {reason}" : "")}"));
     }
 
     private static void WriteUpdate(PrettyText text, UpdateStatusDto? update, DateTimeOffset now)

@@ -139,11 +139,8 @@ internal sealed class DeployedBuilds(Invocation cli, ComposeInput input)
         // Revision is set only if the service now has another image, as after a failed deployment.
         if (deployedImage.Revision is not { } revision || deployedImage.Service != spec.Name)
             return;
-        var isOneShot = spec.Mode?.ReplicatedJob is not null
-            || spec.TaskTemplate.RestartPolicy?.Condition is "none" or "on-failure";
         cli.Error.WriteLine($"Warning: service {spec.Name} returns to the image of revision {revision}, the last "
-            + $"successful one{(isOneShot ? ", and runs on data that its newer version may have changed" : "")}. To "
-            + $"deploy your present source, add {StackBuild.FlagName}");
+            + $"successful one. To deploy your present source, add {StackBuild.FlagName}");
     }
 
     private bool IsGenerated(string image) => _generatedNames.Contains(WithTag(image));

@@ -27,7 +27,7 @@ internal sealed class ManifestStack
         await new StackDeployment(namespaces, _cli.Out) { BaseIndex = null }.ValidateAsync(isPreview: true, ct);
         if (namespaces.All(ns => ns.IsEmpty))
         {
-            StackDiff.Write(_cli.Out, new StackChanges());
+            StackDiff.Write(_cli, new() { OneShots = [.. namespaces.SelectMany(ns => ns.Changes.OneShots)] });
             return ExitCode.Ok;
         }
         foreach (var ns in namespaces.Where(ns => !ns.IsEmpty))
@@ -39,7 +39,7 @@ internal sealed class ManifestStack
             else if (namespaces.Count > 1 || ns.Name != targets.Current)
                 _cli.Out.WriteLine($"Namespace {ns.Name}:");
             if (!ns.Changes.IsEmpty)
-                StackDiff.Write(_cli.Out, ns.Changes);
+                StackDiff.Write(_cli, ns.Changes);
         }
         return ExitCode.Changes;
     }

@@ -53,7 +53,14 @@ internal sealed record StackChanges
     /// <summary>The volumes that start with a copy of the client's local files.</summary>
     public ImmutableHashSet<string> PopulatedVolumes { get; init; } = [];
 
+    /// <summary>The project paths that one-shots mount from their node.</summary>
+    public IReadOnlyList<ProjectFilesDto> ProjectFiles { get; init; } = [];
+
+    /// <summary>The managers' decisions; empty before validation, and if a manager is older than version 0.6.</summary>
+    public IReadOnlyList<OneShotVerdictDto> OneShots { get; init; } = [];
+
     public bool IsEmpty => Networks.IsEmpty && Removed.IsEmpty && Services.All(change => !change.IsChange)
+        && OneShots.All(verdict => verdict.Action != OneShotVerdictDto.Run)
         && Secrets.Concat(Configs).All(change => change.Kind == FileChangeKind.None)
         && Names.All(change => !change.IsChange) && RemovedNames.IsEmpty && RemovedSecrets.IsEmpty
         && RemovedConfigs.IsEmpty && Backups.IsEmpty && RemovedBackups.IsEmpty;

@@ -77,7 +77,7 @@ internal static class StackDeploy
         var changes = ns.Changes;
         if (isDryRun)
         {
-            StackDiff.Write(cli.Out, changes);
+            StackDiff.Write(cli, changes);
             return changes.IsEmpty ? ExitCode.Ok : ExitCode.Changes;
         }
         if (changes.IsEmpty)

@@ -41,7 +41,7 @@ internal sealed class StackDeployment
         (_namespaces.FirstOrDefault(ns => ns.ExistingCli.Address.Namespace is null) ?? _namespaces[0]).ExistingCli;
 
     private DeploymentDto EmptyDeployment =>
-        new() { Stack = _namespaces[0].Plan.Name, Basis = BaseIndex, BuiltImages = BuiltImages };
+        new() { Stack = _namespaces[0].Plan.Name, Basis = BaseIndex, BuiltImages = BuiltImages, ProjectFiles = _namespaces[0].Changes.ProjectFiles };
 
     private string Source => _namespaces[0].Plan.IsFromManifests ? "the manifests" : "the Compose files";
 
@@ -55,6 +55,7 @@ internal sealed class StackDeployment
         {
             _validatedOrder = [.. plan.Order.Select(index => requests[index])];
             _requestSets.ForEach(set => set.ApplyResults());
+            TakeVerdicts(plan);
             return;
         }
         foreach (var ns in _namespaces)
@@ -124,10 +125,21 @@ internal sealed class StackDeployment
         }
         _revisions = plan.Revisions ?? _revisions;
         ReportSubmission(requests, plan, waits);
+        TakeVerdicts(plan);
+        OneShotLines.Write(Cli, Cli.Error, plan.OneShots);
         return true;
 
         Task<DeploymentPlanDto?> SubmitAsync() =>
             DeploymentBatch.PostAsync(Cli, requests, EmptyDeployment, Source, isSubmission: true, ct);
+    }
+
+    private void TakeVerdicts(DeploymentPlanDto plan)
+    {
+        foreach (var ns in _namespaces)
+            ns.Changes = ns.Changes with
+            {
+                OneShots = [.. (plan.OneShots ?? []).Where(verdict => ns.Name is "" || verdict.Namespace == ns.Name)],
+            };
     }
 
     private void ReportSubmission(List<StackRequest> requests, DeploymentPlanDto plan, bool waits)

@@ -6,10 +6,12 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Prints the diff of a deployment: +, ~ or - for each object, with its changed fields below.</summary>
 internal static class StackDiff
 {
-    public static void Write(TextWriter output, StackChanges changes)
+    public static void Write(Invocation cli, StackChanges changes)
     {
+        var output = cli.Out;
         if (changes.IsEmpty)
         {
+            OneShotLines.Write(cli, cli.Error, changes.OneShots, isPreview: true); // scripts compare standard output
             output.WriteLine("Nothing would change.");
             return;
         }
@@ -31,7 +33,7 @@ internal static class StackDiff
             Write(output, change);
         foreach (var change in changes.Services.Where(change => change.IsChange))
         {
-            Write(output, change);
+            Write(output, change, changes.OneShots.Any(verdict => IsSkipped(verdict, change)));
             ServiceDefaults.Write(output, "    default ", change.Diff?.Defaults ?? change.Placement?.Defaults);
             foreach (var warning in change.Warnings)
                 output.WriteLine($"    warning: {warning}");
@@ -42,8 +44,12 @@ internal static class StackDiff
             foreach (var line in change.Differences)
                 output.WriteLine($"    {line}");
         }
+        OneShotLines.Write(cli, output, changes.OneShots, isPreview: true);
         output.WriteLine(Summary(changes));
     }
+
+    private static bool IsSkipped(OneShotVerdictDto verdict, ServiceChange change) =>
+        verdict.Service == change.Name && verdict.Action == OneShotVerdictDto.Skip;
 
     private static void Write(TextWriter output, string kind, ImmutableArray<FileChange> files)
     {
@@ -86,7 +92,7 @@ internal static class StackDiff
         ];
     }
 
-    private static void Write(TextWriter output, ServiceChange change)
+    private static void Write(TextWriter output, ServiceChange change, bool isSkipped)
     {
         if (change.Current is null)
         {
@@ -100,8 +106,8 @@ internal static class StackDiff
             output.WriteLine($"~ service {change.Name}: depends on other changes: {change.PreviewError}");
             return;
         }
-        output.WriteLine($"~ service {change.Name}: {Replaced(diff)}");
-        if (change.Resumes)
+        output.WriteLine($"~ service {change.Name}: {(isSkipped ? "no task would start" : Replaced(diff))}");
+        if (change.Resumes && !isSkipped)
             output.WriteLine("    the paused update would resume");
         foreach (var field in diff.Changes)
             output.WriteLine($"    {SpecChanges.Line(field)}");

@@ -1,6 +1,7 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks.Backups;
 using Orchestrator.Client.Commands.Stacks.Paths;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 
@@ -27,7 +28,9 @@ internal static class StackPreview
             cli.Error.WriteLine($"Warning: service {kept} is neither updated nor pruned, because its profile is not "
                 + $"enabled. To remove it, run: swarmnet service rm {kept}");
         changes = changes with { AbsolutePaths = await AbsolutePaths.FindAsync(cli, changes, ct) };
-        await OneShotRetries.RepeatFailedAsync(cli, changes, ct);
+        var isOnNode = StackPaths.IsOnDaemonHost(cli, plan.Folder);
+        var projectFiles = await ProjectFileDigests.OfOneShotsAsync(cli.Context, isOnNode, changes, ct);
+        changes = changes with { ProjectFiles = projectFiles };
         return new(cli, plan, await CheckAsync(cli, plan, state, changes, ct));
     }
 
@@ -50,7 +53,7 @@ internal static class StackPreview
         changes = await LegacyClaims.OmitAsync(cli, plan, changes, ct);
         changes = await MapServicesAsync(plan, changes, change => StackImages.ResolveAsync(cli, change, ct));
         StackImages.WarnOfHiddenTags(cli, plan, changes);
-        OneShotRetries.RepeatForNewInputs(changes);
+        await LegacyOneShotRuns.ForceAsync(cli, changes, ct);
         return changes;
     }
 

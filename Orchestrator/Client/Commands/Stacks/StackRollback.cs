@@ -60,6 +60,7 @@ internal static class StackRollback
         foreach (var change in rollback.Changes.Where(change => !printedLater.Contains(change)))
             cli.Out.WriteLine(LineOf(change));
         cli.Warn(rollback.Warnings);
+        OneShotLines.Write(cli, cli.Error, rollback.OneShots);
         StackDeployment.AnnounceDeferred(cli, rollback.Changes.Where(item => item.Deferred).Select(item => item.Name));
         var exitCode = await WaitAsync(cli, stack, rollback, timeout, ct);
         if (exitCode == ExitCode.Ok)

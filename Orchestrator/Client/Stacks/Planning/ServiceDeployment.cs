@@ -1,6 +1,7 @@
 using System.Globalization;
 using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
@@ -58,7 +59,7 @@ internal sealed class ServiceDeployment(Section service)
         return new RestartPolicyDto { Condition = simple.Condition, MaxAttempts = simple.Attempts };
     }
 
-    /// <summary>For a service whose completion is awaited. The default policy would restart it forever.</summary>
+    /// <summary>The default policy would restart a one-shot forever.</summary>
     public RestartPolicyDto? RestartOfOneShot()
     {
         var policy = Restart();
@@ -66,7 +67,7 @@ internal sealed class ServiceDeployment(Section service)
             return policy;
         if (policy is null)
             return new RestartPolicyDto { Condition = "none" };
-        if (policy.Condition == "any")
+        if (policy.Condition == "any" && Labels?.ContainsKey(ServiceOptions.Run.Label) != true) // refused otherwise
             service.Warning(Deploy.Has("restart_policy") ? "deploy" : "restart", "another service waits for this one "
                 + "to complete, but it is restarted after every run: use the restart condition on-failure");
         return policy with { Condition = policy.Condition ?? "on-failure" };

@@ -20,11 +20,14 @@ internal static class ServiceOrder
             yield return KeyValuePair.Create(ServiceOptions.VolumesFrom.Label, sources);
     }
 
-    /// <summary>The services whose successful completion another service waits for.</summary>
+    /// <summary>The services whose successful completion another service awaits, or that state when they run.</summary>
     public static HashSet<string> OneShots(ServiceSelection services) =>
     [
         .. services.Enabled.Values.SelectMany(service => service.Children(DependsOn))
             .Where(entry => ConditionOf(entry.Value) == Completed).Select(entry => entry.Key),
+        .. services.Enabled
+            .Where(entry => entry.Value.Child("deploy")?.Map("labels")?.ContainsKey(ServiceOptions.Run.Label) == true)
+            .Select(entry => entry.Key),
     ];
 
     /// <summary>Sorts each service after its dependencies, and otherwise keeps the given order.</summary>

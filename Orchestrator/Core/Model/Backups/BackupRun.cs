@@ -104,6 +104,9 @@ public sealed record BackupRun : StoreObject, INamespaced, IVolumeOperation
     /// load may write to them. The names have no namespace prefix.</summary>
     [Key(36)] public ImmutableArray<string> CopiedSiblings { get; init; } = [];
 
+    /// <summary>For a restore of the volume's own snapshot, when that snapshot was taken; otherwise null.</summary>
+    [Key(37)] public DateTimeOffset? SnapshotAt { get; init; }
+
     /// <summary>Not stored. A restore of a dump becomes a restore of files if the chosen snapshot has files.</summary>
     public RunKind Kind => IsRestore ? KindOfRestore : KindOfBackup;
 

@@ -49,7 +49,13 @@ public sealed record Service : StoreObject, INamespaced
     /// <summary>The routes whose maintenance page was turned on manually; "" means the whole service.</summary>
     [Key(16)] public ImmutableArray<string> ManualMaintenance { get; init; } = [];
 
+    /// <summary>Null unless the service is or was a one-shot. The newest run may not be stored yet.</summary>
+    [Key(17)] public OneShotStatus? OneShot { get; init; }
+
     public override string Key => Id.Value;
+
+    /// <inheritdoc cref="OneShotStatus.IsHeld"/>
+    public bool IsHeld => OneShot is { IsHeld: true };
 
     public string Namespace => Spec.Namespace;
 

@@ -60,6 +60,9 @@ public sealed record Volume : StoreObject, INamespaced
     /// cluster restore, the node may report unknown copies. Those with a lower generation are then deleted.</summary>
     [Key(17)] public bool IsTombstone { get; init; }
 
+    /// <summary>The recent returns of this data to an earlier state, oldest first. A move keeps them.</summary>
+    [Key(18)] public ImmutableArray<VolumeRewind> Rewinds { get; init; } = [];
+
     /// <summary>Orders the copies of a volume. It is the time when this copy last became active or stale, in Unix
     /// milliseconds, raised if needed to exceed the generations of the other copies. A timestamp is used because a
     /// counter would repeat after the cluster is restored from a backup.</summary>
@@ -84,6 +87,16 @@ public sealed record Volume : StoreObject, INamespaced
 
     /// <summary>Every task that mounts the name runs on this node, as with a bound local PersistentVolume.</summary>
     public bool IsBound => IsActive && !IsPerNode;
+}
+
+/// <summary>A restore, or a reset to an earlier copy. The data lacks the writes between the two times.</summary>
+[MessagePackObject]
+public sealed record VolumeRewind
+{
+    [Key(0)] public DateTimeOffset At { get; init; }
+
+    /// <summary>The time of the restored state; the earliest possible time for the data of another volume.</summary>
+    [Key(1)] public DateTimeOffset To { get; init; }
 }
 
 /// <summary>The Docker volumes that exist on a node, as its agent last reported them.</summary>

@@ -9,6 +9,9 @@ public sealed record FileStat(PathKind Kind, UnixFileMode Mode, int User, int Gr
 {
     /// <summary>Device and inode; null unless the file has several hard links.</summary>
     public (ulong Device, ulong Inode)? SharedInode { get; init; }
+
+    /// <summary>The last change of content or inode. Unlike <see cref="Modified"/>, no tool can set it.</summary>
+    public DateTimeOffset Changed { get; init; } = Modified;
 }
 
 /// <summary>File system calls relative to an open directory, which .NET lacks. They follow no symbolic link.</summary>
@@ -36,6 +39,8 @@ public static class FileCalls
             DateTimeOffset.FromUnixTimeSeconds(seconds))
         {
             SharedInode = kind == PathKind.File && status.Links > 1 ? (status.FileSystem, status.Inode) : null,
+            Changed = DateTimeOffset.FromUnixTimeSeconds(Math.Clamp(status.Changed.Seconds, 0, uint.MaxValue))
+                .AddTicks(status.Changed.Nanoseconds / TimeSpan.NanosecondsPerTick),
         };
     }
 

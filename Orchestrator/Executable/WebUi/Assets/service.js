@@ -56,7 +56,7 @@ export function serviceView([name]) {
                 h('p', { class: 'empty' }, 'There is no such service. ', link(['services'], null, 'See all')),
             );
         const tab = here().parts[2] ?? '';
-        const job = isJob(service);
+        const job = isJob(service) || Boolean(service.OneShot);
         return h(
             'div',
             null,

@@ -72,13 +72,15 @@ export function servicesView() {
 /** How many run, of how many; a bar says it at a glance. */
 export function tasksCell(service) {
     const { running, wanted, completed } = countOf(service);
-    const words = isJob(service)
+    const counts = isJob(service)
         ? `${completed} completed${running ? `, ${running} running` : ''}`
         : `${running}/${wanted}`;
+    const words = service.OneShot ? `one-shot, ${service.OneShot.State}` : counts;
     return h(
         'span',
         { class: 'tasks' },
         !isJob(service)
+            && !service.OneShot
             && h('progress', {
                 max: Math.max(1, wanted),
                 value: Math.min(running, wanted),
@@ -101,6 +103,10 @@ function stateCell(service, bad) {
         );
     }
     const problem = bad.get(service.ID);
+    if (!problem && service.OneShot) {
+        const tones = { completed: 'good', skipped: 'good', failed: 'warn' };
+        return badge(service.OneShot.State, tones[service.OneShot.State] ?? 'busy');
+    }
     if (!problem) {
         const { running, wanted } = countOf(service);
         return running < wanted && !isJob(service) ? badge('starting', 'busy') : badge('OK', 'good');

@@ -42,6 +42,10 @@ internal sealed class DeploymentCommit
 
     public List<string> Warnings { get; } = [];
 
+    public IReadOnlyList<ProjectFiles> Files { get; init; } = [];
+
+    public List<OneShotVerdict> OneShotVerdicts { get; } = [];
+
     public static ApiException TooManyConflicts(string stack) =>
         ApiException.Unavailable($"stack {stack} keeps being modified concurrently: try again");
 
@@ -58,19 +62,31 @@ internal sealed class DeploymentCommit
         {
             var before = DryRun.Start.In(ns);
             RequireNoRunningJob(before);
+            var oneShots = await OneShotWrites.StageAsync(DryRun, ns, ReleaseIn(ns, services, revision), ct);
             if (!MayUpdateServicesIn(ns)) // the steps below change and describe services that no request names
                 continue;
             // A route moves to another service only once that service is ready. Updates wait for running one-shot jobs.
             DryRun.Apply(new CutoverPlanner(before, DryRun.State.In(ns), _stack).Plan([.. services[ns]]));
             DryRun.Apply(OneShotWaits.ForDeployment(before, DryRun.State.In(ns), _stack));
             AddWarnings(before, DryRun.State.In(ns));
+            OneShotVerdicts.AddRange(oneShots.Verdicts);
+            var deployment = new Deployment { Services = [.. services[ns]], Removals = [.. removals[ns]] };
             if (RecordsRevisionIn(ns))
-                await RecordAsync(
-                    ns, revision, new() { Services = [.. services[ns]], Removals = [.. removals[ns]] }, ct);
+                await RecordAsync(ns, revision with { Deployment = deployment }, oneShots.ChangesRuns, ct);
         }
         var transaction = DryRun.Writes;
         return transaction.Changes.All(change => change.Kind == ChangeKind.Precondition)
             || await _manager.TryProposeAsync(transaction, ct);
+    }
+
+    private Release ReleaseIn(string ns, ILookup<string, string> services, StackRevision revision)
+    {
+        var target = new StackRevisions(DryRun.State.In(ns), _stack).All
+            .FirstOrDefault(item => item.Number == revision.RollbackTo);
+        return new(target is null ? ReleaseKind.Deployment : ReleaseKind.Rollback)
+        {
+            Services = [.. services[ns]], BuiltImages = revision.BuiltImages, Files = Files, Target = target,
+        };
     }
 
     /// <summary><c>swarmnet apply</c> records no stack revision. Neither does a caller who cannot update services,
@@ -140,7 +156,7 @@ internal sealed class DeploymentCommit
             + "their own volumes. To update them together, add swarmnet.group: none to their deploy.labels"));
     }
 
-    private async Task RecordAsync(string ns, StackRevision revision, Deployment deployment, CancellationToken ct)
+    private async Task RecordAsync(string ns, StackRevision revision, bool changesRuns, CancellationToken ct)
     {
         var context = DryRun.ContextIn(ns);
         revision = revision with
@@ -149,11 +165,11 @@ internal sealed class DeploymentCommit
             Meta = ObjectMeta.New(context.Now),
             Author = context.State.Access is null ? "" : _manager.Caller.Name,
             OtherNamespaces = [.. _namespaces.Except([ns]).Select(Namespaces.FromStored)],
-            Deployment = deployment with { StartedAt = context.Now },
+            Deployment = revision.Deployment! with { StartedAt = context.Now },
         };
         if (Tags is not null)
             revision = revision with { TagBaselines = await Tags.NewBaselinesAsync(context.State, revision, ct) };
-        var (number, changes) = DeploymentLifecycle.Start(context, revision);
+        var (number, changes) = DeploymentLifecycle.Start(context, revision, changesRuns);
         // The transaction fails if the namespace changes or is removed concurrently.
         var namespaceRow = context.State.All(StoredKinds.Namespaces).GetValueOrDefault(ns);
         DryRun.Apply(namespaceRow is null ? changes : changes.Add(Change.Precondition(namespaceRow)));

@@ -18,7 +18,16 @@ internal sealed class DeploymentWriter(
         var order = await search.FindAsync(ct);
         if (order is null)
             AuditDenials(requests, search, isRefused: true);
-        return PlanOf(requests, dryRun, search, order);
+        var plan = PlanOf(requests, dryRun, search, order);
+        if (order is null)
+            return plan;
+        var release = new Release(ReleaseKind.Deployment)
+        {
+            BuiltImages = deployment.BuiltImages ?? [], Files = OneShotMapper.FromDto(deployment.ProjectFiles),
+        };
+        plan.OneShots = OneShotMapper.ToDtos([.. requests.Where((request, index) => request.WritesService && !search.Rejections.ContainsKey(index))
+            .GroupBy(request => request.Namespace, request => request.Name).SelectMany(ns => new OneShotPlan(dryRun.Start.In(ns.Key), dryRun.State.In(ns.Key), release with { Services = [.. ns] }).Verdicts)]);
+        return plan;
     }
 
     public async Task<DeploymentPlanDto> SubmitAsync(CancellationToken ct)
@@ -36,7 +45,7 @@ internal sealed class DeploymentWriter(
     private async Task<DeploymentPlanDto?> TrySubmitAsync(
         string stack, List<StagedRequest> requests, CancellationToken ct)
     {
-        var commit = new DeploymentCommit(manager, stack, NamespacesOf(requests)) { Tags = tags };
+        var commit = new DeploymentCommit(manager, stack, NamespacesOf(requests)) { Tags = tags, Files = OneShotMapper.FromDto(deployment.ProjectFiles) };
         RequireUpToDate(requests, commit.DryRun);
         var writes = requests.ConvertAll(request => request.ToWrite(ct));
         var search = new WriteOrder(commit.DryRun, writes) { MayTakeOverRoutes = true };
@@ -62,6 +71,7 @@ internal sealed class DeploymentWriter(
         AuditDenials(requests, search, isRefused: false);
         plan.Revisions = commit.Revisions.ToDictionary(pair => Namespaces.FromStored(pair.Key), pair => pair.Value);
         plan.Warnings = commit.Warnings;
+        plan.OneShots = OneShotMapper.ToDtos(commit.OneShotVerdicts);
         return plan;
     }
 

@@ -3,9 +3,11 @@ using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Certificates;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.Secrets;
 
@@ -56,7 +58,11 @@ internal static class FileVersionWrites
     {
         var id = FileId.From(manager.Ids.Next());
         var newest = id;
-        await manager.CommitAsync(state =>
+        await OneShotWrites.CommitAsync(
+            manager, target => target.CommitAsync(Decide, ct), _ => new(ReleaseKind.Rotation), ct);
+        return (newest, newest == id);
+
+        IEnumerable<Change> Decide(StateSnapshot state)
         {
             SecretOrConfig[] versions = [.. FileVersions.Of(state, kind.Find(state, name))];
             var (current, now) = (versions[0], manager.Time.GetUtcNow());
@@ -77,8 +83,7 @@ internal static class FileVersionWrites
             newest = id;
             return FileVersions.RotationChanges(state, current, desired with { Id = id }, now)
                 .Where(change => !deferred.Contains(ServiceNameOf(change))).Concat(acmeChanges);
-        }, ct);
-        return (newest, newest == id);
+        }
     }
 
     private static string? GatewayProblem(StateSnapshot state, Secret secret, FileId id, DateTimeOffset now)

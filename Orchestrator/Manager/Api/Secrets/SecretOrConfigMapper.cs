@@ -2,6 +2,7 @@ using Orchestrator.Control.Secrets;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.Secrets;
 
@@ -79,7 +80,7 @@ internal static class SecretOrConfigMapper
                 Services =
                 [
                     .. state.Services.Values.Where(service => SpecReferences.Include(service.Spec, version))
-                        .Select(service => ToUserDto(service, version))
+                        .Select(service => ToUserDto(state, service, version))
                         .OrderBy(user => user.Name, StringComparer.Ordinal),
                 ],
             }),
@@ -90,11 +91,15 @@ internal static class SecretOrConfigMapper
         .Values.Count(task => task.Revision == revision.Number && task.Status.State == TaskState.Running);
 
     /// <summary>A service that references the file by name always follows its newest version.</summary>
-    private static FileUserDto ToUserDto(Service service, SecretOrConfig version)
+    private static FileUserDto ToUserDto(StateSnapshot state, Service service, SecretOrConfig version)
     {
         var references = SpecReferences.FilesOf(service.Spec).Where(used => used.Id == version.Id).ToList();
         var isPinned = references.Count > 0 && references.TrueForAll(used => used.IsPinned);
-        return new() { Name = service.Spec.Name, Follow = isPinned ? false : null };
+        return new()
+        {
+            Name = service.Spec.Name, Follow = isPinned ? false : null,
+            OneShot = OneShotMapper.ToDto(state, service)?.State,
+        };
     }
 
     public static FileReference FromDto(INamedFile dto) => new()

@@ -1,12 +1,15 @@
+using Orchestrator.Control.Access;
 using Orchestrator.Control.Images;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Images;
+using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>Runs a deploy webhook: a normal service update that only pins the image to its tag's digest.</summary>
+/// <summary>Runs a deploy webhook: a release that only pins a service's image to its tag's digest.</summary>
 internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registries)
 {
     /// <param name="tag">if empty, the service's current tag is resolved again</param>
@@ -29,18 +32,68 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         var before = service.Spec.Template.Container.Image;
         var desired = RequestedImage(service.Spec, tag, image);
         var found = await ResolveAsync(service, desired, isExplicit: tag.Length + image.Length > 0, ct);
-        var changed = found.Image != before;
-        string[] migrationWarnings = [.. MigrationWarnings.Of(WithImage(service.Spec, found), manager.State)];
-        var warnings = !changed ? [] : await ServiceWrites.ChangeAsync(
-            manager, webhook.ServiceId,
-            spec => spec.Template.Container.Image == before ? WithImage(spec, found) : null,
-            author: $"hook {webhook.Id}", ct);
-        return warnings is null ? null : new ServiceHookAnswerDto
+        var response = new ServiceHookAnswerDto
         {
-            Service = service.Spec.Name, Image = found.Image, Changed = changed,
-            Warning = Wire.OrNull(
-                string.Join("; ", warnings.Concat(migrationWarnings).Prepend(found.Warning).OfType<string>())),
+            Service = service.Spec.Name, Image = found.Image, Changed = found.Image != before, Warning = found.Warning,
         };
+        if (!response.Changed)
+            return response;
+        List<string>? warnings = null;
+        var verdicts = await OneShotWrites.CommitAsync(
+            manager, async target => warnings = await WriteAsync(target, webhook, before, found, ct),
+            state => new(ReleaseKind.Webhook) { Services = warnings is null ? [] : NamesInRelease(state, webhook) },
+            ct);
+        return warnings is null ? null : response with
+        {
+            Warning = Wire.OrNull(string.Join("; ", warnings.Prepend(found.Warning).OfType<string>().Distinct())),
+            OneShots = OneShotMapper.ToDtos(verdicts),
+        };
+    }
+
+    /// <summary>The one-shots that the service awaits and that have its image get the new image too.</summary>
+    /// <returns>warnings; null if the service no longer has the image <paramref name="before"/></returns>
+    private static async Task<List<string>?> WriteAsync(
+        ManagerContext target, DeployWebhook webhook, string before, Resolved found, CancellationToken ct)
+    {
+        var (state, author) = (target.State, $"hook {webhook.Id}");
+        if (state.Service(webhook.ServiceId) is not { } service || service.Spec.Template.Container.Image != before)
+            return null;
+        List<string> warnings = [];
+        foreach (var oneShot in OneShotsAwaitedBy(state, service).Where(other => MayFollow(target, other, service)))
+            warnings.AddRange(
+                await ServiceWrites.ChangeAsync(target, oneShot.Id, spec => WithImage(spec, found), author, ct) ?? []);
+        warnings.AddRange(MigrationWarnings.Of(WithImage(service.Spec, found), target.State));
+        var own = await ServiceWrites.ChangeAsync(
+            target, service.Id, spec => spec.Template.Container.Image == before ? WithImage(spec, found) : null, author,
+            ct);
+        return own is null ? null : [.. own, .. warnings];
+    }
+
+    private static ImmutableHashSet<string> NamesInRelease(StateSnapshot state, DeployWebhook webhook)
+    {
+        var service = state.Service(webhook.ServiceId)!;
+        return [.. OneShotsAwaitedBy(state, service).Append(service).Select(item => item.Spec.Name)];
+    }
+
+    /// <summary>Includes those of its dependencies, as for a worker that depends on the site.</summary>
+    private static IEnumerable<Service> OneShotsAwaitedBy(StateSnapshot state, Service service) =>
+        OneShots.DependenciesOf(state, service).Where(other => OneShotHistory.IsKept(state, other)
+            && StackObjects.StackOf(other) == StackObjects.StackOf(service));
+
+    /// <summary>The webhook's creator was authorized only for the service, so the one-shot must need no more.</summary>
+    private static bool MayFollow(ManagerContext target, Service oneShot, Service service)
+    {
+        var (spec, account) = (oneShot.Spec, ServiceOptions.ServiceAccount.Of(oneShot.Spec));
+        if (DeployedImages.DigestOf(spec) != DeployedImages.DigestOf(service.Spec))
+            return false;
+        var hasOwnAccount = account.Length > 0 && account != ServiceOptions.ServiceAccount.Of(service.Spec);
+        var needsMore = hasOwnAccount || NeedsOf(spec).Except(NeedsOf(service.Spec)).Any()
+            || TransitiveAccess.SharedServicesOf(target.State, oneShot)
+                .Concat(TransitiveAccess.DependentServicesOf(target.State, oneShot)).Any();
+        return !needsMore || target.State.Access is null; // without users, only the administrator creates webhooks
+
+        IEnumerable<string> NeedsOf(ServiceSpec other) =>
+            HostPermissions.Of(other, target.State, target.TlsPort).Select(need => need.Kind);
     }
 
     private ImageName RequestedImage(ServiceSpec spec, string tag, string image)

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services;
@@ -15,11 +16,8 @@ internal static class MigrationWarnings
             from dependency in ServiceOptions.DependsOn.Of(spec)
             where dependency.Condition == StartCondition.Completed
             let job = state.ResolveService(dependency.Service)?.Spec
-            where job is not null && DigestOrName(job.Template.Container.Image) == DigestOrName(old)
+            where job is not null && DeployedImages.DigestOf(job) == DeployedImages.DigestOf(old)
             select $"{job.Name} keeps the earlier image and does not run, so a migration in the new image of "
                 + $"{spec.Name} is skipped: deploy the stack to run it first";
     }
-
-    /// <summary>Services that are built from one source differ in the name, but not in the digest.</summary>
-    private static string DigestOrName(string image) => image.Split('@')[^1];
 }

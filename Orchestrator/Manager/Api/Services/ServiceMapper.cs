@@ -5,6 +5,7 @@ using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Stacks;
 
 namespace Orchestrator.Manager.Api.Services;
 
@@ -23,6 +24,7 @@ internal static class ServiceMapper
         Endpoint = Endpoint(state, service),
         UpdateStatus = UpdateGate.StatusOf(state, service) is { } update ? Update(update) : null,
         JobStatus = service.Job is { } job ? Job(job, service, now) : null,
+        OneShot = OneShotMapper.ToDto(state, service),
         Urls = RouteMapper.UrlsWithPorts(state, service),
     };
 

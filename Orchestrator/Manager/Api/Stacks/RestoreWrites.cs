@@ -23,13 +23,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             case StackChangeDto.Service:
                 var service = Find(revision.Services, item => item.Spec.Name == name);
                 await ReleaseSwappedDomainsAsync(service.Spec, ct);
-                return await ServiceWrites.RestoreAsync(manager, state =>
-                {
-                    RequireToWrite(kind, name, state.ServiceNamed(name));
-                    var target = new RollbackTarget(state, revision);
-                    // A migration that must not run again keeps its present spec, and only loses its retries.
-                    return target.Jobs.WithoutRetries(service.Spec) ?? target.Resolve(service.Spec);
-                }, service.RegistryAuth, ct);
+                return await RestoreServiceAsync(service, ct);
             case StackChangeDto.ServiceName:
                 var kubeService = Find(revision.ServiceNames, item => item.Name == name);
                 return await manager.CommitAsync(state => RestoreKubeService(state, kubeService), ct);
@@ -55,6 +49,25 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
 
         T Find<T>(ImmutableArray<T> objects, Func<T, bool> matches) => objects.FirstOrDefault(matches)
             ?? throw ApiException.Missing($"revision {revision.Number} has no {kind} {name}");
+    }
+
+    private async Task<IReadOnlyList<string>> RestoreServiceAsync(RecordedService service, CancellationToken ct)
+    {
+        var name = service.Spec.Name;
+        IReadOnlyList<string> warnings = [];
+        await OneShotWrites.CommitAsync(
+            manager,
+            async target => warnings = await ServiceWrites.RestoreAsync(target, SpecIn, service.RegistryAuth, ct),
+            _ => new(ReleaseKind.Rollback) { Services = [name], Target = revision }, ct);
+        return warnings;
+
+        ServiceSpec SpecIn(StateSnapshot state)
+        {
+            RequireToWrite(StackChangeDto.Service, name, state.ServiceNamed(name));
+            var target = new RollbackTarget(state, revision);
+            var kept = target.Jobs.IsMigration(service.Spec) ? target.Jobs.Legacy?.WithoutRetries(service.Spec) : null;
+            return kept ?? target.Resolve(service.Spec);
+        }
     }
 
     /// <summary>Only one service may own an ingress route (host and path). Services that swap routes would wait for
@@ -109,7 +122,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             // Defers updating the stack's services, because their newer specs would get the older content. The rollback
             // restores or removes each of them later. Helm hooks are not deferred, since a rollback does not run them.
             var deferred = new StackObjects(manager.State, revision.Stack).Services
-                .Where(service => !RollbackJobs.IsHook(service.Spec)).Select(service => service.Spec.Name);
+                .Where(service => !SkippedJobs.IsHook(service.Spec)).Select(service => service.Spec.Name);
             return FileVersionWrites.AddAsync(manager, kind, current.Key, Restored, [.. deferred], ct);
         }
         var created = kind.New(FileId.From(manager.Ids.Next()), file.Name);

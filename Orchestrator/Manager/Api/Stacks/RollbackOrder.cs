@@ -41,6 +41,7 @@ internal static class RollbackOrder
             return plan with
             {
                 Warnings = [.. warnings.Values.SelectMany(item => item).Union(commit.Warnings)],
+                OneShots = OneShotMapper.ToDtos(commit.OneShotVerdicts),
                 Deployment = commit.Revisions.TryGetValue(manager.Namespace, out var number) ? number : null,
             };
         }

@@ -19,14 +19,17 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
     {
         var recorded = revision.Services.Select(service => service.Spec).ToList();
         var services = InStartOrder(recorded.Where(spec => !_target.Jobs.IsSkipped(spec)));
-        WarnAboutOneShots(recorded.ToLookup(_target.Jobs.ActionFor));
+        var migrations = recorded.FindAll(_target.Jobs.IsMigration);
+        _draft.Warnings.AddRange(
+            migrations.Select(spec => _target.Jobs.Legacy?.WarningFor(_target.Resolve(spec), spec))
+                .Concat(recorded.Select(_target.Jobs.WarningFor)).OfType<string>());
         AddNetworks();
         var restoredFiles = new RollbackFiles(state, revision, services, _draft).AddAll();
         AddServiceNames();
         foreach (var spec in services)
             AddService(spec, restoredFiles);
         // A skipped migration is still updated if its newer version could be retried. That update ends the retries.
-        foreach (var migration in recorded.Select(_target.Jobs.WithoutRetries).OfType<ServiceSpec>())
+        foreach (var migration in migrations.Select(spec => _target.Jobs.Legacy?.WithoutRetries(spec)).OfType<ServiceSpec>())
             _draft.Restore(StackChangeDto.Service, migration.Name, state.ServiceNamed(migration.Name));
         new RollbackBackupPolicies(state, revision, _draft).AddAll();
         AddRemovals();
@@ -56,23 +59,6 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
                 Visit(dependency.Service);
             ordered.Add(service);
         }
-    }
-
-    private void WarnAboutOneShots(ILookup<RollbackAction, ServiceSpec> byAction)
-    {
-        foreach (var job in byAction[RollbackAction.SkipMigration])
-            if (state.ServiceNamed(job.Name) is not { } kept || !StackObjects.AreSame(kept.Spec, _target.Resolve(job)))
-                _draft.Warn($"one-shot service {job.Name} does not run again, because it may be a migration: to run "
-                    + "its earlier version, deploy the earlier files");
-        foreach (var job in byAction[RollbackAction.SkipOneShot])
-            _draft.Warn($"service {job.Name} is not started again, because it may be a one-shot that changes data: "
-                + "to run it, deploy the earlier files");
-        foreach (var job in byAction[RollbackAction.ReplacePendingMigration])
-            _draft.Warn($"one-shot service {job.Name} runs in its earlier version instead of the one that was "
-                + "waiting, on data that a newer version may have changed");
-        foreach (var job in byAction[RollbackAction.SkipPossibleHook])
-            _draft.Warn($"job {job.Name} is not created again, because it may be an install hook: deploy its "
-                + "manifest to run it");
     }
 
     private void AddNetworks()
@@ -113,7 +99,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
     private void AddRemovals()
     {
         var current = new StackObjects(state, revision.Stack);
-        var services = current.Services.Where(item => !RollbackJobs.IsHook(item.Spec)).Select(item => item.Spec.Name);
+        var services = current.Services.Where(item => !SkippedJobs.IsHook(item.Spec)).Select(item => item.Spec.Name);
         _draft.Remove(StackChangeDto.Service, services, except: revision.Services.Select(old => old.Spec.Name));
         var names = current.ServiceNames.Select(item => item.Spec.Name);
         _draft.Remove(StackChangeDto.ServiceName, names, except: revision.ServiceNames.Select(old => old.Name));

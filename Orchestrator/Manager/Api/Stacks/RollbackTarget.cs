@@ -13,7 +13,7 @@ namespace Orchestrator.Manager.Api.Stacks;
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision)
 {
-    public RollbackJobs Jobs { get; } = new(state, revision);
+    public SkippedJobs Jobs { get; } = new(state, revision);
 
     public static string KindOf(RecordedFile file) => file.IsSecret ? StackChangeDto.Secret : StackChangeDto.Config;
 

@@ -1,15 +1,29 @@
+using Orchestrator.Client.Commands;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
-namespace Orchestrator.Client.Commands.Stacks;
+namespace Orchestrator.Client.Legacy;
 
-/// <summary>Decides when a deployment runs an unchanged one-shot again. A one-shot, such as a database migration, is a
-/// service whose completion other services (its dependents) wait for. A new run is forced by raising the
-/// <c>ForceUpdate</c> counter in the desired spec.</summary>
-internal static class OneShotRetries
+/// <summary>Repeats unchanged one-shots while a manager runs version 0.5 or earlier, and so keeps no records of their
+/// runs. A new run is forced by raising the <c>ForceUpdate</c> counter in the desired spec.</summary>
+internal static class LegacyOneShotRuns
 {
+    /// <param name="changes">with their images resolved</param>
+    public static async Task ForceAsync(Invocation cli, StackChanges changes, CancellationToken ct)
+    {
+        if (!changes.Services.Any(change => change.AwaitedJobs.Any())
+            || await cli.Api.GetFeaturesAsync(ct) is { ClusterFormat: >= Formats.Version06 })
+            return;
+        if (!changes.Services.Any(change => change.Desired.Labels?.ContainsKey(WorkloadLabels.Origin) == true))
+            await RepeatFailedAsync(cli, changes, ct);
+        RepeatForNewInputs(changes);
+    }
+
     /// <summary>Repeats each one-shot whose last run failed, as Docker Compose does.</summary>
-    public static async Task RepeatFailedAsync(Invocation cli, StackChanges changes, CancellationToken ct)
+    private static async Task RepeatFailedAsync(Invocation cli, StackChanges changes, CancellationToken ct)
     {
         var awaited = changes.Services.SelectMany(change => change.AwaitedJobs).ToHashSet(StringComparer.Ordinal);
         foreach (var change in changes.Services.Where(change => awaited.Contains(change.Name)))
@@ -18,8 +32,7 @@ internal static class OneShotRetries
     }
 
     /// <summary>Repeats each one-shot whose input may have changed since its last run, unlike its spec.</summary>
-    /// <param name="changes">with their images resolved</param>
-    public static void RepeatForNewInputs(StackChanges changes)
+    private static void RepeatForNewInputs(StackChanges changes)
     {
         var dependents = changes.Services.SelectMany(change => change.AwaitedJobs, (change, name) => (change, name))
             .ToLookup(pair => pair.name, pair => pair.change);

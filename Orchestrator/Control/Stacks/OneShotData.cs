@@ -1,0 +1,58 @@
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>The data that a one-shot may change: its own volumes, and those of its direct and indirect dependencies.
+/// Finds out whether that data still has the effects of a run. Pure.</summary>
+internal sealed class OneShotData(StateSnapshot state, Service oneShot)
+{
+    /// <summary>The value for <see cref="OneShotRun.Data"/>.</summary>
+    public ImmutableSortedDictionary<string, string> Identities => Stores.Where(store => store.Identities.Count > 0)
+        .ToImmutableSortedDictionary(
+            store => store.Source, store => string.Join(',', store.Identities), StringComparer.Ordinal);
+
+    private List<Store> Stores => field ??=
+    [
+        .. OneShots.DependenciesOf(state, oneShot).Prepend(oneShot).SelectMany(StoresOf)
+            .DistinctBy(store => store.Source),
+    ];
+
+    /// <param name="name">in the form of <see cref="Volume.Name"/></param>
+    public bool Includes(string name) => Stores.Exists(store => store.Copies.Exists(copy => copy.Name == name));
+
+    /// <returns>why the data lacks the effects of the run; null if it has them, or if the run has not ended</returns>
+    public string? LossSince(OneShotRun run)
+    {
+        foreach (var store in Stores)
+        {
+            var rewinds = store.Copies.SelectMany(copy => copy.Rewinds);
+            if (rewinds.Any(rewind => rewind.To < run.EndedAt && run.EndedAt < rewind.At))
+                return $"{store.Subject} was restored to before its last run";
+            // One surviving copy is enough, because the replicas of a database rebuild each other.
+            if (run.Data.TryGetValue(store.Source, out var left) && !left.Split(',').Intersect(store.Identities).Any())
+                return $"{store.Subject} was reset";
+        }
+        return null;
+    }
+
+    private IEnumerable<Store> StoresOf(Service user)
+    {
+        var hasVolumePerSlot = user.Spec.Template.AllMounts().Any(VolumeMounts.IsPerSlot);
+        var slots = hasVolumePerSlot ? Math.Max(1, int.CreateSaturating(state.ReplicasOf(user))) : 1;
+        var mounts = Enumerable.Range(1, slots).SelectMany(slot => VolumeMounts.Of(user.Spec, user.Id, slot));
+        foreach (var volume in mounts.GroupBy(mount => mount.Mount.Source, mount => mount.Name))
+        {
+            var copies = volume.Distinct().SelectMany(name => state.CopiesOf(name)).Where(copy => copy.IsActive)
+                .ToList();
+            yield return new($"volume {volume.Key}", volume.Key, [.. copies.Select(copy => copy.LineageId)], copies);
+        }
+        // The files of a bound path are on one node, so a reset to another node gives the service other data.
+        if (HostPathPins.Of(state, user.Spec) is not { IsConfirmed: true } pin)
+            yield break;
+        foreach (var path in pin.Paths.Where(path => path.IsWritable))
+            yield return new($"path {path.Source}", path.Source, [pin.NodeId.Value], Copies: []);
+    }
+
+    /// <param name="Source">as in the mount, so one template stands for the volumes of all replicas</param>
+    private sealed record Store(string Subject, string Source, List<string> Identities, List<Volume> Copies);
+}

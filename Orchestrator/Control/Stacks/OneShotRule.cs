@@ -1,0 +1,206 @@
+namespace Orchestrator.Control.Stacks;
+
+public enum OneShotAction
+{
+    Run,
+
+    /// <summary>A run with the same inputs is under way, and serves this release too.</summary>
+    Continue,
+    Skip,
+}
+
+/// <param name="Service">with the release's changes</param>
+public sealed record OneShotVerdict(Service Service, OneShotAction Action, string Reason)
+{
+    /// <summary>For a skipped one-shot: the stack now has a version from before its last run.</summary>
+    public bool AbandonsLastRun { get; init; }
+}
+
+/// <summary>Decides whether a release runs a one-shot. This is the only place that does, for deployments, rollbacks,
+/// rotations and deploy webhooks. Pure; one instance per decision.</summary>
+/// <remarks>A one-shot runs if its inputs have changed, if its last run did not complete, or if its data has lost that
+/// run's effects. A rollback runs none. An abandoned or older version runs only if a release names it.</remarks>
+/// <param name="before">the view of the namespace without the release's changes</param>
+/// <param name="after">the same view with them</param>
+internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Service oneShot, Release release)
+{
+    private const string Unchanged = "its inputs have not changed since its last run";
+
+    private readonly Service? _old = before.Service(oneShot.Id);
+    private readonly OneShotInputs _inputs = new(after, oneShot, release.Files);
+
+    private OneShotHistory? History => _old is null ? null : field ??= new(before, _old);
+
+    private IReadOnlyList<OneShotRun> Started => field ??= History?.Started ?? [];
+
+    private OneShotRun? LastRun => Started.Count == 0 ? null : Started[^1];
+
+    private bool WasHeld => _old is { IsHeld: true };
+
+    private string Image => DeployedImages.DigestOf(oneShot.Spec);
+
+    private string RunHint =>
+        $"To run it anyway: swarmnet service run {oneShot.Spec.Name}{Namespaces.Flag(oneShot.Namespace)}";
+
+    public OneShotVerdict Decide()
+    {
+        if (OneShotHistory.HasNoReplicas(after, oneShot))
+            return Skip("it has no replicas");
+        return release.Kind switch
+        {
+            ReleaseKind.Deployment => KeepsOlderImage() ? ForOlderImage() : ForChanges(),
+            ReleaseKind.Rollback => ForRollback(release.Target!),
+            ReleaseKind.Rotation or ReleaseKind.Webhook => IsAbandoned() && !HasNewImage(oneShot)
+                ? Skip($"a rollback has abandoned its last run. {RunHint}", abandons: true)
+                : ForChanges(),
+        };
+    }
+
+    private OneShotVerdict ForChanges()
+    {
+        var request = RequestOfRelease();
+        // A run that has not started yet will also see what this release changes around it.
+        if (IsUnderWay() && !IsForced() && (request is null || !History!.HasStarted(History.UnderWay!)))
+            return Continue();
+        if (LastRun is not { } last)
+            return Run("it has not run yet");
+        var reason = _inputs.ChangeSince(last)
+            ?? (last.Outcome is JobOutcome.Failed or JobOutcome.Stopped ? "its last run did not complete" : null)
+            ?? new OneShotData(after, oneShot).LossSince(last)
+            ?? request
+            ?? (IsForced() ? "a new run was requested" : null)
+            ?? (last.Outcome == JobOutcome.Active ? "its last run may not complete" : null);
+        var notCompared = _inputs.Mounted.Where(files => files.Problem.Length > 0)
+            .Select(files => $". {files.Name} is not compared, because {files.Problem}");
+        return reason is null ? Skip(Unchanged + string.Concat(notCompared)) : Run(reason);
+    }
+
+    /// <summary>The older image runs only on data that has lost the effects of that image's own run.</summary>
+    private OneShotVerdict ForOlderImage()
+    {
+        var ownRun = Started.LastOrDefault(run => run.Outcome == JobOutcome.Complete && ImageOf(run) == Image);
+        if ((ownRun ?? LastRun) is { } run && new OneShotData(after, oneShot).LossSince(run) is { } loss)
+            return Run(loss);
+        return Skip($"the stack keeps an older image than that of its last run. {RunHint}", abandons: true);
+    }
+
+    private OneShotVerdict ForRollback(StackRevision target)
+    {
+        var targetTime = target.Deployment?.StartedAt ?? target.Meta.CreatedAt;
+        if (IsUnderWay() && (target.HasFailed || History!.UnderWay!.RequestedAt <= targetTime))
+            return Continue();
+        // Only "--to" selects a failed revision, and its services must not start without their migration.
+        if (target.HasFailed && !Started.Any(run => run.Outcome == JobOutcome.Complete && HasVersionOf(run)))
+            return Run($"the failed revision {target.Number} has not completed it");
+        if (LastRun is not { } last)
+            return Skip("a rollback runs no one-shot");
+        // Project files on the node stay as they are, so only the records show that a later release has changed them.
+        var runOfTarget = Started.LastOrDefault(run => run.RequestedAt <= targetTime) ?? last;
+        var hasLaterFiles = runOfTarget.Files.Any(pair => last.Files.GetValueOrDefault(pair.Key) != pair.Value);
+        return Skip("a rollback runs no one-shot", abandons: hasLaterFiles || !HasVersionOf(last));
+    }
+
+    // Causes other than the one-shot's own inputs
+
+    /// <returns>why the release repeats the one-shot although its inputs may be the same, or null</returns>
+    private string? RequestOfRelease()
+    {
+        if (release.Kind == ReleaseKind.Rotation)
+            return null;
+        // Identical deployments that overlap share one run.
+        var isShared = IsUnderWay() && !release.Services.Any(HasChanged);
+        if (ServiceOptions.Run.Of(oneShot.Spec) == RunPolicy.EveryRelease && !isShared)
+            return "it runs in every release";
+        // A pipeline may call the webhooks of the one-shot and of its dependents in turn, and expects one run.
+        return release.Kind == ReleaseKind.Webhook ? null : NewVolumeOfDependency() ?? NewImageOfDependent();
+
+        bool HasChanged(string name) => before.ServiceNamed(name)?.Revision != after.ServiceNamed(name)?.Revision;
+    }
+
+    /// <summary>A dependency that is created again, or gets another volume, may start empty.</summary>
+    private string? NewVolumeOfDependency() => (
+        from dependency in ServiceOptions.DependsOn.Of(oneShot.Spec)
+        let service = after.ResolveService(dependency.Service)
+        where service is not null && VolumesOf(service).Except(VolumesOf(before.Service(service.Id))).Any()
+        select $"{service.Spec.Name} may start with an empty volume").FirstOrDefault();
+
+    private static IEnumerable<string> VolumesOf(Service? service) => service is null
+        ? []
+        : service.Spec.Template.AllMounts().Where(mount => mount.Type == MountType.Volume).Select(item => item.Source);
+
+    /// <summary>Covers changes that leave no record: project files that are not compared, and a database that the user
+    /// has restored by hand after taking a release back.</summary>
+    private string? NewImageOfDependent() => OneShots.DependentsOf(after, oneShot).Where(HasNewImage)
+        .Where(dependent => _inputs.Mounted.Count > 0 || DeployedImages.DigestOf(dependent.Spec) == Image
+            || (before.Service(dependent.Id) is { PreviousRevision: not null } old && IsRolledBack(old)))
+        .Select(dependent => $"{dependent.Spec.Name} gets a new image").FirstOrDefault();
+
+    /// <summary>Clients before version 0.6 raise the counter. More replicas need a run too.</summary>
+    private bool IsForced() => _old is not null && (_old.Spec.Template.ForceUpdate != oneShot.Spec.Template.ForceUpdate
+        || (!oneShot.Spec.Mode.IsJob && before.ReplicasOf(_old) < after.ReplicasOf(oneShot)));
+
+    // Older and abandoned versions
+
+    /// <summary>Whether the image is merely carried over from the last successful revision, as without a build, and
+    /// another image has run since. The files name an older image with its digest, or with another tag.</summary>
+    private bool KeepsOlderImage()
+    {
+        if (StackObjects.StackOf(oneShot) is not { } stack
+            || release.BuiltImages.Any(built => DeployedImages.DigestOf(built) == Image))
+            return false;
+        var revisions = new StackRevisions(before, stack);
+        var kept = RecordedIn(revisions.LastSucceeded);
+        if (kept is null || DeployedImages.DigestOf(DeployedImages.Of(kept)) != Image)
+            return false;
+        // The records of a removed service are gone, but the stack's history has its later images.
+        var newer = LastRun is { } last
+            ? History!.SpecOf(last)
+            : revisions.All.Select(revision => RecordedIn(revision)?.Spec).OfType<ServiceSpec>()
+                .SkipWhile(HasOtherImage).LastOrDefault(HasOtherImage);
+        return newer is not null && HasOtherImage(newer)
+            && WrittenImageOf(oneShot.Spec) == WrittenImageOf(newer).Split('@')[0];
+
+        RecordedService? RecordedIn(StackRevision? revision) =>
+            revision?.Services.FirstOrDefault(service => service.Spec.Name == oneShot.Spec.Name);
+
+        bool HasOtherImage(ServiceSpec spec) => DeployedImages.DigestOf(spec) != Image;
+
+        static string WrittenImageOf(ServiceSpec spec) =>
+            spec.Labels.GetValueOrDefault(StackLabels.Image) ?? spec.Template.Container.Image.Split('@')[0];
+    }
+
+    private bool IsAbandoned()
+    {
+        if (History?.Runs is not [.., var newest])
+            return WasHeld;
+        if (newest.IsAbandoned || WasHeld)
+            return newest.IsAbandoned;
+        // The rollback of a single service, by a user or after a failure, leaves no mark on the one-shot.
+        var dependents = OneShots.DependentsOf(before, _old!).ToList();
+        return dependents.Count > 0 && dependents.TrueForAll(dependent => IsRolledBack(dependent)
+            && (newest.Outcome == JobOutcome.Failed || HasLeftImageOfOneShot(dependent)));
+
+        bool HasLeftImageOfOneShot(Service dependent) => DeployedImages.DigestOf(dependent.Spec) != ImageOf(newest)
+            && before.Revision(dependent.Id, dependent.UpdateStatus!.From ?? 0) is { } undone
+            && DeployedImages.DigestOf(undone.Spec) == ImageOf(newest);
+    }
+
+    private static bool IsRolledBack(Service service) =>
+        service.UpdateStatus?.State is UpdateState.RollbackStarted or UpdateState.RollbackCompleted;
+
+    private bool IsUnderWay() => History?.UnderWay is { } run && _inputs.ChangeSince(run) is null;
+
+    private bool HasVersionOf(OneShotRun run) => _inputs.VersionChangeSince(run) is null;
+
+    private bool HasNewImage(Service service) => before.Service(service.Id) is { } old
+        && old.Spec.Template.Container.Image != service.Spec.Template.Container.Image;
+
+    private string? ImageOf(OneShotRun run) => History!.SpecOf(run) is { } spec ? DeployedImages.DigestOf(spec) : null;
+
+    private OneShotVerdict Run(string reason) => new(oneShot, OneShotAction.Run, reason);
+
+    private OneShotVerdict Continue() => new(oneShot, OneShotAction.Continue, "its run has not ended yet");
+
+    private OneShotVerdict Skip(string reason, bool abandons = false) =>
+        new(oneShot, OneShotAction.Skip, reason) { AbandonsLastRun = abandons };
+}
