@@ -10,6 +10,9 @@ internal sealed class SkippingClock : TimeProvider
 
     public TimeSpan Elapsed { get; private set; }
 
+    /// <summary>Called with the duration of each sleep, to let a simulated cluster work meanwhile.</summary>
+    public Action<TimeSpan> OnSleep { get; init; } = _ => { };
+
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
     public override long GetTimestamp() => Elapsed.Ticks;
@@ -23,6 +26,7 @@ internal sealed class SkippingClock : TimeProvider
         if (state is Task)
         {
             Elapsed += dueTime;
+            OnSleep(dueTime);
             time.Advance(dueTime);
         }
         return timer;

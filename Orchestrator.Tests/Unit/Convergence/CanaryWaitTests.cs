@@ -1,4 +1,5 @@
 using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Legacy;
 
 namespace Orchestrator.Tests.Unit.Convergence;
 

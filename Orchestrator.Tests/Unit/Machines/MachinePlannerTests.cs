@@ -1,7 +1,7 @@
 using System.Text;
 using Orchestrator.Client.CommandLine;
 using Orchestrator.Client.Commands.Machines;
-using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Contracts;
 using Orchestrator.Tests.Unit.Rules;
 
@@ -72,7 +72,7 @@ internal sealed class MachinePlannerTests
     [TestCase(false, "running", true)]
     [TestCase(false, "shutdown", false)]
     public void A_drain_does_not_wait_for_reports_from_a_node_that_is_down(bool ready, string desired, bool waits) => Assert.That(
-        DrainWatcher.Remains(new() { DesiredState = desired, Status = new() { State = "running" } }, Node("h2", "worker", ready)), Is.EqualTo(waits));
+        LegacyDrains.Remains(new() { DesiredState = desired, Status = new() { State = "running" } }, Node("h2", "worker", ready)), Is.EqualTo(waits));
 
     [Test]
     public void Only_missing_packages_are_installed_and_only_with_apt()

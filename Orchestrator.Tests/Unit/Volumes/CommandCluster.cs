@@ -1,4 +1,5 @@
 using System.Text;
+using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
@@ -28,6 +29,9 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
 
     /// <summary>Called after each write of the API.</summary>
     public Action AfterWrite { get; set; } = () => { };
+
+    /// <summary>Changes the client's environment.</summary>
+    public Func<CliContext, CliContext> ChangeClient { get; set; } = context => context;
 
     public static Task<CommandCluster> StartAsync(int level = Formats.DataSafety) =>
         StartAsync(new VolumeCluster(level));
@@ -68,7 +72,7 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
     public async Task<CliOutcome> RunAsync(string line, string compose = "")
     {
         var outcome = await CliRun.RunAsync(
-            context => context with
+            context => ChangeClient(context with
             {
                 Folder = Folder,
                 SshDestination = () => $"ann@{Hostname}",
@@ -80,7 +84,7 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
                     _ when path == $"{Folder}/compose.yaml" => compose,
                     _ => throw new FileNotFoundException(path),
                 }),
-            },
+            }),
             ["-H", host.Address.Replace("http:", "tcp:", StringComparison.Ordinal), .. ShellWords.Split(line)]);
         if (RunsTasks)
             cluster.Run();

@@ -9,7 +9,7 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
 
     private ObservedService? _last;
 
-    /// <inheritdoc cref="ConvergenceTracker.AwaitsReplicas"/>
+    /// <summary>The command has changed the number of replicas, which also applies during a canary stage.</summary>
     public bool AwaitsReplicas { get; init; }
 
     public ServiceSnapshot? LastSeen => _last?.State;
@@ -21,15 +21,17 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
     {
         var observer = new ServiceObserver(cli, printer);
         var failures = new FailureReporter(cli, printer);
-        var tracker = new ConvergenceTracker(isRollback) { AwaitsReplicas = AwaitsReplicas };
+        var reader = new RolloutReader(isRollback, AwaitsReplicas);
         var poller = new Poller(cli.Context.Clock, Period, line => printer?.Note(line))
         {
             OutageWarnings = () => OutageWarnings.Of(LastSeen),
         };
         try
         {
-            return await poller.WithinAsync(timeout, PollAsync, ct)
-                ? ExitCode.Ok
+            if (await poller.WithinAsync(timeout, PollAsync, ct))
+                return ExitCode.Ok;
+            return _last is { HasReadyTasks: true }
+                ? EndDuringMonitorPeriod(cli, "service", _last.State.Name)
                 : throw TimedOut(service, timeout ?? TimeSpan.Zero);
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
@@ -42,15 +44,22 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
 
         async Task<bool> PollAsync(CancellationToken token)
         {
-            var snapshot = await observer.ReadAsync(service, token);
-            var progress = ProgressEvaluator.Evaluate(snapshot);
-            _last = new ObservedService(snapshot, progress, tracker.Evaluate(snapshot, progress, cli.Now));
-            printer?.Show(snapshot, progress, _last.Rollout);
+            _last = reader.Read(await observer.ReadAsync(service, token), cli.Now);
+            printer?.Show(_last.State, _last.Progress, _last.Rollout);
             await failures.ReportAsync([_last], token);
             if (_last.HasFailed)
                 throw Failed(_last);
             return _last.IsConverged;
         }
+    }
+
+    /// <summary>A timeout that is shorter than the monitor period does not fail tasks that are ready.</summary>
+    /// <param name="kind"><c>service</c> or <c>stack</c></param>
+    public static int EndDuringMonitorPeriod(Invocation cli, string kind, string name)
+    {
+        cli.Error.WriteLine($"The tasks of {kind} {name} are ready, but the timeout ended before the monitor period.");
+        cli.Error.WriteLine($"Check for later crashes: swarmnet {kind} ps {name}");
+        return ExitCode.Ok;
     }
 
     public static CliException Failed(ObservedService observed)
@@ -64,6 +73,7 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
             RolloutPhase.RolledBack => $"See why the new tasks failed: swarmnet service ps {service.Name}",
             RolloutPhase.Ended => $"See the task logs: swarmnet service logs {service.Name}\n"
                 + $"Run it again: swarmnet service update --force {service.Name}",
+            RolloutPhase.CrashLoop => $"The tasks are still restarted. See: swarmnet service logs {service.Name}",
             _ => $"See why: swarmnet service ps {service.Name}\nRoll back: swarmnet service rollback {service.Name}",
         };
         return new CliException(ExitCode.NotConverged, message, Reasons(progress), hint);

@@ -45,11 +45,13 @@ internal static class ProgressLines
         rollout.Kind switch
     {
         RolloutPhase.Verifying => "verify: waiting to confirm that tasks are stable",
+        RolloutPhase.Monitoring => $"verify: {rollout.Message}",
         RolloutPhase.Converged when rollout.Message.Length > 0 => rollout.Message,
         RolloutPhase.Converged when progress.HasRunning || progress.Total == 0 =>
             $"verify: service {service.Name} converged",
         RolloutPhase.Converged => $"verify: service {service.Name} completed",
-        RolloutPhase.Waiting or RolloutPhase.Paused or RolloutPhase.RolledBack or RolloutPhase.Ended => null,
+        RolloutPhase.Waiting or RolloutPhase.Paused or RolloutPhase.RolledBack or RolloutPhase.Ended
+            or RolloutPhase.CrashLoop => null,
     };
 
     public static string Line(SlotProgress slot, int width, LineStyle style)

@@ -19,7 +19,7 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
 
     public async Task<ServiceSnapshot> ReadAsync(string id, CancellationToken ct)
     {
-        var service = await cli.Api.GetServiceAsync(id, ct);
+        var service = await cli.Api.GetServiceWithRolloutAsync(id, ct);
         var tasks = await ReadTasksAsync(new("service", service.Id), ct);
         return Observe(service, tasks.Current, tasks.Outdated);
     }
@@ -27,7 +27,7 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
     public async Task<IReadOnlyList<ServiceSnapshot>> ReadAllAsync(
         KeyValuePair<string, string> labelFilter, CancellationToken ct)
     {
-        var services = await cli.Api.ListServicesAsync(FilterSyntax.ToJson([labelFilter]), withStatus: false, ct);
+        var services = await cli.Api.ListServicesWithRolloutsAsync(FilterSyntax.ToJson([labelFilter]), ct);
         var tasks = await ReadTasksAsync(labelFilter, ct);
         var current = tasks.Current.ToLookup(task => task.ServiceId);
         var outdated = tasks.Outdated.ToLookup(task => task.ServiceId);
@@ -75,12 +75,14 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
         var currentRun = service.JobStatus?.Runs is [.., var newest] && newest.Number == iteration ? newest : null;
         return new ServiceSnapshot(service.Spec.Name ?? service.Id, kind, (int)Math.Min(desired, int.MaxValue))
         {
+            Rollout = service.Rollout,
             UpdateState = service.UpdateStatus?.State ?? "",
             UpdateMessage = service.UpdateStatus?.Message ?? "",
             UpdateCode = service.UpdateStatus?.Code
                 ?? LegacyErrors.UpdateCodeOf(service.UpdateStatus?.Message ?? ""),
             IsCanary = service.UpdateStatus?.Canary > 0,
             FirstRunAt = iteration == 0 ? service.JobStatus?.NextExecution : null,
+            IsScheduled = service.JobStatus?.NextExecution is not null,
             Outcome = currentRun?.Outcome ?? "",
             OutcomeMessage = currentRun?.Message ?? "",
             Tasks = tasks.Where(task => iteration is null || (task.JobIteration?.Index ?? 0) == iteration)

@@ -11,6 +11,9 @@ internal enum ServiceKind
 /// <param name="Desired">the desired number of running tasks, or of completions for a job; unused if global</param>
 internal sealed record ServiceSnapshot(string Name, ServiceKind Kind, int Desired)
 {
+    /// <summary>The managers' verdict; null if they are too old to give one.</summary>
+    public RolloutDto? Rollout { get; init; }
+
     /// <summary>The API's value; "" if there is no update.</summary>
     public string UpdateState { get; init; } = "";
 
@@ -28,6 +31,8 @@ internal sealed record ServiceSnapshot(string Name, ServiceKind Kind, int Desire
 
     /// <summary>The time of a job's first run; null if the job has already run or is not scheduled.</summary>
     public DateTimeOffset? FirstRunAt { get; init; }
+
+    public bool IsScheduled { get; init; }
 
     /// <summary>The tasks with the current spec, including those that have ended.</summary>
     public IReadOnlyList<ObservedTask> Tasks { get; init; } = [];

@@ -5,7 +5,10 @@ internal sealed record ObservedService(ServiceSnapshot State, ServiceProgress Pr
 {
     public bool IsConverged => Rollout.Kind == RolloutPhase.Converged;
 
-    public bool HasFailed => Rollout.Kind is RolloutPhase.Paused or RolloutPhase.RolledBack or RolloutPhase.Ended;
+    public bool HasReadyTasks => Rollout.Kind is RolloutPhase.Converged or RolloutPhase.Monitoring;
+
+    public bool HasFailed =>
+        Rollout.Kind is RolloutPhase.Paused or RolloutPhase.RolledBack or RolloutPhase.Ended or RolloutPhase.CrashLoop;
 }
 
 /// <summary>Renders a stack's progress as lines of text. Pure.</summary>
@@ -35,6 +38,7 @@ internal static class StackLines
             : $"{snapshot.Name}: {progress.Done} out of {progress.Total} tasks" + (rollout.Kind switch
             {
                 RolloutPhase.Verifying => ", waiting to confirm that tasks are stable",
+                RolloutPhase.Monitoring => $", {rollout.Message}",
                 RolloutPhase.Converged when snapshot.IsUnverified => $", {snapshot.UpdateMessage}", // no new task ran
                 RolloutPhase.Converged => snapshot.IsJob ? " completed" : ", converged",
                 _ when snapshot.UpdateState == "rollback_started" => $", rolling back: {snapshot.UpdateMessage}",

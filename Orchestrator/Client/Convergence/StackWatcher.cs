@@ -12,7 +12,7 @@ internal sealed class StackWatcher(Invocation cli, string stack)
     private IReadOnlyList<ObservedService> _last = [];
     private DeploymentStatusDto? _leaderStatus;
 
-    /// <summary>The revision whose outcome the leader reports; null if this client evaluates convergence.</summary>
+    /// <summary>The revision whose outcome the leader reports; null to await the verdict on each service.</summary>
     public ulong? Revision { get; init; }
 
     /// <summary>The wait has ended because the deployment is paused until its canaries are promoted.</summary>
@@ -28,8 +28,8 @@ internal sealed class StackWatcher(Invocation cli, string stack)
         IEnumerable<string> services, IReadOnlySet<string> unchanged, ProgressPrinter? printer, TimeSpan? timeout,
         CancellationToken ct)
     {
-        var trackers = services.ToImmutableSortedDictionary(
-            name => name, name => new ConvergenceTracker(isRollback: unchanged.Contains(name)), StringComparer.Ordinal);
+        var readers = services.ToImmutableSortedDictionary(
+            name => name, name => new RolloutReader(isRollback: unchanged.Contains(name)), StringComparer.Ordinal);
         var observer = new ServiceObserver(cli, printer);
         var failures = new FailureReporter(cli, printer);
         var poller = new Poller(cli.Context.Clock, Period, line => printer?.Note(line))
@@ -38,8 +38,10 @@ internal sealed class StackWatcher(Invocation cli, string stack)
         };
         try
         {
-            return await poller.WithinAsync(timeout, PollAsync, ct)
-                ? ExitCode.Ok
+            if (await poller.WithinAsync(timeout, PollAsync, ct))
+                return ExitCode.Ok;
+            return OnlyMonitorPeriodRemains
+                ? ConvergenceWatcher.EndDuringMonitorPeriod(cli, "stack", stack)
                 : throw TimedOut(timeout ?? TimeSpan.Zero);
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
@@ -55,20 +57,24 @@ internal sealed class StackWatcher(Invocation cli, string stack)
             _leaderStatus = Revision is { } number ? await ReadStatusAsync(number, token) : null;
             var observed = (await observer.ReadAllAsync(StackNames.Filter(stack), token))
                 .ToDictionary(service => service.Name, StringComparer.Ordinal);
-            var removedName = trackers.Keys.FirstOrDefault(name => !observed.ContainsKey(name));
+            var removedName = readers.Keys.FirstOrDefault(name => !observed.ContainsKey(name));
             if (_leaderStatus?.State == DeploymentStatusDto.Superseded)
                 throw Superseded(removedName);
             if (_leaderStatus is null && removedName is not null)
                 throw new CliException(ExitCode.NotFound, $"service {removedName} was removed during the deployment");
-            _last = [.. trackers.Where(pair => observed.ContainsKey(pair.Key))
+            _last = [.. readers.Where(pair => observed.ContainsKey(pair.Key))
                 .Select(pair => Evaluate(observed[pair.Key], pair.Value))];
             printer?.Show(_last);
             await failures.ReportAsync(_last, token);
-            return _leaderStatus is null ? IsDoneByOwnEvaluation() : IsDoneByLeader(_leaderStatus);
+            return _leaderStatus is null ? AreServicesDone() : IsDoneByLeader(_leaderStatus);
         }
     }
 
-    private bool IsDoneByOwnEvaluation()
+    private bool OnlyMonitorPeriodRemains => Revision is null
+        ? _last.Count > 0 && _last.All(service => service.HasReadyTasks)
+        : _leaderStatus?.Code == RolloutDto.Monitoring;
+
+    private bool AreServicesDone()
     {
         if (_last.Any(service => service.HasFailed))
             throw Failed();
@@ -93,24 +99,27 @@ internal sealed class StackWatcher(Invocation cli, string stack)
         removed is null ? null : $"service {removed} was removed during the deployment",
         $"Nothing further is pruned. See: swarmnet stack history {stack}");
 
-    private ObservedService Evaluate(ServiceSnapshot observed, ConvergenceTracker tracker)
+    private ObservedService Evaluate(ServiceSnapshot snapshot, RolloutReader reader)
     {
-        var progress = ProgressEvaluator.Evaluate(observed);
-        var rollout = tracker.Evaluate(observed, progress, cli.Now);
-        if (_leaderStatus?.State == DeploymentStatusDto.Succeeded && rollout.Kind != RolloutPhase.Converged)
-            rollout = new RolloutState(RolloutPhase.Converged);
-        return new ObservedService(observed, progress, rollout);
+        var service = reader.Read(snapshot, cli.Now);
+        return _leaderStatus?.State == DeploymentStatusDto.Succeeded && !service.IsConverged
+            ? service with { Rollout = new RolloutState(RolloutPhase.Converged) }
+            : service;
     }
+
+    /// <summary>A deployment has its own rule for crash loops, and does not wait for scheduled runs.</summary>
+    private bool ExplainsFailure(ObservedService service) => service.HasFailed
+        && (_leaderStatus is null || (service.Rollout.Kind != RolloutPhase.CrashLoop && !service.State.IsScheduled));
 
     /// <summary>A failed service ends the wait: the others continue, but may wait for it forever.</summary>
     private CliException Failed()
     {
-        var failed = _last.Where(service => service.HasFailed).Select(ConvergenceWatcher.Failed).ToArray();
+        var failed = _last.Where(ExplainsFailure).Select(ConvergenceWatcher.Failed).ToArray();
         var undo = $"Undo the whole deployment: swarmnet stack rollback {stack}";
         if (failed.Length == 0)
             return new CliException(
                 ExitCode.NotConverged, SanitizedText.Of(_leaderStatus!.Message ?? ""), null,
-                $"See why: swarmnet stack ps {stack}{(IsDeployment ? $"\n{undo}" : "")}");
+                _leaderStatus.Hint ?? $"See why: swarmnet stack ps {stack}{(IsDeployment ? $"\n{undo}" : "")}");
         foreach (var failure in failed[..^1])
             cli.Hints.Apply(failure).WriteTo(cli.Error);
         var last = failed[^1];

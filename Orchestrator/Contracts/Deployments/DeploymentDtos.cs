@@ -27,6 +27,9 @@ public sealed record DeploymentDto
     public IReadOnlyList<string>? BuiltImages { get; set; }
 
     public IReadOnlyList<ProjectFilesDto>? ProjectFiles { get; set; }
+
+    /// <summary>The services whose volumes must get the uploaded project files, or else the deployment fails.</summary>
+    public IReadOnlyList<string>? UploadServices { get; set; }
 }
 
 public sealed record DeploymentRequestDto
@@ -107,6 +110,12 @@ public sealed record DeploymentStatusDto
 
     /// <summary>What the deployment waits for, why it has failed, or which revision has superseded it.</summary>
     public string? Message { get; set; }
+
+    /// <summary><c>monitoring</c> if all tasks are ready, and only a stated monitor period remains.</summary>
+    public string? Code { get; set; }
+
+    /// <summary>How to remedy the failure, if its cause is known.</summary>
+    public string? Hint { get; set; }
 
     /// <summary>The number of the revision that has superseded this one.</summary>
     public ulong? Successor { get; set; }

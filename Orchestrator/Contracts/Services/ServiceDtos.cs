@@ -29,6 +29,10 @@ public sealed record ServiceDto
     /// <summary>Not in Docker's API; absent unless the service is a one-shot.</summary>
     public OneShotDto? OneShot { get; set; }
 
+    /// <summary>Only with <c>rollout=true</c> and in the cluster watch stream, once no manager is older than 0.5.
+    /// </summary>
+    public RolloutDto? Rollout { get; set; }
+
     /// <summary>URLs of the service's domains; only if the gateway uses ports other than 80 and 443.</summary>
     [JsonPropertyName("URLs")]
     public IReadOnlyList<string>? Urls { get; set; }
@@ -93,6 +97,30 @@ public sealed record UpdateStatusDto
 
     /// <summary>The number of canary tasks, if the update is paused for the canary and not by a failure.</summary>
     public int? Canary { get; set; }
+}
+
+/// <summary>Not in Docker's API: the managers' verdict on the last change of a service.</summary>
+public sealed record RolloutDto
+{
+    public const string Pending = "pending";
+    public const string Ready = "ready";
+    public const string AwaitsPromotion = "awaits_promotion";
+    public const string Failed = "failed";
+
+    public const string Verifying = "verifying";
+    public const string Monitoring = "monitoring";
+    public const string Scaling = "scaling";
+    public const string Paused = "paused";
+    public const string CrashLoop = "crash_loop";
+
+    /// <summary>pending, ready, awaits_promotion or failed.</summary>
+    public string State { get; set; } = "";
+
+    /// <summary>May qualify the state. For pending: verifying, or monitoring if only a stated monitor period remains.
+    /// For awaits_promotion: scaling. For failed: paused or crash_loop.</summary>
+    public string? Code { get; set; }
+
+    public string? Message { get; set; }
 }
 
 public sealed record ServiceStatusDto

@@ -68,6 +68,12 @@ public sealed record StackRollbackDto
 
     /// <summary>The number of the revision to follow; absent in a plan.</summary>
     public ulong? Deployment { get; set; }
+
+    /// <summary>The services that may get earlier project files, which are stored as secrets.</summary>
+    public IEnumerable<string> UploadServices() => Changes.Any(change => change.Kind == StackChangeDto.Secret)
+        ? Changes.Where(change => change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Update })
+            .Select(change => change.Name)
+        : [];
 }
 
 public sealed record IgnoredHostAccessDto

@@ -70,6 +70,9 @@ public sealed record TaskStatusDto
     /// <summary>Not in Docker's API: the limit that keeps an update or a drain from stopping the task.</summary>
     public string? StopBlockedBy { get; set; }
 
+    /// <summary>Not in Docker's API: only for a task on a drained node, in a list that is filtered by node.</summary>
+    public TaskDrainDto? Drain { get; set; }
+
     /// <summary>Not in Docker's API: whether the task is its service's primary; absent without a role probe.</summary>
     public bool? Primary { get; set; }
 
@@ -79,6 +82,23 @@ public sealed record TaskStatusDto
     public IReadOnlyList<PodContainerStatusDto>? Containers { get; set; }
 
     public PortStatusDto PortStatus { get; set; } = new();
+}
+
+/// <summary>The managers' verdict on a task of a drained node. The drain is complete when all tasks are done.</summary>
+public sealed record TaskDrainDto
+{
+    public const string Leaving = "leaving";
+    public const string Blocked = "blocked";
+    public const string Done = "done";
+
+    /// <summary>leaving, blocked or done. No deadline will stop a blocked task.</summary>
+    public string State { get; set; } = "";
+
+    /// <summary>Why the task remains, as a phrase that follows its name.</summary>
+    public string? Message { get; set; }
+
+    /// <summary>The obstacle, if the task is blocked.</summary>
+    public string? BlockedBy { get; set; }
 }
 
 public sealed record ContainerStatusDto

@@ -112,7 +112,7 @@ public static class NodeEviction
     }
 
     /// <summary>Whether the task is a sidecar of a protected task that has not been told to stop yet.</summary>
-    private static bool HasProtectedOwner(StateSnapshot state, ServiceTask task) =>
+    internal static bool HasProtectedOwner(StateSnapshot state, ServiceTask task) =>
         DisruptionCheck.WithDependencies(state, task).Skip(1) // the first is the task itself
             // By rule 1, a global task waits for the non-global tasks. So a non-global sidecar must not wait for it.
             .Where(owner => IsOfGlobalService(task) || !IsOfGlobalService(owner))

@@ -17,7 +17,7 @@ internal sealed class CrashLoops(
     public RolloutStatus? StatusOf(ServiceRollout rollout)
     {
         var spec = rollout.Service.Spec;
-        if (rollout.UpToDateTasks.Where(rollout.IsRecovering).MaxBy(CrashesOf) is not { } task || HasRetryLimit(spec))
+        if (WorstTaskOf(rollout) is not { } task || HasRetryLimit(spec))
             return null;
         var restartsInPlace = task.Status.Restarts > 0; // otherwise, this task is the crashed task's replacement
         var crashedTask = restartsInPlace ? task : context.State.ReplacedTaskOf(task);
@@ -34,6 +34,18 @@ internal sealed class CrashLoops(
             && WereOthersReady(rollout, lastRunStart);
         return new(isLoop ? RolloutStage.Failed : RolloutStage.Pending, reason);
     }
+
+    /// <returns>null unless the service has failed by a crash loop whose last task had been ready</returns>
+    public RolloutStatus? LoopAfterReadiness(ServiceRollout rollout) =>
+        WorstTaskOf(rollout) is { Status.Restarts: 0 } task && CrashesOf(task) >= Restarts.CrashLoop
+        && context.State.ReplacedTaskOf(task) is { } crashed
+        && crashed.Meta.UpdatedAt - crashed.RunningSince >= ServiceRollout.StableTime
+        && StatusOf(rollout) is { Stage: RolloutStage.Failed } failure
+            ? failure with { Detail = RolloutDetail.CrashLoop }
+            : null;
+
+    private static ServiceTask? WorstTaskOf(ServiceRollout rollout) =>
+        rollout.UpToDateTasks.Where(rollout.IsRecovering).MaxBy(CrashesOf);
 
     /// <summary>A service without a <see cref="ReadyAt"/> time is ignored.</summary>
     private bool WereOthersReady(ServiceRollout crashing, DateTimeOffset time) => services

@@ -122,7 +122,10 @@ public static class DeploymentLifecycle
             RolloutStage.Failed => revision with
             {
                 HasFailed = !deployment.WasReady, // a failed redeployment does not undo an earlier success
-                Deployment = deployment with { State = DeploymentState.Failed, Message = status.Reason },
+                Deployment = deployment with
+                {
+                    State = DeploymentState.Failed, Message = status.Reason, Hint = status.Hint,
+                },
             },
             _ => revision,
         };

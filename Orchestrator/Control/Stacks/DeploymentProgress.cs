@@ -29,17 +29,28 @@ public static class DeploymentProgress
             statuses.Add((rollout.Service.Spec.Name, OfService(context, rollout, crashLoops)));
         if (statuses.Count == 0)
             return RolloutStatus.Ready;
-        // Within the worst stage, prefer a status that has a reason.
-        var (name, worst) = statuses.MaxBy(item => (item.Status.Stage, item.Status.Reason.Length > 0));
+        // A node reports unapplied files when it starts the task. Other failures are more specific, and come first.
+        if (statuses.TrueForAll(item => HasReadyTasks(item.Status) || item.Status.Stage == RolloutStage.AwaitsPromotion)
+            && RequiredUploads.FailureOf(context.State, revision, rollouts) is { } failure)
+            return failure;
+        var areTasksReady = statuses.TrueForAll(item => HasReadyTasks(item.Status));
         // A deployment succeeds only after earlier database migration jobs have ended. An external revision does not
         // wait: it records changes made outside of stack deploy, such as by service update.
-        if (worst.Stage == RolloutStage.Ready && !revision.IsExternal
+        if (areTasksReady && !revision.IsExternal
             && OneShots.EarlierMigration(context.State, revision) is { } migration)
             return new(RolloutStage.Pending, $"waiting for {OneShotWaits.Describe(context.State, migration)}");
+        // Within the worst stage, prefer a status that has a reason.
+        var (name, worst) = statuses.MaxBy(item => (item.Status.Stage, item.Status.Reason.Length > 0));
         return new(
             worst.Stage, worst.Reason.Length > 0 ? $"service {name}: {worst.Reason}" : "",
-            statuses.Min(item => item.Status.RequeueAt));
+            statuses.Min(item => item.Status.RequeueAt))
+        {
+            Detail = areTasksReady && deployment.Removals.IsEmpty ? worst.Detail : RolloutDetail.None,
+        };
     }
+
+    private static bool HasReadyTasks(RolloutStatus status) =>
+        status is { Stage: RolloutStage.Ready } or { Detail: RolloutDetail.Monitoring };
 
     private static bool HasDeployedSpec(Service service, ServiceSpec deployed)
     {
@@ -64,7 +75,8 @@ public static class DeploymentProgress
     private static RolloutStatus OfService(ReconcileContext context, ServiceRollout rollout, CrashLoops crashLoops)
     {
         var status = rollout.Decide();
-        if (status.Stage == RolloutStage.Pending && crashLoops.StatusOf(rollout) is { } crashes)
+        if (status is { Stage: RolloutStage.Pending, Detail: not RolloutDetail.Monitoring }
+            && crashLoops.StatusOf(rollout) is { } crashes)
             return crashes with { RequeueAt = status.RequeueAt ?? crashes.RequeueAt };
         // HTTP routes that move here from another service must be cut over before this service counts as ready.
         return status.Stage == RolloutStage.Ready && !rollout.Service.PendingRoutes.IsEmpty

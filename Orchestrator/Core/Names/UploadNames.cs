@@ -15,4 +15,14 @@ public static class UploadNames
 
     /// <summary>The prefix of a task's notice that the uploaded files were not copied to its volume.</summary>
     public const string NotApplied = "the uploaded files were not applied";
+
+    /// <summary>The remedies for a volume that cannot get the uploaded files.</summary>
+    public const string PopulateHint =
+        "If the image has these files, remove the mount. If tasks only read them, add :ro. "
+        + "If the volume holds data, move the local files away, or mount it by its name with \"external: true\". "
+        + "To start again with the local files, remove the service and the volume.";
+
+    /// <summary>The error of a deployment or rollback whose uploaded files were not copied to a volume.</summary>
+    public static string Missing(bool isRollback) =>
+        $"tasks do not have the {(isRollback ? "earlier" : "local")} files of their project paths";
 }

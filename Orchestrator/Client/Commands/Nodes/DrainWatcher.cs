@@ -1,18 +1,21 @@
 using Orchestrator.Client.Commands.Scheduling;
 using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Transport;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
+internal sealed record RemainingTask(NamespaceView View, TaskRow Row, TaskDrainDto Drain);
+
+/// <summary>Prints the managers' verdict on each task of a drained node, until no task remains.</summary>
 internal static class DrainWatcher
 {
     private const int MaxListed = 5;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Longer than the default drain deadline, so that only tasks that outlast it count as blocked.</summary>
-    /// <remarks>Only tasks with both a volume and a disruption budget keep running after that deadline.</remarks>
+    /// <summary>How long the command waits for a blocked task while no other task leaves. The obstacle may pass, as
+    /// when another replica becomes ready. Longer than the default drain deadline.</summary>
     private static readonly TimeSpan BlockedTimeout = TimeSpan.FromSeconds(70);
 
     public static async Task WaitAsync(Invocation cli, string node, CancellationToken ct)
@@ -34,8 +37,7 @@ internal static class DrainWatcher
             if (blocked is null || tasks.Count < previousCount)
                 progressAt = poller.ObservedTime;
             previousCount = tasks.Count;
-            var hasOwnDeadline = current.Spec.Labels?.ContainsKey(LabelNames.DrainDeadline) == true;
-            if (!hasOwnDeadline && poller.ObservedTime - progressAt > BlockedTimeout)
+            if (poller.ObservedTime - progressAt > BlockedTimeout)
                 throw BlockedError(cli, blocked);
             return tasks.Count == 0;
         }, ct);
@@ -57,61 +59,35 @@ internal static class DrainWatcher
         + $"To cancel: swarmnet node update --availability active {cli.Arguments[0]}");
 
     /// <summary>Fails if access to any namespace is denied, because tasks may remain there.</summary>
-    public static async Task<List<(NamespaceView View, TaskRow Row)>> RemainingAsync(
+    public static async Task<List<RemainingTask>> RemainingAsync(
         IReadOnlyList<NamespaceView> namespaces, NodeDto node, CancellationToken ct)
     {
-        List<(NamespaceView, TaskRow)> tasks = [];
+        List<RemainingTask> tasks = [];
         foreach (var view in namespaces)
-            tasks.AddRange((await TaskListing.RowsAsync(view.Cli, [new("node", node.Id)], named: true, ct))
-                .Where(row => Remains(row.Task, node)).Select(row => (view, row)));
+            tasks.AddRange(
+                from row in await TaskListing.RowsAsync(view.Cli, [new("node", node.Id)], named: true, ct)
+                let drain = row.Task.Status.Drain ?? LegacyDrains.StatusOf(row.Task, node)
+                where drain.State != TaskDrainDto.Done
+                select new RemainingTask(view, row, drain));
         return tasks;
     }
 
-    /// <returns>null unless the service's disruption budget blocks the stop of a task</returns>
-    public static string? BlockedReason(IEnumerable<(NamespaceView View, TaskRow Row)> tasks) => (
+    /// <returns>null unless a task is blocked, as by its service's disruption budget</returns>
+    public static string? BlockedReason(IEnumerable<RemainingTask> tasks) => (
         from task in tasks
-        let reason = task.Row.Task.Status.StopBlockedBy
-        where reason is not null
-        select $"task {task.View.Qualify(task.Row.Name)} keeps running, because {reason}").FirstOrDefault();
+        where task.Drain.State == TaskDrainDto.Blocked
+        select $"task {task.View.Qualify(task.Row.Name)} keeps running, because {task.Drain.BlockedBy}")
+        .FirstOrDefault();
 
-    /// <summary>A down node reports no status, so its tasks count as gone once their desired state is final.</summary>
-    internal static bool Remains(TaskDto task, NodeDto node) =>
-        !TaskStateNames.IsTerminal(task.Status.State)
-        && !(node.Status.State == "down" && TaskStateNames.IsTerminal(task.DesiredState));
-
-    private static async Task<string> DescribeAsync(List<(NamespaceView View, TaskRow Row)> tasks, CancellationToken ct)
+    private static async Task<string> DescribeAsync(List<RemainingTask> tasks, CancellationToken ct)
     {
         var lines = new List<string> { $"{DecisionText.Count(tasks.Count, "task")} remaining on the node" };
-        foreach (var (view, row) in tasks.Where(task => task.Row.Task.ServiceId is not null)
+        foreach (var (view, row, drain) in tasks.Where(task => task.Row.Task.ServiceId is not null)
             .DistinctBy(task => task.Row.Task.ServiceId).Take(MaxListed))
         {
-            // Skip the lookup for a stopping task: its service may have been removed, and the request would fail.
-            var all = TaskStateNames.IsTerminal(row.Task.DesiredState)
-                ? []
-                : await TaskListing.RowsAsync(view.Cli, [new("service", row.Task.ServiceId!)], named: true, ct);
-            lines.Add(view.Cli.Hints.Apply($"  {view.Qualify(row.Name)} {WaitReason(row, all)}"));
+            var reason = drain.Message ?? await LegacyDrains.ReasonAsync(view.Cli, row, ct);
+            lines.Add(view.Cli.Hints.Apply($"  {view.Qualify(row.Name)} {reason}"));
         }
         return string.Join('\n', lines);
-    }
-
-    private static string WaitReason(TaskRow task, IEnumerable<TaskRow> ofService)
-    {
-        if (TaskStateNames.IsTerminal(task.Task.DesiredState))
-            return "is stopping";
-        if (task.Task.Status.StopBlockedBy is { } reason)
-            return $"keeps running: {reason}";
-        if (task.Task.JobIteration is not null)
-            return "can run to completion until the deadline";
-        if (task.Task.Slot is not > 0) // a task of a global service
-            return "keeps running until the node's other tasks have stopped";
-        var replacement = ofService.FirstOrDefault(row => row.Name == task.Name && row.Task.Id != task.Task.Id
-            && !TaskStateNames.IsTerminal(row.Task.DesiredState));
-        return replacement?.Task.Status switch
-        {
-            null => "is queued: the service's --update-parallelism and --max-unavailable limit how many tasks move "
-                + "at once",
-            { Err.Length: > 0 } status => $"keeps running; its replacement is waiting: {status.Err}",
-            _ => "keeps running until its replacement is running",
-        };
     }
 }

@@ -23,6 +23,17 @@ internal static class ServiceClient
             ApiQuery.With(ApiQuery.Path("services", name), ("insertDefaults", "false")),
             () => WireJson.Default.ServiceDto, ct);
 
+    public static Task<IReadOnlyList<ServiceDto>> ListServicesWithRolloutsAsync(
+        this ApiClient api, string? filters, CancellationToken ct) =>
+        api.GetAsync(
+            ApiQuery.With("/services", ("filters", filters), ("rollout", "true")),
+            () => WireJson.Default.IReadOnlyListServiceDto, ct);
+
+    public static Task<ServiceDto> GetServiceWithRolloutAsync(this ApiClient api, string name, CancellationToken ct) =>
+        api.GetAsync(
+            ApiQuery.With(ApiQuery.Path("services", name), ("insertDefaults", "false"), ("rollout", "true")),
+            () => WireJson.Default.ServiceDto, ct);
+
     public static Task<ApiDocument<ServiceDto>> InspectServiceAsync(
         this ApiClient api, string name, CancellationToken ct) =>
         api.GetDocumentAsync(

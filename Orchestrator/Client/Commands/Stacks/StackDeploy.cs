@@ -75,12 +75,13 @@ internal static class StackDeploy
         using var images = new StackBuild(cli, builds);
         var (ns, deployment) = await DeployRetrier.WithFreshPlanAsync(PlanAndSendAsync);
         var changes = ns.Changes;
+        var runsOldFiles = (isDryRun || changes.IsEmpty) && await StackPaths.WarnOfOldFilesAsync(cli, changes, ct);
         if (isDryRun)
         {
             StackDiff.Write(cli, changes);
             return changes.IsEmpty ? ExitCode.Ok : ExitCode.Changes;
         }
-        if (changes.IsEmpty)
+        if (changes.IsEmpty && !runsOldFiles)
             ReportNoChanges(cli, [changes]);
         await cli.Out.FlushAsync(ct);
         var revision = deployment.RevisionIn(ns);
@@ -133,7 +134,7 @@ internal static class StackDeploy
                 changes.Services.Select(change => change.Name), unchanged.ToHashSet(StringComparer.Ordinal),
                 cli.IsOn("--quiet") ? null : ProgressPrinter.For(cli.Context), timeout, ct);
         if (exitCode == ExitCode.Ok && !cli.IsOn("--detach"))
-            await StackPaths.VerifyUploadsAsync(cli, changes, ct);
+            await StackPaths.ReportUploadsAsync(cli, changes, revision, ct);
         if (exitCode == ExitCode.Ok)
             await ServiceUrls.ReportAsync(cli, changes.Services.Select(change => change.Desired), service: null, ct);
         return (exitCode, exitCode == ExitCode.Ok && !watcher.AwaitsPromotion);

@@ -40,8 +40,12 @@ internal sealed class StackDeployment
     private Invocation Cli =>
         (_namespaces.FirstOrDefault(ns => ns.ExistingCli.Address.Namespace is null) ?? _namespaces[0]).ExistingCli;
 
-    private DeploymentDto EmptyDeployment =>
-        new() { Stack = _namespaces[0].Plan.Name, Basis = BaseIndex, BuiltImages = BuiltImages, ProjectFiles = _namespaces[0].Changes.ProjectFiles };
+    private DeploymentDto EmptyDeployment => new()
+    {
+        Stack = _namespaces[0].Plan.Name, Basis = BaseIndex, BuiltImages = BuiltImages,
+        UploadServices = [.. StackPaths.UploadServicesOf(_namespaces[0].Changes)], // only Compose stacks have uploads
+        ProjectFiles = _namespaces[0].Changes.ProjectFiles,
+    };
 
     private string Source => _namespaces[0].Plan.IsFromManifests ? "the manifests" : "the Compose files";
 

@@ -9,7 +9,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Handles a Compose file's project paths, which are relative mount sources such as <c>./data</c>. Before a
-/// deployment, it decides how each one is mounted. Afterwards, it verifies that the tasks got the uploads.</summary>
+/// deployment, it decides how each one is mounted. Afterwards, it reports uploads that tasks did not get.</summary>
 /// <remarks>A path's source is its absolute form, such as <c>/srv/shop/data</c>. A path is mounted as a bind mount, a
 /// volume or an upload (a secret that holds the local files). A pin ties a bind mount's service to one node.</remarks>
 internal static class StackPaths
@@ -55,52 +55,74 @@ internal static class StackPaths
         return await UploadModes.ReuseAsync(cli, uploads.Apply(), uploads.Trees, ct);
     }
 
-    /// <summary>Checks the uploads after convergence, because only a volume's node knows whether it has data.</summary>
-    /// <exception cref="CliException">a volume that this command populates lacks the uploaded files</exception>
-    public static async Task VerifyUploadsAsync(Invocation cli, StackChanges changes, CancellationToken ct)
-    {
-        List<string> failures = [];
-        foreach (var change in changes.Services.Where(item => item.Desired.TaskTemplate.Containers().Any(MountsUpload)))
-        {
-            var notices = await UnappliedUploadsAsync(cli, change.Name, ct);
-            if (change.Desired.Mounts().Any(mount => changes.PopulatedVolumes.Contains(mount.Source ?? "")))
-                failures.AddRange(notices);
-            else
-                cli.Warn(notices);
-        }
-        RequireNoFailures(failures, "the local files");
+    /// <summary>The services whose volumes must get the local files. The leader fails the deployment if they do not.
+    /// </summary>
+    public static IEnumerable<string> UploadServicesOf(StackChanges changes) => WithUploads(changes)
+        .Where(change => change.Desired.Mounts().Any(mount => changes.PopulatedVolumes.Contains(mount.Source ?? "")))
+        .Select(change => change.Name);
 
-        static bool MountsUpload(ContainerSpecDto container) =>
-            container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload);
+    /// <summary>Prints the tasks' notices after convergence: only a volume's node knows whether it has data.</summary>
+    /// <param name="revision">the revision that the leader has judged; null for a stepwise deployment</param>
+    /// <exception cref="CliException">tasks lack the files, and the leader has not checked that</exception>
+    public static async Task ReportUploadsAsync(
+        Invocation cli, StackChanges changes, ulong? revision, CancellationToken ct)
+    {
+        var notices = await NoticesAsync(cli, WithUploads(changes).Select(change => change.Name), ct);
+        var required = UploadServicesOf(changes).ToHashSet();
+        await ReportAsync(cli, notices, notice => required.Contains(notice.Service), revision, isRollback: false, ct);
     }
 
-    /// <exception cref="CliException">a volume keeps the files of a later revision</exception>
-    public static async Task VerifyRestoredUploadsAsync(Invocation cli, StackRollbackDto plan, CancellationToken ct)
+    /// <exception cref="CliException">tasks lack the files, and the leader has not checked that</exception>
+    public static async Task ReportRestoredUploadsAsync(Invocation cli, StackRollbackDto plan, CancellationToken ct) =>
+        await ReportAsync(
+            cli, await NoticesAsync(cli, plan.UploadServices(), ct), _ => true, plan.Deployment, isRollback: true, ct);
+
+    /// <summary>Unchanged specs do not show that the tasks still run the files from before a failed deployment.
+    /// </summary>
+    /// <returns>whether there was a warning</returns>
+    public static async Task<bool> WarnOfOldFilesAsync(Invocation cli, StackChanges changes, CancellationToken ct)
     {
-        List<string> failures = [];
-        foreach (var service in plan.Changes.Where(change =>
-            change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Update }))
-            failures.AddRange(await UnappliedUploadsAsync(cli, service.Name, ct));
-        RequireNoFailures(failures, "the earlier files");
+        var unchanged = changes.Services.Where(change => !change.IsChange).Select(change => change.Name);
+        var notices = await OptionalCall.TryAsync(
+            () => NoticesAsync(cli, UploadServicesOf(changes).Intersect(unchanged), ct), e => e.Status is 403 or 404);
+        var lines = (notices ?? []).Where(notice => notice.IsUnapplied).Select(notice => notice.Line).ToList();
+        if (lines.Count > 0)
+            cli.Warn([$"{UploadNames.Missing(isRollback: false)}: {string.Join("; ", lines)}. "
+                + UploadNames.PopulateHint]);
+        return lines.Count > 0;
     }
 
-    /// <summary>Prints the other notices, such as that of a volume that started empty.</summary>
-    private static async Task<List<string>> UnappliedUploadsAsync(Invocation cli, string service, CancellationToken ct)
-    {
-        var tasks = await cli.Api.ListTasksAsync([new("service", service), new("desired-state", "running")], ct);
-        var noticesByFailure = tasks.Select(task => task.Status).Where(status => status.Notice is not null).ToLookup(
-            status => status.UploadsNotApplied ?? LegacyErrors.HasUnappliedUploads(status),
-            status => $"{service}: {status.Notice}");
-        cli.Warn([.. noticesByFailure[false].Distinct()]);
-        return [.. noticesByFailure[true].Distinct()];
-    }
+    private static IEnumerable<ServiceChange> WithUploads(StackChanges changes) =>
+        changes.Services.Where(change => change.Desired.TaskTemplate.Containers().Any(
+            container => container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload)));
 
-    private static void RequireNoFailures(List<string> failures, string files)
+    private static async Task ReportAsync(
+        Invocation cli, List<TaskNotice> notices, Func<TaskNotice, bool> isRequired, ulong? revision, bool isRollback,
+        CancellationToken ct)
     {
-        if (failures.Count > 0)
+        var missing = notices.FindAll(notice => notice.IsUnapplied && isRequired(notice));
+        cli.Warn([.. notices.Except(missing).Select(notice => notice.Line)]);
+        var lines = missing.ConvertAll(notice => notice.Line);
+        // The leader checks the uploads only from version 0.6, and only if the changes were not sent one by one.
+        if (lines.Count > 0
+            && (revision is null || (await cli.Api.GetFeaturesAsync(ct)).ClusterFormat < Formats.Version06))
             throw new CliException(
-                ExitCode.NotConverged, $"tasks do not have {files} of their project paths",
-                string.Join('\n', failures), UploadPlanner.PopulateHint);
+                ExitCode.NotConverged, UploadNames.Missing(isRollback), string.Join('\n', lines),
+                UploadNames.PopulateHint);
+        cli.Warn(lines);
+    }
+
+    private static async Task<List<TaskNotice>> NoticesAsync(
+        Invocation cli, IEnumerable<string> services, CancellationToken ct)
+    {
+        var lists = await Task.WhenAll(services.Select(async service =>
+            from task in await cli.Api.ListTasksAsync([new("service", service), new("desired-state", "running")], ct)
+            let status = task.Status
+            where status.Notice is not null
+            select new TaskNotice(
+                service, $"{service}: {status.Notice}",
+                status.UploadsNotApplied ?? LegacyErrors.HasUnappliedUploads(status))));
+        return [.. lists.SelectMany(list => list).Distinct()];
     }
 
     /// <summary>Whether the path is pinned to the manager that the CLI is connected to.</summary>
@@ -111,4 +133,6 @@ internal static class StackPaths
         cli.Address.SocketPath is not null && cli.Context.PathExists(folder);
 
     public static string Normalize(string source) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(source, "/"));
+
+    private sealed record TaskNotice(string Service, string Line, bool IsUnapplied);
 }

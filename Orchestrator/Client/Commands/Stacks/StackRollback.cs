@@ -106,8 +106,8 @@ internal static class StackRollback
             .WatchAsync(
                 plan.Services, plan.Services.ToHashSet(StringComparer.Ordinal),
                 cli.IsOn("--quiet") ? null : ProgressPrinter.For(cli.Context), timeout, ct);
-        if (exitCode == ExitCode.Ok && plan.Changes.Any(change => change.Kind == StackChangeDto.Secret))
-            await StackPaths.VerifyRestoredUploadsAsync(cli, plan, ct); // uploaded project files are secrets
+        if (exitCode == ExitCode.Ok)
+            await StackPaths.ReportRestoredUploadsAsync(cli, plan, ct);
         return exitCode;
     }
 

@@ -27,6 +27,13 @@ public sealed record Deployment
     /// <summary>One for each object that was still in use, and so was not pruned.</summary>
     [Key(7)] public ImmutableArray<string> Warnings { get; init; } = [];
 
+    /// <summary>The services whose volumes must get the uploaded project files. Another service may keep an upload that
+    /// no volume has taken, as after the user has moved the local files away.</summary>
+    [Key(8)] public ImmutableArray<string> UploadServices { get; init; } = [];
+
+    /// <summary>How to remedy the failure; empty if its cause is not known.</summary>
+    [Key(9)] public string Hint { get; init; } = "";
+
     public bool IsActive => State is DeploymentState.Running or DeploymentState.Pruning;
 }
 

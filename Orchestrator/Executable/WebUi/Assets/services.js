@@ -93,6 +93,16 @@ export function tasksCell(service) {
     );
 }
 
+/** Time alone ends a verification or a crash loop, and the stream does not report that. Problems show crash loops. */
+function rolloutBadge(service) {
+    const { running, wanted } = countOf(service);
+    const { State: state, Code: code } = service.Rollout ?? {};
+    if (state === 'failed' && code !== 'crash_loop') return badge('failed', 'bad');
+    if (isJob(service)) return state === 'pending' ? badge('running', 'busy') : badge('OK', 'good');
+    if (running < wanted) return badge('starting', 'busy');
+    return state === 'pending' && !code ? badge('converging', 'busy') : badge('OK', 'good');
+}
+
 function stateCell(service, bad) {
     const update = updateOf(service);
     if (update && update.state !== 'rollback_completed') {
@@ -107,10 +117,7 @@ function stateCell(service, bad) {
         const tones = { completed: 'good', skipped: 'good', failed: 'warn' };
         return badge(service.OneShot.State, tones[service.OneShot.State] ?? 'busy');
     }
-    if (!problem) {
-        const { running, wanted } = countOf(service);
-        return running < wanted && !isJob(service) ? badge('starting', 'busy') : badge('OK', 'good');
-    }
+    if (!problem) return rolloutBadge(service);
     const words = { service: 'failing', job: 'last run failed', update: update?.words };
     return badge(words[problem.Kind] ?? 'needs attention', problem.Severity === 'critical' ? 'bad' : 'warn');
 }

@@ -70,7 +70,10 @@ internal sealed class DeploymentCommit
             DryRun.Apply(OneShotWaits.ForDeployment(before, DryRun.State.In(ns), _stack));
             AddWarnings(before, DryRun.State.In(ns));
             OneShotVerdicts.AddRange(oneShots.Verdicts);
-            var deployment = new Deployment { Services = [.. services[ns]], Removals = [.. removals[ns]] };
+            var deployment = (revision.Deployment ?? new()) with
+            {
+                Services = [.. services[ns]], Removals = [.. removals[ns]],
+            };
             if (RecordsRevisionIn(ns))
                 await RecordAsync(ns, revision with { Deployment = deployment }, oneShots.ChangesRuns, ct);
         }
@@ -165,7 +168,10 @@ internal sealed class DeploymentCommit
             Meta = ObjectMeta.New(context.Now),
             Author = context.State.Access is null ? "" : _manager.Caller.Name,
             OtherNamespaces = [.. _namespaces.Except([ns]).Select(Namespaces.FromStored)],
-            Deployment = revision.Deployment! with { StartedAt = context.Now },
+            Deployment = revision.Deployment! with
+            {
+                StartedAt = context.Now, UploadServices = RequiredUploads.ToStore(context.State, revision),
+            },
         };
         if (Tags is not null)
             revision = revision with { TagBaselines = await Tags.NewBaselinesAsync(context.State, revision, ct) };

@@ -61,6 +61,7 @@ internal sealed class DeploymentWriter(
             .Where((request, index) => request.WritesService && !search.Rejections.ContainsKey(index))
             .ToLookup(request => request.Namespace, request => request.Name);
         var revision = new StackRevision { Stack = stack, BuiltImages = [.. deployment.BuiltImages ?? []] };
+        revision = DeploymentMapper.WithUploads(revision, deployment.UploadServices ?? []);
         if (!await commit.TryStoreAsync(search, writes, services, revision, ct))
             return null;
         foreach (var index in commit.Deferred)

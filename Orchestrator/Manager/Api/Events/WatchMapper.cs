@@ -2,6 +2,7 @@ using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Stacks;
 using Orchestrator.Manager.Api.Tasks;
 
 namespace Orchestrator.Manager.Api.Events;
@@ -76,6 +77,7 @@ internal static class WatchMapper
     {
         var dto = ServiceMapper.ToDto(state, service, now);
         dto.ServiceStatus = ServiceMapper.Status(state, service);
+        dto.Rollout = DeploymentMapper.RolloutOf(state, service, now);
         dto.TemplateRevision = service.TemplateRevision;
         return dto;
     }

@@ -9,6 +9,7 @@ using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Stacks;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Api.Volumes.Paths;
 
@@ -37,6 +38,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
             var filled = defaults ? DefaultsMapper.FilledSpecOf(state, service, manager.UserAgent) : null;
             var dto = ServiceMapper.ToDto(state, service, now, filled);
             dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
+            dto.Rollout = http.Flag("rollout") ? DeploymentMapper.RolloutOf(state, service, now) : null;
             list.Add(dto);
         }
         return Respond.JsonAsync<IReadOnlyList<ServiceDto>>(http, list, WireJson.Default.IReadOnlyListServiceDto);
@@ -70,6 +72,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var filled = withDefaults ? DefaultsMapper.FilledSpecOf(state, service, manager.UserAgent) : null;
         var dto = ServiceMapper.ToDto(state, service, now, filled);
         dto.Defaults = withDefaults ? DefaultsMapper.Of(state, service) : null;
+        dto.Rollout = http.Flag("rollout") ? DeploymentMapper.RolloutOf(state, service, now) : null;
         return Respond.JsonAsync(http, dto, WireJson.Default.ServiceDto);
     }
 

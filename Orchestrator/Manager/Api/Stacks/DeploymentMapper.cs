@@ -21,7 +21,10 @@ internal static class DeploymentMapper
             DeploymentState.Pruning => new() { State = DeploymentStatusDto.Running, Message = "pruning" },
             DeploymentState.Succeeded =>
                 new() { State = DeploymentStatusDto.Succeeded, Warnings = deployment.Warnings },
-            DeploymentState.Failed => new() { State = DeploymentStatusDto.Failed, Message = deployment.Message },
+            DeploymentState.Failed => new()
+            {
+                State = DeploymentStatusDto.Failed, Message = deployment.Message, Hint = Wire.OrNull(deployment.Hint),
+            },
             DeploymentState.Superseded => new()
             {
                 State = DeploymentStatusDto.Superseded, Successor = deployment.Successor,
@@ -29,6 +32,30 @@ internal static class DeploymentMapper
             },
         };
     }
+
+    /// <returns>null in an older format, which may lack the start times of tasks and the runs of jobs</returns>
+    public static RolloutDto? RolloutOf(StateSnapshot state, Service service, DateTimeOffset now)
+    {
+        if (state.Format < Formats.Version05)
+            return null;
+        var status = ServiceVerdict.Of(new(state, now, IdSource.Secure), service); // no generated ID is kept
+        return new()
+        {
+            State = status.Stage switch
+            {
+                RolloutStage.Ready => RolloutDto.Ready,
+                RolloutStage.AwaitsPromotion => RolloutDto.AwaitsPromotion,
+                RolloutStage.Pending or RolloutStage.Replaced => RolloutDto.Pending,
+                RolloutStage.Failed => RolloutDto.Failed,
+            },
+            Code = CodeOf(status.Detail),
+            Message = Wire.OrNull(status.Reason),
+        };
+    }
+
+    /// <summary>Names the services that are to get project files, for <see cref="RequiredUploads.ToStore"/>.</summary>
+    public static StackRevision WithUploads(StackRevision requested, IEnumerable<string?> services) =>
+        requested with { Deployment = new() { UploadServices = [.. services.OfType<string>()] } };
 
     /// <summary>The images of the last successful revision, followed by those of services that were added since. If the
     /// newest revision failed after a successful one, the latter are omitted: its images must not be reused.</summary>
@@ -62,7 +89,18 @@ internal static class DeploymentMapper
     private static DeploymentStatusDto OfRunning(RolloutStatus status) => new()
     {
         State = status.Stage == RolloutStage.AwaitsPromotion ? DeploymentStatusDto.Paused : DeploymentStatusDto.Running,
+        Code = CodeOf(status.Detail),
         Message = Wire.OrNull(status.Reason),
+    };
+
+    private static string? CodeOf(RolloutDetail detail) => detail switch
+    {
+        RolloutDetail.None => null,
+        RolloutDetail.Verifying => RolloutDto.Verifying,
+        RolloutDetail.Monitoring => RolloutDto.Monitoring,
+        RolloutDetail.Scaling => RolloutDto.Scaling,
+        RolloutDetail.Paused => RolloutDto.Paused,
+        RolloutDetail.CrashLoop => RolloutDto.CrashLoop,
     };
 
     private static string DescribeSuccessor(StateSnapshot state, string stack, ulong number)

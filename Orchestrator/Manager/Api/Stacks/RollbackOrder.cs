@@ -32,6 +32,7 @@ internal static class RollbackOrder
             var target = find(commit.DryRun.Manager.State);
             var (plan, changes, writes, warnings, orderSearch) = await OrderAsync(manager, commit.DryRun, target, ct);
             var revision = new StackRevision { Stack = stack, RollbackTo = target.Number };
+            revision = DeploymentMapper.WithUploads(revision, plan.UploadServices());
             var servicesByNamespace = plan.Services.ToLookup(_ => manager.Namespace); // a rollback has one namespace
             if (!await commit.TryStoreAsync(orderSearch, writes, servicesByNamespace, revision, ct))
                 continue;

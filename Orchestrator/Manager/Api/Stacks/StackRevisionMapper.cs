@@ -31,6 +31,8 @@ internal static class StackRevisionMapper
     {
         { IsUnfinished: true } => "unfinished", // a client is still sending its changes
         _ when history.HasFailed(revision) => "failed",
+        // Deploying the same objects again has failed. The revision was ready once, so it stays a rollback target.
+        { Deployment.State: DeploymentState.Failed } when revision.Number == history.Newest!.Number => "failed",
         { HasSucceeded: false, Deployment.State: DeploymentState.Superseded } => "superseded",
         { IsExternal: true } => "external", // another command, such as service update, has made the change
         { HasSucceeded: false } => "unfinished", // the services are not ready yet

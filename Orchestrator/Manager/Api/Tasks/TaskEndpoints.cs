@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Control.Nodes;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Access;
@@ -22,12 +23,17 @@ internal sealed class TaskEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var state = ListsAllNamespaces(http, manager.Caller) ? manager.State.AllNamespaces : manager.State;
         var mapper = new TaskMapper(state);
+        var drains = ListFilters.Unchecked(http)["node"].Count == 0
+            ? null
+            : new DrainProgress(new(state.AllNamespaces, manager.Time.GetUtcNow(), manager.Ids), mapper.Problem);
         IReadOnlyList<TaskDto> list = [.. TaskList.Find(state, http).Select(task =>
         {
             var (dto, spec) = (mapper.ToDto(task), state.SpecOf(task));
             if (spec.Namespace != manager.Namespace)
                 dto.Labels = StringMap.Empty.AddRange(dto.Labels ?? StringMap.Empty)
                     .Add(LabelNames.Service, Namespaces.Qualify(spec.Namespace, spec.Name));
+            if (drains is not null && state.Node(task.NodeId) is { Spec.Availability: Availability.Drain } node)
+                dto.Status.Drain = TaskMapper.ToDto(drains.WaitFor(task, node));
             return dto;
         })];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListTaskDto);

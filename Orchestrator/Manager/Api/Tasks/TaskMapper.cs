@@ -1,4 +1,5 @@
 using System.Globalization;
+using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Pods;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
@@ -38,6 +39,18 @@ internal sealed class TaskMapper(StateSnapshot state)
         DesiredState = Restarts.DesiredOf(state, task).Name(),
         NetworksAttachments = Wire.OrNull([.. Networks(task)]),
         GenericResources = Wire.ListOrNull(task.Allocation?.Generic ?? [], ResourceMapper.Generic),
+    };
+
+    public static TaskDrainDto ToDto(DrainWait? wait) => new()
+    {
+        State = wait switch
+        {
+            null => TaskDrainDto.Done,
+            { BlockedBy: null } => TaskDrainDto.Leaving,
+            _ => TaskDrainDto.Blocked,
+        },
+        Message = wait?.Reason,
+        BlockedBy = wait?.BlockedBy,
     };
 
     /// <summary>The name that filters match: <c>service.slot.taskid</c>, with the node ID in place of slot 0.</summary>

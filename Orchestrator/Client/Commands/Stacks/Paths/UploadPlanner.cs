@@ -9,11 +9,6 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 internal sealed class UploadPlanner(
     PathStorage storage, List<PathMount> mounts, PathLayout layout, DeployedPaths deployed, PathMessages messages)
 {
-    public const string PopulateHint =
-        "If the image has these files, remove the mount. If tasks only read them, add :ro. "
-        + "If the volume holds data, move the local files away, or mount it by its name with \"external: true\". "
-        + "To start again with the local files, remove the service and the volume.";
-
     private const string KnownPaths = "Project paths:";
     private const string EmptyVolumes = "These paths become volumes:";
 
@@ -91,7 +86,7 @@ internal sealed class UploadPlanner(
         if (TryUpload(_secretName) is { } upload)
             return upload;
         if (_wasUploaded)
-            messages.Errors.Add(Error($"{_path} cannot be uploaded: {_tree.Problem}. {PopulateHint}"));
+            messages.Errors.Add(Error($"{_path} cannot be uploaded: {_tree.Problem}. {UploadNames.PopulateHint}"));
         else
             messages.Warnings.Add($"volume {storage.Volume} keeps its data. {_path} is not uploaded: {_tree.Problem}");
         return EarlierUpload;

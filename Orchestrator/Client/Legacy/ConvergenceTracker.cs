@@ -1,22 +1,9 @@
-namespace Orchestrator.Client.Convergence;
+using Orchestrator.Client.Convergence;
 
-internal enum RolloutPhase
-{
-    Waiting,
+namespace Orchestrator.Client.Legacy;
 
-    /// <summary>No task is starting or stopping. The service is watched briefly for a crash.</summary>
-    Verifying,
-    Converged,
-    Paused,
-    RolledBack,
-
-    /// <summary>Tasks have failed and will not be replaced. This state is final.</summary>
-    Ended,
-}
-
-internal sealed record RolloutState(RolloutPhase Kind, string Message = "");
-
-/// <summary>Decides when a service has converged. Tasks must stay up briefly: they may crash at startup.</summary>
+/// <summary>Decides when a service has converged, for managers that send no <see cref="ServiceDto.Rollout"/>. Tasks
+/// must stay up briefly: they may crash at startup.</summary>
 /// <param name="isRollback">the user requested the rollback, so its completion counts as success</param>
 internal sealed class ConvergenceTracker(bool isRollback)
 {
@@ -32,7 +19,7 @@ internal sealed class ConvergenceTracker(bool isRollback)
     {
         _steadySince = progress.IsSteady ? _steadySince ?? now : null;
         if (service.FirstRunAt is { } due)
-            return new RolloutState(RolloutPhase.Converged, $"the first run is scheduled for {due.UtcDateTime:u}");
+            return RolloutState.Scheduled(due);
         if (service.Outcome.Length > 0)
             return JobState(service);
         return service.UpdateState switch
