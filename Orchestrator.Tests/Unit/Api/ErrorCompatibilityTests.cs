@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Transport;
 using Orchestrator.Manager.Api;
 

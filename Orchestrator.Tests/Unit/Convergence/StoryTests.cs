@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using Orchestrator.Client.Convergence;
 using Orchestrator.Client.Legacy;
-using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Tests.Unit.Convergence;
 

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Tests.Unit.Builders;
+using Orchestrator.Tests.Unit.Rules;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
 
@@ -66,6 +67,17 @@ public sealed class DeploymentAccessTests
         Assert.That(Requests.Select(request => request.Action), Is.EquivalentTo(DeploymentRoutes.Actions.Keys));
 
     [Test]
+    public void Every_action_has_the_path_and_permission_of_its_route()
+    {
+        // RoutePermissionTests keeps this table equal to the routes.
+        var table = File.ReadLines(Path.Combine(SourceTree.RootDirectory, "Orchestrator.Tests/Testdata/permissions/api.txt"))
+            .Select(line => string.Join(' ', line.Replace("{id}", "{name}", StringComparison.Ordinal).Split(' ', StringSplitOptions.RemoveEmptyEntries).Take(4)));
+        Assert.That(DeploymentRoutes.Actions.Values.Select(route => $"{route.Line} {route.Permission}"), Is.SubsetOf(table.ToList()));
+        foreach (var request in Requests)
+            Assert.That(DeploymentRoutes.Find(request.Action).Line.Replace("{name}", request.Name, StringComparison.Ordinal), Is.EqualTo(request.Line));
+    }
+
+    [Test]
     [Category("Slow")]
     public async Task A_request_has_the_status_effect_and_audit_entry_of_its_own_route(
         [Values("admin", "operator", "deployer:blue", "releaser:blue", "reviewer:blue", "viewer:blue", "viewer:default")] string role)
@@ -85,6 +97,15 @@ public sealed class DeploymentAccessTests
             var required = await ObserveAsync(() => SubmitAsync(user, request.ToJson()));
             Assert.That(required, Is.EqualTo(await ObserveAsync(() => SendAsync(user, request))), request.Action);
         }
+    }
+
+    [Test]
+    public async Task A_backup_policy_without_a_name_is_not_that_of_the_cluster()
+    {
+        var user = await Host.CreateUserAsync("ann", "deployer:blue", "releaser:default");
+        var request = new Request("update backup-policy", "", "", Policy).ToJson();
+        request["Body"]!["Passphrase"] = "a passphrase that is long enough";
+        Assert.That(await SubmitAsync(user, request), Is.EqualTo(400));
     }
 
     [Test]

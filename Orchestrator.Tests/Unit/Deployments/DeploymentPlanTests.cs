@@ -1,4 +1,7 @@
+using System.Text.Json;
+using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Tests.Unit.Certificates;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
@@ -104,6 +107,7 @@ public sealed class DeploymentPlanTests
     [TestCase("""{"Action":"remove node","Name":"manager1"}""", 400)]
     [TestCase("""{"Action":"create service","Body":7}""", 400)]
     [TestCase("""{"Action":"create secret"}""", 400)]
+    [TestCase("""{"Action":"remove backup-policy"}""", 400)]
     public async Task Each_request_is_checked_as_on_its_own_route(string request, int status)
     {
         await _rig.Host.CreateServiceAsync("web");
@@ -116,6 +120,26 @@ public sealed class DeploymentPlanTests
     [TestCase("null"), TestCase("""{"Phase":"x"}"""), TestCase("""{"After":[0]}"""), TestCase("""{"Namespace":"*"}""")]
     public async Task A_malformed_request_is_rejected(string request) =>
         Expect(400, await _rig.Host.PostAsync(Route, $$"""{"Requests":[{{request}}]}"""));
+
+    [Test]
+    public void Completing_a_copy_of_a_body_leaves_the_original_for_the_next_run()
+    {
+        const string sent = """
+            {"TaskTemplate":{"ContainerSpec":{"Image":"app","Privileges":{"CredentialSpec":null},"Secrets":[{"SecretID":"s","SecretName":"s","File":{"Name":"s"}}]}},
+            "EndpointSpec":{"Ports":[{"TargetPort":80,"PublishedPort":80,"PublishMode":"host"}]}}
+            """;
+        const string stored = """
+            {"TaskTemplate":{"ContainerSpec":{"Image":"app","Privileges":{"NoNewPrivileges":true},"Secrets":[{"SecretID":"s","SecretName":"s","File":{"Name":"s"},"Follow":false}]},
+            "Pod":{"Containers":[{"Name":"side","Kind":"sidecar","ContainerSpec":{"Image":"app"}}]}},
+            "EndpointSpec":{"Ports":[{"TargetPort":80,"PublishedPort":80,"PublishMode":"host","HostIp":"127.0.0.1"}]}}
+            """;
+        var type = WireJson.Default.ServiceSpecDto;
+        var body = JsonSerializer.Deserialize(sent, type)!;
+        var (before, copy) = (JsonSerializer.Serialize(body, type), OmittedFields.CopyOf(body));
+        OmittedFields.Restore(copy, ServiceSpecMapper.FromDto(JsonSerializer.Deserialize(stored, type)!));
+        Assert.That(JsonSerializer.Serialize(copy, type), Does.Contain("side").And.Contain("127.0.0.1").And.Contain("Follow").And.Contain("NoNewPrivileges"));
+        Assert.That(JsonSerializer.Serialize(body, type), Is.EqualTo(before));
+    }
 
     [Test]
     public async Task A_validation_does_not_reach_the_engine()

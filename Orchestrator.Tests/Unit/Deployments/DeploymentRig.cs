@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
+using Orchestrator.Client.CommandLine;
 using Orchestrator.Client.Transport;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Http;
@@ -27,6 +28,8 @@ internal sealed class DeploymentRig(ApiHost host) : IAsyncDisposable
     /// <summary>Null for the default.</summary>
     public TimeProvider? Clock { get; set; }
 
+    public Func<CliContext, CliContext> Customize { get; set; } = context => context;
+
     /// <summary>Hides the route that validates deployments.</summary>
     public bool IsOlder { get; set; }
 
@@ -43,7 +46,7 @@ internal sealed class DeploymentRig(ApiHost host) : IAsyncDisposable
             $"  {parts[0]}: {{ {(parts[1].Contains("image:", StringComparison.Ordinal) ? "" : "image: registry.test/app, ")}{parts[1]} }}\n"));
 
     public Task<CliOutcome> RunAsync(string line, string input = "") => CliRun.RunAsync(
-        context => context with
+        context => Customize(context) with
         {
             FixedAddress = ApiAddress.Parse(host.TcpAddress()) with { Decorate = inner => new Handler(inner, this) },
             Clock = Clock ?? context.Clock,

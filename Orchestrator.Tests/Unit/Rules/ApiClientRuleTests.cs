@@ -27,7 +27,7 @@ public sealed class ApiClientRuleTests
     {
         var users = Cli.Where(file => Regex.IsMatch(
             file.Text, @"\b[Mm]essage[?!]?\.(Contains|StartsWith|EndsWith|IndexOf)\(|catch .* when .*\.Message\b"));
-        Assert.That(users.Select(file => file.Path), Is.Not.Empty.And.All.EqualTo("Orchestrator/Client/Transport/LegacyErrors.cs"));
+        Assert.That(users.Select(file => file.Path), Is.Not.Empty.And.All.EqualTo("Orchestrator/Client/Legacy/LegacyErrors.cs"));
     }
 
     /// <summary>The generated <c>Default</c> instance lacks the settings of the API.</summary>

@@ -1,5 +1,5 @@
 using Orchestrator.Client.Convergence;
-using Orchestrator.Client.Transport;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;

@@ -39,6 +39,9 @@ public sealed record CliContext
     /// <summary><c>user@host</c>, as ssh takes it.</summary>
     public Func<string> SshDestination { get; init; } = () => "USER@HOST";
 
+    /// <summary>The user who runs the command, also through sudo; null if unknown.</summary>
+    internal Func<string?> LoginName { get; init; } = () => null;
+
     internal Func<string, Stream> OpenFile { get; private init; } = path =>
         throw new FileNotFoundException($"no such file: {path}");
 
@@ -152,6 +155,7 @@ public sealed record CliContext
         ReadSecret = SecretPrompt.Read,
         OpenInBrowser = Browser.Open,
         SshDestination = () => $"{Environment.UserName}@{Environment.MachineName}",
+        LoginName = () => Environment.GetEnvironmentVariable("SUDO_USER") is [_, ..] user ? user : Environment.UserName,
         HandleSignals = true,
         OwnsProcess = true,
     }.WithHostPaths();

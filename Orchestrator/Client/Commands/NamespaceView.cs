@@ -1,6 +1,6 @@
 using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Stacks;
-using Orchestrator.Client.Transport;
+using Orchestrator.Client.Legacy;
 
 namespace Orchestrator.Client.Commands;
 

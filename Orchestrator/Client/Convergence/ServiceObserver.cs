@@ -1,8 +1,8 @@
 using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Syntax;
-using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Convergence;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Text;
-using Orchestrator.Client.Transport;
+using Orchestrator.Client.Legacy;
 
 namespace Orchestrator.Client.Logs;
 

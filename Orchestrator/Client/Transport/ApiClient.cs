@@ -4,6 +4,7 @@ using System.Net.WebSockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Transport;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Orchestrator.Client.Legacy;
 
 namespace Orchestrator.Client.Transport;
 

@@ -30,6 +30,12 @@ public sealed record DeploymentDto
 
     /// <summary>The services whose volumes must get the uploaded project files, or else the deployment fails.</summary>
     public IReadOnlyList<string>? UploadServices { get; set; }
+
+    /// <summary>For the history: the Git commit of the deployed files.</summary>
+    public GitCommitDto? Commit { get; set; }
+
+    /// <summary>For the history: the login name on the client's host. Ignored for an authenticated user.</summary>
+    public string? ClientLogin { get; set; }
 }
 
 public sealed record DeploymentRequestDto

@@ -15,11 +15,32 @@ public sealed record StackRevisionDto
 
     public string? MadeBy { get; set; }
 
+    /// <summary>The login name that the client stated, which nothing verifies. Absent for an authenticated user.
+    /// </summary>
+    public string? ClientLogin { get; set; }
+
+    /// <summary>Absent unless the project was in a Git work tree. A rollback has the commit of its target.</summary>
+    public GitCommitDto? Commit { get; set; }
+
     /// <summary>Absent unless a rollback created the revision.</summary>
     public ulong? RollbackTo { get; set; }
 
     /// <summary>The changes since the previous revision. The oldest one lists all its objects as added.</summary>
     public IReadOnlyList<StackChangeDto> Changes { get; set; } = [];
+}
+
+public sealed record GitCommitDto
+{
+    public const int MaxSubject = 200;
+
+    /// <summary>The full hash.</summary>
+    public string Id { get; set; } = "";
+
+    /// <summary>The first line of the message. The managers keep its first 200 characters.</summary>
+    public string Subject { get; set; } = "";
+
+    /// <summary>The project folder had uncommitted changes, or untracked files that Git does not ignore.</summary>
+    public bool Dirty { get; set; }
 }
 
 public sealed record StackChangeDto
@@ -63,7 +84,7 @@ public sealed record StackRollbackDto
 
     public IReadOnlyList<string> Warnings { get; set; } = [];
 
-    /// <summary>Absent in a plan, if there is no one-shot, and while a manager is older than version 0.6.</summary>
+    /// <summary>Absent if there is no one-shot, and while a manager is older than version 0.6.</summary>
     public IReadOnlyList<OneShotVerdictDto>? OneShots { get; set; }
 
     /// <summary>The number of the revision to follow; absent in a plan.</summary>

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Legacy;
+
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Classifies a volume's snapshots as good or suspect, so that backups of an accidentally replaced volume do

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Secrets;
-using Orchestrator.Control.Services;
 
 namespace Orchestrator.Control.Stacks;
 

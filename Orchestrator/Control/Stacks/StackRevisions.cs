@@ -1,3 +1,4 @@
+using Orchestrator.Control.Legacy;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Stacks;

@@ -38,9 +38,16 @@ public static class AccessControl
     public static IEndpointConventionBuilder Requires(this IEndpointConventionBuilder route, Verb verb, string kind) =>
         route.WithMetadata(new Permission(verb, kind));
 
+    /// <summary>Also admits a caller with one of these permissions. The handler must authorize each action.</summary>
+    public static IEndpointConventionBuilder OrAnyOf(
+        this IEndpointConventionBuilder route, IEnumerable<Permission> permissions) =>
+        route.WithMetadata(new Alternatives([.. permissions]));
+
     /// <returns>null when no route matches, or the route declares no permission</returns>
     public static Permission? RequiredPermission(this HttpContext http) =>
         http.GetEndpoint()?.Metadata.GetMetadata<Permission>();
+
+    private sealed record Alternatives(Permission[] Permissions);
 
     private sealed class PermissionRequirement : IAuthorizationRequirement, IAuthorizationHandler
     {
@@ -52,8 +59,9 @@ public static class AccessControl
         }
 
         /// <summary>Without a matching route no handler runs: the framework responds with 404 or 405.</summary>
-        private static bool IsAllowed(HttpContext http) => http.GetEndpoint() is not RouteEndpoint
-            || (http.RequiredPermission() is { } permission && Caller.Of(http).Has(permission));
+        private static bool IsAllowed(HttpContext http) => http.GetEndpoint() is not RouteEndpoint route
+            || (http.RequiredPermission() is { } permission && Caller.Of(http).Has(permission))
+            || route.Metadata.GetMetadata<Alternatives>()?.Permissions.Any(Caller.Of(http).Has) == true;
     }
 
     private sealed class CallerHandler(IAuthenticator authenticator) : IAuthenticationHandler

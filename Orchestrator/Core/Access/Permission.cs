@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Access;
 
-/// <summary>A verb on a kind of resource. Every route requires exactly one permission.</summary>
+/// <summary>A verb on a kind of resource. Every route declares exactly one permission.</summary>
 /// <param name="Kind">singular, in lower case: <c>service</c>, <c>join-token</c></param>
 public sealed record Permission(Verb Verb, string Kind)
 {

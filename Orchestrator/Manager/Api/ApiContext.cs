@@ -1,4 +1,3 @@
-using Orchestrator.Core.Access;
 using Orchestrator.Core.Audit;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Logging;
@@ -97,14 +96,10 @@ public sealed class ApiContext : IDisposable
     /// <exception cref="ApiException">the request's namespace does not exist</exception>
     internal ManagerContext? ManagerFor(HttpContext http)
     {
-        // A dry run's requests carry their own manager context.
-        if ((http.Features.Get<ManagerContext>() ?? Manager) is not { } manager)
+        if (Manager?.For(http) is not { } manager)
             return null;
-        var caller = Caller.Of(http);
-        if (caller.Namespace != Namespaces.Default
-            && !manager.Store.Current.All(StoredKinds.Namespaces).ContainsKey(caller.Namespace))
-            throw ApiException.Bad($"namespace {caller.Namespace} does not exist: see swarmnet namespace ls");
-        return manager.For(http) with { Audit = http.Features.Get<AuditTarget>(), TlsPort = TlsPort };
+        manager.RequireNamespace();
+        return manager with { Audit = http.Features.Get<AuditTarget>(), TlsPort = TlsPort };
     }
 
     /// <exception cref="ApiException">this node is not an active manager</exception>

@@ -65,12 +65,20 @@ public sealed record ManagerContext(
 
     internal int? TlsPort { get; init; }
 
-    internal ManagerContext For(HttpContext http) => this with
+    internal ManagerContext For(HttpContext http) =>
+        For(Caller.Of(http), http.RequiredPermission()) with { UserAgent = http.Request.Headers.UserAgent.ToString() };
+
+    /// <param name="permission">the permission of the request's route</param>
+    internal ManagerContext For(Caller caller, Permission? permission) =>
+        this with { Caller = caller, IsScoped = !IsClusterWide(permission) };
+
+    /// <exception cref="ApiException">the caller's namespace does not exist</exception>
+    internal void RequireNamespace()
     {
-        Caller = Caller.Of(http),
-        UserAgent = IsDryRun ? UserAgent : http.Request.Headers.UserAgent.ToString(),
-        IsScoped = !IsClusterWide(http.RequiredPermission()),
-    };
+        if (Caller.Namespace != Namespaces.Default
+            && !Store.Current.All(StoredKinds.Namespaces).ContainsKey(Caller.Namespace))
+            throw ApiException.Bad($"namespace {Caller.Namespace} does not exist: see swarmnet namespace ls");
+    }
 
     /// <param name="condition">receives the state of all namespaces</param>
     /// <returns>false on timeout</returns>

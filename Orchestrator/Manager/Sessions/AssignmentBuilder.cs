@@ -5,6 +5,7 @@ using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Legacy;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Manager.Sessions.Volumes;
 

@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Usage;
-using Orchestrator.Manager.Sessions.Logs;
+using Orchestrator.Manager.Legacy;
 using Orchestrator.Manager.Sessions.Networks;
 
 namespace Orchestrator.Manager.Sessions;

@@ -18,14 +18,15 @@ internal static class ExtensionRoutes
         },
         new("POST /swarmnet/v1/deployments/plan", "planDeployment", "Validate and order the requests of a deployment")
         {
-            Description = "The requests run against a copy of the state, with the caller's permissions. Nothing is stored.",
+            Description = "The requests run against a copy of the state, with the caller's permissions. Nothing is stored. "
+                + "The permission of any route that a request can name also admits the caller.",
             Request = RouteBody.Of(DeploymentJson.Wire.DeploymentDto),
             Response = RouteBody.Of(DeploymentJson.Wire.DeploymentPlanDto),
             Errors = [400],
         },
         new("POST /swarmnet/v1/deployments", "submitDeployment", "Store the requests of a deployment as one change")
         {
-            Description = "Each request needs the permission of its own route. If `Order` is empty, `Results` has the refusals "
+            Description = "Each request needs the permission of its own route, and any such permission admits the caller. If `Order` is empty, `Results` has the refusals "
                 + "and nothing was stored. Otherwise follow each of `Revisions` with `getDeployment`.",
             Request = RouteBody.Of(DeploymentJson.Wire.DeploymentDto),
             Response = RouteBody.Of(DeploymentJson.Wire.DeploymentPlanDto),

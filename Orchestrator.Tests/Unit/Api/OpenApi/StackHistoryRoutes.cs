@@ -11,6 +11,8 @@ internal static class StackHistoryRoutes
     private static readonly RouteParameter Rollback =
         new("rollback", "Number of the revision that is restored, or 0 for a deployment.", "integer", Required: true);
 
+    private static readonly RouteParameter Login = new("login", "For the history: the login name on the client's host.");
+
     public static RouteRow[] Rows { get; } =
     [
         new($"GET {Path}/revisions", "listStackRevisions", "List the stored revisions of a stack")
@@ -42,14 +44,19 @@ internal static class StackHistoryRoutes
         new($"POST {Path}/rollback", "rollBackStack", "Store a rollback of a stack as one change")
         {
             Description = "The caller also needs the permissions of its changes. Follow `Deployment` with `getDeployment`.",
-            Parameters = [Stack, new("to", "Number of the revision. Default: the previous successful one.", "integer")],
+            Parameters = [Stack, new("to", "Number of the revision. Default: the previous successful one.", "integer"), Login],
             Response = RouteBody.Of(StackHistoryJson.Wire.StackRollbackDto),
             Errors = [400, 404, 409],
         },
         new($"POST {Path}/begin", "beginStackRevision", "Open a revision before changing a stack")
         {
             Description = "To prune a secret or config and keep it for rollbacks, delete it with `retain=1`.",
-            Parameters = [Stack, Rollback, new("others", "The deployment's other namespaces, separated by commas.")],
+            Parameters =
+            [
+                Stack, Rollback, new("others", "The deployment's other namespaces, separated by commas."), Login,
+                new("commit", "For the history: the full ID of the project's Git commit."), new("subject", "The commit's subject."),
+                new("dirty", "The project has uncommitted changes.", "boolean"),
+            ],
             Errors = [400, 404],
         },
         new($"POST {Path}/finish", "finishStackRevision", "Record the present objects of a stack")

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Gateway;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Orchestrator.Client.Commands.Tasks;
-using Orchestrator.Client.Transport;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 

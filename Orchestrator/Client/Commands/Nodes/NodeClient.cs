@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Nodes;

@@ -1,5 +1,6 @@
 using Orchestrator.Client.Commands.Backups;
 using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Rendering;
 using Orchestrator.Client.Transport;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Orchestrator.Client.Commands.Scheduling;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -13,17 +14,22 @@ internal static class DeploymentBatch
     private static readonly TimeSpan TimeoutPerRequest = TimeSpan.FromSeconds(10);
 
     /// <summary>Sends the batch and sets each request's result. Only a submission changes the cluster.</summary>
-    /// <param name="cli">scoped to an existing namespace</param>
+    /// <param name="requests">the first one is scoped to an existing namespace</param>
     /// <param name="deployment">without its requests, which this method adds</param>
     /// <param name="source">for the error, such as "the manifests"</param>
     /// <returns>null if the manager cannot take the requests as a batch, so they must be sent one by one</returns>
     /// <exception cref="CliException">lists all rejected requests</exception>
     public static async Task<DeploymentPlanDto?> PostAsync(
-        Invocation cli, IReadOnlyList<StackRequest> requests, DeploymentDto deployment, string source,
-        bool isSubmission, CancellationToken ct)
+        IReadOnlyList<StackRequest> requests, DeploymentDto deployment, string source, bool isSubmission,
+        CancellationToken ct)
     {
         if (requests.Count == 0)
             return new();
+        // A request that names no namespace runs in that of the batch, which must then name none either. Otherwise the
+        // batch needs a namespace in which the caller may send a request.
+        var cli = (requests.FirstOrDefault(request => request.Cli.Address.Namespace is null) ?? requests[0]).Cli;
+        if (await LegacyDeployment.NeedsSingleRequestsAsync(cli, isSubmission, ct))
+            return null;
         deployment = deployment with { Requests = ToDtos(requests, isSubmission) };
         if (await RequestAsync(cli, deployment, isSubmission, ct) is not { } plan)
             return null;
@@ -83,9 +89,7 @@ internal static class DeploymentBatch
                     + "validated one by one, and a refusal may leave a partial deployment.");
             return plan;
         }
-        // Fall back to single requests. Managers before version 0.4 have no batch endpoint. A batch also needs the
-        // permission to plan or update services, which a role that only writes secrets or removes services lacks.
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, cli.Address) || e.Status == 403)
+        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, cli.Address)) // a manager before version 0.4
         {
             return null;
         }

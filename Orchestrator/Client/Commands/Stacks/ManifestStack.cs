@@ -9,12 +9,16 @@ internal sealed class ManifestStack
     private readonly string _stack;
     private readonly ImmutableArray<Manifest> _manifests;
     private readonly bool _prunes;
+    private readonly string? _folder; // of the first file; null for standard input
 
     public ManifestStack(Invocation cli, InputFiles files, bool prunes)
     {
         (_cli, _prunes) = (cli, prunes);
         _stack = StackNames.Check(cli.Arguments[0]);
         _manifests = ManifestFiles.Read(cli, files);
+        var first = files.FullPath(files.Named[0]);
+        if (!files.IsStandardInput(first))
+            _folder = cli.Context.ListFolder(first) is null ? Path.GetDirectoryName(first) : first;
         if (_stack == StackNames.Applied)
             throw CliException.Usage($"the stack name {_stack} is reserved for swarmnet apply: choose another name");
         if (cli.Has(ComposeFiles.Profiles))
@@ -50,7 +54,10 @@ internal sealed class ManifestStack
         {
             var baseIndex = await _cli.Api.GetDeploymentBaseIndexAsync(ct); // Raft index for optimistic concurrency
             var (plannedTargets, plannedNamespaces) = await PlanAsync(ct);
-            var attempt = new StackDeployment(plannedNamespaces, _cli.Out) { BaseIndex = baseIndex };
+            var attempt = new StackDeployment(plannedNamespaces, _cli.Out)
+            {
+                BaseIndex = baseIndex, ProjectFolder = _folder,
+            };
             await attempt.ValidateAsync(isPreview: false, ct);
             await attempt.SendAsync(retrier, waits: !_cli.IsOn("--detach"), ct);
             return (plannedTargets, plannedNamespaces, attempt);

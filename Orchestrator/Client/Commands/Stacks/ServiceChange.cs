@@ -29,9 +29,7 @@ internal sealed record ServiceChange(ServiceSpecDto Desired, ServiceDto? Current
 
     public string Name => Desired.Name ?? "";
 
-    public IEnumerable<string> AwaitedJobs => (Desired.Labels?.GetValueOrDefault(ServiceOptions.DependsOn.Label) ?? "")
-        .Split(',', StringSplitOptions.TrimEntries).Select(dependency => dependency.Split(':'))
-        .Where(parts => parts is [_, "completed"]).Select(parts => parts[0]);
+    public IEnumerable<string> AwaitedJobs => WritePrerequisites.AwaitedJobs(Desired.Labels);
 
     public bool IsChange => Resumes || Diff is not { Changes.Count: 0 };
 

@@ -5,8 +5,9 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Validates a stack's API requests in all its namespaces together, and then sends them.</summary>
 /// <remarks><see cref="ValidateAsync"/> has a manager dry-run and order the requests. The first possible path is used:
 /// 1. Batch: the client submits all requests at once, and the leader executes them. This needs the dry run.
-/// 2. Stepwise: the managers cannot take a batch, so the client sends the requests one by one in the validated order.
-/// 3. Legacy: without a dry run (before 0.4), each service is previewed alone, and requests go one by one.</remarks>
+/// 2. Stepwise: the managers cannot store a batch, so the client sends the requests one by one in the validated order.
+/// 3. Unordered: without a dry run, each service is previewed alone, and a request that conflicts is retried later.
+/// Only a manager's version or the size of the batch selects a later path.</remarks>
 internal sealed class StackDeployment
 {
     private readonly IReadOnlyList<NamespaceDeploy> _namespaces;
@@ -17,6 +18,7 @@ internal sealed class StackDeployment
     private IReadOnlyList<StackRequest>? _validatedOrder; // null without a dry run
     private IReadOnlyDictionary<string, ulong> _revisions = ImmutableDictionary<string, ulong>.Empty;
     private StepwiseDeployment? _stepwise; // null unless the requests were sent one by one
+    private Task<GitCommitDto?> _commit = Task.FromResult<GitCommitDto?>(null);
 
     /// <param name="last">requests to run after all others</param>
     public StackDeployment(
@@ -26,6 +28,7 @@ internal sealed class StackDeployment
         _requestSets = [.. namespaces.Select(ns => new StackRequests(ns))];
         var namespaceOf = namespaces.Zip(_requestSets)
             .SelectMany(pair => pair.Second.All, (pair, request) => (request, pair.First));
+        ProjectFolder = namespaces is [{ Plan: { IsFromManifests: false } plan }] ? plan.Folder : null;
         _log = new(log, namespaceOf.ToDictionary(), hasHeadings: namespaces.Count > 1);
     }
 
@@ -35,8 +38,9 @@ internal sealed class StackDeployment
     /// <inheritdoc cref="DeploymentDto.BuiltImages"/>
     public IReadOnlyList<string> BuiltImages { get; init; } = [];
 
-    /// <summary>Sends the batch. A request that names no namespace runs in the namespace of the batch. So if there is
-    /// such a request, the batch must name no namespace either. Otherwise any existing namespace will do.</summary>
+    /// <summary>The history records the Git commit of this folder; null records none.</summary>
+    public string? ProjectFolder { get; init; }
+
     private Invocation Cli =>
         (_namespaces.FirstOrDefault(ns => ns.ExistingCli.Address.Namespace is null) ?? _namespaces[0]).ExistingCli;
 
@@ -54,6 +58,8 @@ internal sealed class StackDeployment
     /// <exception cref="CliException">the managers reject the deployment</exception>
     public async Task ValidateAsync(bool isPreview, CancellationToken ct)
     {
+        if (!isPreview && ProjectFolder is not null) // Git runs while the managers validate
+            _commit = ProjectCommit.ReadAsync(Cli.Context, ProjectFolder, ct);
         var requests = WithSetupAndFinish(_requestSets.SelectMany(set => set.All));
         if (_namespaces.Count > 0 && await DryRunAsync(requests, isPreview, ct) is { } plan)
         {
@@ -63,7 +69,7 @@ internal sealed class StackDeployment
             return;
         }
         foreach (var ns in _namespaces)
-            ns.Changes = await LegacyDeployment.PreviewAsync(ns, ct);
+            ns.Changes = await ServicePreviews.CreateAsync(ns, ct);
     }
 
     /// <param name="retrier">retries the submission; null submits only once</param>
@@ -74,7 +80,9 @@ internal sealed class StackDeployment
         if (isValidated && BaseIndex is not null && await TrySubmitBatchAsync(retrier, waits, ct))
             return;
         var requests = _validatedOrder ?? WithSetupAndFinish(_requestSets.SelectMany(set => set.All));
-        _stepwise = new(_namespaces, requests, isValidated, _log);
+        foreach (var ns in _namespaces)
+            StepwiseDeployment.ApplyVerdicts(ns);
+        _stepwise = new(_namespaces, requests, isValidated, _log) { Commit = await _commit };
         await _stepwise.SendAsync(waits, ct);
     }
 
@@ -101,7 +109,7 @@ internal sealed class StackDeployment
         try
         {
             var deployment = EmptyDeployment with { Placement = isPreview }; // a preview also simulates scheduling
-            return await DeploymentBatch.PostAsync(Cli, batch, deployment, Source, isSubmission: false, ct);
+            return await DeploymentBatch.PostAsync(batch, deployment, Source, isSubmission: false, ct);
         }
         catch (CliException e) when (isPreview && e.Code == ErrorCodes.Forbidden)
         {
@@ -118,6 +126,8 @@ internal sealed class StackDeployment
 
     private async Task<bool> TrySubmitBatchAsync(DeployRetrier? retrier, bool waits, CancellationToken ct)
     {
+        // Before the preparation, which creates folders in the project.
+        var deployment = EmptyDeployment with { Commit = await _commit, ClientLogin = Cli.Context.LoginName() };
         var prepared = new List<StackRequest>();
         foreach (var set in _requestSets)
             prepared.AddRange(await set.PrepareSubmissionAsync(ct));
@@ -134,7 +144,7 @@ internal sealed class StackDeployment
         return true;
 
         Task<DeploymentPlanDto?> SubmitAsync() =>
-            DeploymentBatch.PostAsync(Cli, requests, EmptyDeployment, Source, isSubmission: true, ct);
+            DeploymentBatch.PostAsync(requests, deployment, Source, isSubmission: true, ct);
     }
 
     private void TakeVerdicts(DeploymentPlanDto plan)

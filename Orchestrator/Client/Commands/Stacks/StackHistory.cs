@@ -6,6 +6,8 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 internal static class StackHistory
 {
+    private const int ShortCommit = 12;
+
     public static CliCommand Build() => new(
         "stack history", "List the stored deployments of a stack and the changes in each.", RunAsync)
     {
@@ -43,6 +45,10 @@ internal static class StackHistory
                 lines.Insert(0, $"rollback to revision {Numbers.Text(target)}");
             if (revision.MadeBy is { } author)
                 lines.Add($"by {author}");
+            if (revision.ClientLogin is { } login)
+                lines.Add($"login {SanitizedText.Of(login)} (stated by the client)");
+            if (revision.Commit is { } commit)
+                lines.Add(LineOf(commit));
             table.Add(
                 Numbers.Text(revision.Number) + (revision.Current ? " *" : ""),
                 Ages.Ago(revision.CreatedAt, cli.Now), revision.Status, lines[0]);
@@ -51,6 +57,10 @@ internal static class StackHistory
         }
         table.WriteTo(cli.Out);
     }
+
+    private static string LineOf(GitCommitDto commit) => SanitizedText.Of(
+        $"commit {string.Concat(commit.Id.Take(ShortCommit))}{(commit.Dirty ? " with uncommitted changes" : "")}"
+        + (commit.Subject.Length > 0 ? $": {commit.Subject}" : ""));
 
     private static IEnumerable<string> Lines(StackChangeDto change)
     {

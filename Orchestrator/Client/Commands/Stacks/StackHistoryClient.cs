@@ -28,9 +28,9 @@ internal static class StackHistoryClient
             () => DeploymentJson.Wire.IReadOnlyListDeployedImageDto, ct);
 
     public static Task<StackRollbackDto> RollBackStackAsync(
-        this ApiClient api, string stack, ulong revision, CancellationToken ct) =>
+        this ApiClient api, string stack, ulong revision, string? login, CancellationToken ct) =>
         api.PostAsync(
-            ApiQuery.With(PathOf(stack, "/rollback"), ("to", Text(revision))), body: null,
+            ApiQuery.With(PathOf(stack, "/rollback"), ("to", Text(revision)), ("login", login)), body: null,
             StackHistoryJson.Wire.StackRollbackDto, ct);
 
     public static Task RemoveStackRevisionsAsync(this ApiClient api, string stack, CancellationToken ct) =>
@@ -39,10 +39,13 @@ internal static class StackHistoryClient
     /// <param name="rollbackTo">0 for a deployment</param>
     /// <param name="others">the other namespaces of the deployment</param>
     public static Task BeginStackRevisionAsync(
-        this ApiClient api, string stack, ulong rollbackTo, IEnumerable<string> others, CancellationToken ct) =>
+        this ApiClient api, string stack, ulong rollbackTo, IEnumerable<string> others,
+        (string? Login, GitCommitDto? Commit) origin, CancellationToken ct) =>
         api.PostAsync(
             ApiQuery.With(
-                PathOf(stack, "/begin"), ("rollback", Text(rollbackTo)), ("others", string.Join(',', others))),
+                PathOf(stack, "/begin"), ("rollback", Text(rollbackTo)), ("others", string.Join(',', others)),
+                ("login", origin.Login), ("commit", origin.Commit?.Id), ("subject", origin.Commit?.Subject),
+                ("dirty", origin.Commit?.Dirty == true ? "1" : null)),
             body: null, ct);
 
     public static Task FinishStackRevisionAsync(

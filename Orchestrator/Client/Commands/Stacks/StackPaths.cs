@@ -2,8 +2,8 @@ using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks.Paths;
 using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;

@@ -7,8 +7,12 @@ internal static class StackRecording
 {
     /// <summary>Call it after validation, before the first change in the namespace.</summary>
     public static Task BeginAsync(
-        Invocation cli, string stack, IEnumerable<string> otherNamespaces, CancellationToken ct) =>
-        SendAsync(cli, stack, () => cli.Api.BeginStackRevisionAsync(stack, rollbackTo: 0, otherNamespaces, ct));
+        Invocation cli, string stack, IEnumerable<string> otherNamespaces, GitCommitDto? commit, CancellationToken ct)
+    {
+        var origin = (cli.Context.LoginName(), commit);
+        return SendAsync(
+            cli, stack, () => cli.Api.BeginStackRevisionAsync(stack, rollbackTo: 0, otherNamespaces, origin, ct));
+    }
 
     /// <summary>Call this even if nothing changed: an interrupted deployment may have missed only this step.</summary>
     public static Task FinishAsync(Invocation cli, string stack, CancellationToken ct) =>

@@ -108,7 +108,14 @@ internal static class StackRemove
                 Subject = $"removing service {service.Spec.Name}", Phase = DeploymentPhases.Prune,
                 Tolerates = error => error.Code != ErrorCodes.InUse,
             });
-        await DeploymentBatch.PostAsync(cli, [.. requests], new(), $"stack {stack}", isSubmission: false, ct);
+        try
+        {
+            await DeploymentBatch.PostAsync([.. requests], new(), $"stack {stack}", isSubmission: false, ct);
+        }
+        catch (CliException e) when (e.Code == ErrorCodes.Forbidden)
+        {
+            // The caller may remove no service, and gets the error of each removal instead.
+        }
     }
 
     private static IOrderedEnumerable<StackItem> Sorted(IEnumerable<StackItem> items) =>

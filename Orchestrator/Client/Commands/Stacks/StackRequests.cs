@@ -207,7 +207,7 @@ internal sealed class StackRequests
             Subject = StackConflicts.SubjectOf(planned), Location = planned.Location, Body = spec,
             IsForced = change.IsForced,
             Query = new Dictionary<string, string> { [DeploymentClient.DeployParameter] = "true" },
-            Prerequisites = [.. earlierUpdates, .. Prerequisites(change)],
+            Prerequisites = [.. earlierUpdates.Union(Prerequisites(change))],
         };
 
         async Task SendAsync(CancellationToken ct)
@@ -223,11 +223,11 @@ internal sealed class StackRequests
     [
         .. EarlierRequests(
             "create network", (change.Desired.TaskTemplate?.Networks ?? []).Select(network => network.Target)),
-        .. EarlierRequests("create secret", change.Desired.SecretNames()),
-        .. EarlierRequests("create config", change.Desired.ConfigNames()),
-        // Send the jobs that the service depends on first. Otherwise their previous runs would satisfy the dependency.
-        .. EarlierRequests("create service", change.AwaitedJobs),
-        .. EarlierRequests("update service", change.AwaitedJobs),
+        .. from needed in WritePrerequisites.OfService(
+               change.Desired.Labels, change.Desired.SecretNames(), change.Desired.ConfigNames())
+           from verb in (string[])["create", "update", "rotate"]
+           from request in EarlierRequests($"{verb} {needed.Kind}", [needed.Name])
+           select request,
     ];
 
     private StackRequest RemoveService(ServiceDto service, string phase) =>

@@ -42,7 +42,7 @@ internal static class StackRollback
         using var api = DeploymentBatch.ClientFor(cli, plan.Changes.Count);
         try
         {
-            return await api.RollBackStackAsync(stack, plan.Revision, ct);
+            return await api.RollBackStackAsync(stack, plan.Revision, cli.Context.LoginName(), ct);
         }
         catch (CliException e) when (e.Code == ErrorCodes.TooLarge)
         {
@@ -60,7 +60,6 @@ internal static class StackRollback
         foreach (var change in rollback.Changes.Where(change => !printedLater.Contains(change)))
             cli.Out.WriteLine(LineOf(change));
         cli.Warn(rollback.Warnings);
-        OneShotLines.Write(cli, cli.Error, rollback.OneShots);
         StackDeployment.AnnounceDeferred(cli, rollback.Changes.Where(item => item.Deferred).Select(item => item.Name));
         var exitCode = await WaitAsync(cli, stack, rollback, timeout, ct);
         if (exitCode == ExitCode.Ok)
@@ -75,7 +74,8 @@ internal static class StackRollback
         var deferred = await FindDeferredAsync(cli, stack, plan, ct);
         DeferredRemovals.Announce(cli, deferred.Select(change => change.Name));
         if (plan.Changes.Count > 0)
-            await cli.Api.BeginStackRevisionAsync(stack, plan.Revision, others: [], ct); // no other namespaces
+            await cli.Api.BeginStackRevisionAsync( // the managers copy the commit of the target
+                stack, plan.Revision, others: [], (cli.Context.LoginName(), Commit: null), ct);
         Announce(cli, stack, plan);
         await SendAsync(cli, stack, plan with { Changes = [.. plan.Changes.Except(deferred)] }, ct);
         var exitCode = await WaitAsync(cli, stack, plan, timeout, ct);
@@ -93,6 +93,7 @@ internal static class StackRollback
             cli.Error.WriteLine($"The stack already matches revision {Numbers.Text(plan.Revision)}.");
         else
             cli.Out.WriteLine($"Rolling back stack {stack} to revision {Numbers.Text(plan.Revision)}");
+        OneShotLines.Write(cli, cli.Error, plan.OneShots);
     }
 
     private static async Task<int> WaitAsync(

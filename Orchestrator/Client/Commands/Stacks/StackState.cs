@@ -4,9 +4,9 @@ using Orchestrator.Client.Commands.Networks;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.ServiceNames;
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Syntax;
-using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;

@@ -4,7 +4,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// if the requests exceed one Raft log entry. Running the command again completes an interrupted deployment.</summary>
 /// <remarks>The stack's history records the deployment as a revision in each namespace. The client begins the revision
 /// before its first change there, and finishes it once it has created, updated and removed all services.</remarks>
-/// <param name="isOrderValidated">a manager has validated the requests in this order; false before version 0.4</param>
+/// <param name="isOrderValidated">a manager has validated the requests in this order</param>
 internal sealed class StepwiseDeployment(
     IReadOnlyList<NamespaceDeploy> namespaces, IReadOnlyList<StackRequest> requests, bool isOrderValidated,
     DeploymentLog log)
@@ -12,11 +12,34 @@ internal sealed class StepwiseDeployment(
     private readonly List<StackRequest> _deferred = [];
     private readonly HashSet<NamespaceDeploy> _begunNamespaces = [];
 
+    public GitCommitDto? Commit { get; init; }
+
     private bool DefersServiceRemoval => _deferred.Exists(request => request.Phase == DeploymentPhases.Prune);
 
     public static void WarnOfSize(Invocation cli) => cli.Error.WriteLine(
         "Warning: the changes are too large to be stored at once, so they are sent one by one. Let no other deployment "
         + "of the stack run meanwhile.");
+
+    /// <summary>Single requests have no step that starts or holds one-shots, so they carry the managers' verdicts: a
+    /// one-shot that runs is forced, and one that is skipped keeps its spec.</summary>
+    public static void ApplyVerdicts(NamespaceDeploy ns)
+    {
+        OneShotLines.Write(ns.Cli, ns.Cli.Error, ns.Changes.OneShots);
+        ns.Changes = ns.Changes with { Services = [.. ns.Changes.Services.Select(WithVerdict)] };
+
+        ServiceChange WithVerdict(ServiceChange change)
+        {
+            var action = ns.Changes.OneShots.FirstOrDefault(verdict => verdict.Service == change.Name)?.Action;
+            if (change.Current is null || action is null or OneShotVerdictDto.Continue)
+                return change;
+            if (action == OneShotVerdictDto.Skip)
+                return change.Diff is { Replaced: 0, RunsAgain: false }
+                    ? change
+                    : change with { Diff = new(), Resumes = false, RegistryAuth = null };
+            change.Desired.TaskTemplate!.ForceUpdate++;
+            return change with { Resumes = true };
+        }
+    }
 
     /// <param name="waits">the command waits for the services, and then calls <see cref="FinishAsync"/></param>
     public async Task SendAsync(bool waits, CancellationToken ct)
@@ -29,7 +52,7 @@ internal sealed class StepwiseDeployment(
             foreach (var request in immediate)
                 await SendAsync(request, ct);
         else
-            await LegacyDeployment.SendAsync(immediate, request => SendAsync(request, ct));
+            await UnorderedRequests.SendAsync(immediate, request => SendAsync(request, ct));
         if (!DefersServiceRemoval)
             await FinishRevisionsAsync(ct);
     }
@@ -77,7 +100,7 @@ internal sealed class StepwiseDeployment(
     {
         if (log.NamespaceOf(request) is { } ns && _begunNamespaces.Add(ns) && !ns.Changes.IsEmpty)
             await StackRecording.BeginAsync(
-                ns.Cli, ns.Plan.Name, namespaces.Except([ns]).Select(other => other.Name), ct);
+                ns.Cli, ns.Plan.Name, namespaces.Except([ns]).Select(other => other.Name), Commit, ct);
         await request.SendAsync(ct);
         log.Write(request);
     }

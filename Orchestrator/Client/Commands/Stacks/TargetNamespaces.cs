@@ -1,7 +1,7 @@
 using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Stacks.Paths;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
 

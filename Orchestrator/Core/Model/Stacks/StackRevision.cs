@@ -50,12 +50,30 @@ public sealed record StackRevision : StoreObject, INamespaced
     /// <summary>One for each tag that the services name and that the stack has built.</summary>
     [Key(17)] public ImmutableArray<TagBaseline> TagBaselines { get; init; } = [];
 
+    /// <summary>The project's commit; for a rollback, that of its target. Null if unknown.</summary>
+    [Key(18)] public GitCommit? Commit { get; init; }
+
+    /// <summary>The login name that the client stated, which nothing verifies. Empty for an authenticated user.
+    /// </summary>
+    [Key(19)] public string ClientLogin { get; init; } = "";
+
     public bool HasSucceeded => Deployment?.WasReady ?? !(IsUnfinished || HasFailed);
 
     public override string Key => $"{PrefixOf(Namespace, Stack)}{Number:x16}";
 
     /// <summary>The keys of one stack are adjacent, oldest first.</summary>
     public static string PrefixOf(string ns, string stack) => $"{ns}/{Uri.EscapeDataString(stack)}/";
+}
+
+[MessagePackObject]
+public sealed record GitCommit
+{
+    [Key(0)] public required string Id { get; init; }
+
+    [Key(1)] public string Subject { get; init; } = "";
+
+    /// <summary>The project folder had uncommitted changes.</summary>
+    [Key(2)] public bool IsDirty { get; init; }
 }
 
 /// <summary>The state of a tag at the stack's last build or rollback. Only a later change of it is deployed.</summary>

@@ -40,10 +40,10 @@ internal sealed class BackupEndpoints(ApiContext context)
     {
         routes.MapGet(path, Named(InspectAsync)).WithMetadata(permission(Verb.Read));
         routes.MapPost(path, Named(SetPolicyAsync)).WithMetadata(permission(Verb.Update));
-        routes.MapDelete(path, Named(Write(writes => writes.RemovePolicy()))).WithMetadata(permission(Verb.Delete));
+        routes.MapDelete(path, Named(RemovePolicyAsync)).WithMetadata(permission(Verb.Delete));
         routes.MapGet($"{path}/runs", Named(ListRunsAsync)).WithMetadata(permission(Verb.Read));
         routes.MapPost($"{path}/runs", Named(Start(acceptsData: false))).WithMetadata(permission(Verb.Create));
-        routes.MapPost($"{path}/cancel", Named(Write(writes => writes.Cancel()))).WithMetadata(permission(Verb.Update));
+        routes.MapPost($"{path}/cancel", Named(CancelAsync)).WithMetadata(permission(Verb.Update));
         routes.MapPost($"{path}/snapshots", Named(ListSnapshotsAsync)).OnlyReads().WithMetadata(permission(Verb.Read));
     }
 
@@ -83,12 +83,10 @@ internal sealed class BackupEndpoints(ApiContext context)
     {
         var dto = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.BackupPolicyDto);
         var earlier = new BackupCatalog(manager.State).PolicyOf(manager.Namespace, name)?.Settings;
-        await manager.CommitAsync(
-            state => new BackupWrites(manager, state, name).SetPolicy(dto), http.RequestAborted);
+        await BackupWrites.SetPolicyAsync(manager, name, dto, http.RequestAborted);
         var latest = manager.State;
         var policy = new BackupSubject(latest, manager.Namespace, name).Policy;
-        var warnings = manager.IsDryRun ? []
-            : await BackupDiagnosis.WarningsAsync(manager, latest, policy, http.RequestAborted);
+        var warnings = await BackupDiagnosis.WarningsAsync(manager, latest, policy, http.RequestAborted);
         if (policy.Stack.Length > 0 && dto.Stack != policy.Stack)
             warnings = warnings.Append(
                 $"stack {policy.Stack} declares this policy, and its next deployment reverts the change");
@@ -108,9 +106,12 @@ internal sealed class BackupEndpoints(ApiContext context)
             yield return "the restore command is unchanged: check that it loads the new dump into the right database";
     }
 
-    private static Handler Write(Func<BackupWrites, IEnumerable<Change>> decide) => (http, manager, name) =>
+    private static Task RemovePolicyAsync(HttpContext http, ManagerContext manager, string name) => BackupWrites
+        .RemovePolicyAsync(manager, name, http.RequestAborted).ThenEmptyAsync(http, StatusCodes.Status204NoContent);
+
+    private static Task CancelAsync(HttpContext http, ManagerContext manager, string name) =>
         manager.CommitAndRespondAsync(
-            http, state => decide(new BackupWrites(manager, state, name)), StatusCodes.Status204NoContent);
+            http, state => new BackupWrites(manager, state, name).Cancel(), StatusCodes.Status204NoContent);
 
     private static Task ListRunsAsync(HttpContext http, ManagerContext manager, string name)
     {

@@ -22,6 +22,12 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
 
     private BackupPolicy? StoredPolicy => state.BackupPolicyNamed(_ns, name);
 
+    public static Task SetPolicyAsync(ManagerContext manager, string name, BackupPolicyDto dto, CancellationToken ct) =>
+        manager.CommitAsync(state => new BackupWrites(manager, state, name).SetPolicy(dto), ct);
+
+    public static Task RemovePolicyAsync(ManagerContext manager, string name, CancellationToken ct) =>
+        manager.CommitAsync(state => new BackupWrites(manager, state, name).RemovePolicy(), ct);
+
     public IEnumerable<Change> SetPolicy(BackupPolicyDto dto)
     {
         var policy = ReadPolicy(dto);

@@ -62,7 +62,9 @@ internal sealed class DeploymentCommit
         {
             var before = DryRun.Start.In(ns);
             RequireNoRunningJob(before);
-            var oneShots = await OneShotWrites.StageAsync(DryRun, ns, ReleaseIn(ns, services, revision), ct);
+            // A caller who may not update services affects one-shots only through a rotation.
+            var release = Release.Of(revision, DryRun.State.In(ns), MayUpdateServicesIn(ns) ? services[ns] : [], Files);
+            var oneShots = await OneShotWrites.StageAsync(DryRun, ns, release, ct);
             if (!MayUpdateServicesIn(ns)) // the steps below change and describe services that no request names
                 continue;
             // A route moves to another service only once that service is ready. Updates wait for running one-shot jobs.
@@ -80,16 +82,6 @@ internal sealed class DeploymentCommit
         var transaction = DryRun.Writes;
         return transaction.Changes.All(change => change.Kind == ChangeKind.Precondition)
             || await _manager.TryProposeAsync(transaction, ct);
-    }
-
-    private Release ReleaseIn(string ns, ILookup<string, string> services, StackRevision revision)
-    {
-        var target = new StackRevisions(DryRun.State.In(ns), _stack).All
-            .FirstOrDefault(item => item.Number == revision.RollbackTo);
-        return new(target is null ? ReleaseKind.Deployment : ReleaseKind.Rollback)
-        {
-            Services = [.. services[ns]], BuiltImages = revision.BuiltImages, Files = Files, Target = target,
-        };
     }
 
     /// <summary><c>swarmnet apply</c> records no stack revision. Neither does a caller who cannot update services,

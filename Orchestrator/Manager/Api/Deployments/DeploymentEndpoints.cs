@@ -13,23 +13,23 @@ internal sealed class DeploymentEndpoints(ApiContext context)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        var batchRoutes = new Lazy<DeploymentRoutes>(() => new(routes, context));
-        routes.MapPost("/swarmnet/v1/deployments/plan", http => HandleAsync(http, batchRoutes.Value, onlyPlans: true))
-            .OnlyReads().Requires(Verb.Plan, "service");
-        routes.MapPost("/swarmnet/v1/deployments", http => HandleAsync(http, batchRoutes.Value, onlyPlans: false))
-            .Requires(Verb.Update, "service");
+        // Each request of a batch is authorized separately, so a role that may send one may also send it in a batch.
+        var anyRequest = DeploymentRoutes.Actions.Values.Select(route => route.Permission).Distinct().ToList();
+        routes.MapPost("/swarmnet/v1/deployments/plan", http => HandleAsync(http, isSubmission: false))
+            .OnlyReads().Requires(Verb.Plan, "service").OrAnyOf(anyRequest);
+        routes.MapPost("/swarmnet/v1/deployments", http => HandleAsync(http, isSubmission: true))
+            .Requires(Verb.Update, "service").OrAnyOf(anyRequest);
     }
 
-    private async Task HandleAsync(HttpContext http, DeploymentRoutes batchRoutes, bool onlyPlans)
+    private async Task HandleAsync(HttpContext http, bool isSubmission)
     {
         var manager = context.RequireManager(http);
         var deployment = await RequestBody.ReadAsync(http, DeploymentJson.Wire.DeploymentDto, DeploymentDto.MaxBytes);
         Validate(deployment.Requests ?? []);
-        var batch = new DeploymentWriter(http, manager, batchRoutes, deployment, new(context.Registries, manager.Time));
         using var deadline = new Deadline(MaxDuration, manager.Time, http.RequestAborted);
         try
         {
-            var plan = onlyPlans ? await batch.PlanAsync(deadline.Token) : await batch.SubmitAsync(deadline.Token);
+            var plan = await new DeploymentWriter(context, manager, deployment).RunAsync(isSubmission, deadline.Token);
             await Respond.JsonAsync(http, plan, DeploymentJson.Wire.DeploymentPlanDto);
         }
         catch (OperationCanceledException) when (deadline.HasExpired)

@@ -1,11 +1,10 @@
 using System.Collections.Frozen;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Backups;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.Quotas;
-using Orchestrator.Manager.Api.Scheduling;
 using Orchestrator.Manager.Api.Secrets;
 using Orchestrator.Manager.Api.ServiceNames;
 using Orchestrator.Manager.Api.Services;
@@ -13,87 +12,114 @@ using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>The routes that a deployment can use, with their real handlers and permissions. Under
-/// <see cref="ManagerContext.IsDryRun"/>, the handlers must have no effect outside the store.</summary>
-internal sealed class DeploymentRoutes : IEndpointRouteBuilder
+/// <summary>A route that a deployment can use.</summary>
+/// <param name="Line">the method and path, for the audit log; <c>{name}</c> stands for the request's name</param>
+/// <param name="RunAsync">calls the operation that the route's handler also calls</param>
+internal sealed record DeploymentRoute(string Line, Permission Permission, Func<StagedCall, Task> RunAsync)
+{
+    /// <returns>null if the caller may use the route</returns>
+    public ApiException? DenialOf(Caller caller) =>
+        caller.Has(Permission) ? null : ApiException.Forbidden(caller.DenialMessage(Permission));
+}
+
+/// <summary>Maps the actions of a deployment's requests to their routes. Under <see cref="ManagerContext.IsDryRun"/>,
+/// the operations must have no effect outside the store.</summary>
+internal static class DeploymentRoutes
 {
     public const string CreateService = "create service";
     public const string UpdateService = "update service";
     public const string CompareService = "compare service";
     public const string PlaceService = "place service";
-    public const string CreateNetwork = "create network";
-    public const string BindPaths = "bind paths";
     public const string SetBackupPolicy = "update backup-policy";
 
-    internal static readonly FrozenDictionary<string, string> Actions = new Dictionary<string, string>
+    private const string Own = "/swarmnet/v1";
+
+    public static FrozenDictionary<string, DeploymentRoute> Actions { get; } = new Dictionary<string, DeploymentRoute>(
+        [.. FileRoutes(FileKind.Secret), .. FileRoutes(FileKind.Config)])
     {
-        ["create namespace"] = "POST /swarmnet/v1/namespaces",
-        ["update namespace"] = "POST /swarmnet/v1/namespaces/{name}/update",
-        [CreateNetwork] = "POST /networks/create",
-        ["create secret"] = "POST /secrets/create",
-        ["update secret"] = "POST /secrets/{id}/update",
-        ["rotate secret"] = "POST /secrets/{id}/versions",
-        ["remove secret"] = "DELETE /secrets/{id}",
-        ["create config"] = "POST /configs/create",
-        ["update config"] = "POST /configs/{id}/update",
-        ["rotate config"] = "POST /configs/{id}/versions",
-        ["remove config"] = "DELETE /configs/{id}",
-        ["create service-name"] = "POST /swarmnet/v1/service-names",
-        ["update service-name"] = "POST /swarmnet/v1/service-names/{id}/update",
-        ["remove service-name"] = "DELETE /swarmnet/v1/service-names/{id}",
-        [SetBackupPolicy] = "POST /swarmnet/v1/volume-backups/{name}",
-        ["remove backup-policy"] = "DELETE /swarmnet/v1/volume-backups/{name}",
-        [BindPaths] = "POST /swarmnet/v1/paths/bind",
-        ["record paths"] = "POST /swarmnet/v1/stacks/{id}/paths",
-        [CreateService] = "POST /services/create",
-        [UpdateService] = "POST /services/{id}/update",
-        ["remove service"] = "DELETE /services/{id}",
-        [CompareService] = "POST /swarmnet/v1/services/{id}/changes",
-        [PlaceService] = "POST /swarmnet/v1/explain/services",
+        ["create namespace"] = new($"POST {Own}/namespaces", new(Verb.Create, "namespace"), call =>
+            NamespaceEndpoints.CreateAsync(call.Manager, call.Body(AccessJson.Wire.NamespaceDto), call.Token)),
+        ["update namespace"] = new($"POST {Own}/namespaces/{{name}}/update", new(Verb.Update, "namespace"), call =>
+            NamespaceEndpoints.UpdateAsync(
+                call.Manager, call.Name, call.Body(AccessJson.Wire.NamespaceDto), call.Token)),
+        ["create network"] = new("POST /networks/create", new(Verb.Create, "network"), CreateNetworkAsync),
+        ["create service-name"] = new($"POST {Own}/service-names", new(Verb.Create, "service-name"), call =>
+            ServiceNameWrites.CreateAsync(
+                call.Manager, call.Body(ServiceNameJson.Wire.ServiceNameSpecDto), call.Token)),
+        ["update service-name"] = new(
+            $"POST {Own}/service-names/{{name}}/update", new(Verb.Update, "service-name"), UpdateServiceNameAsync),
+        ["remove service-name"] = new(
+            $"DELETE {Own}/service-names/{{name}}", new(Verb.Delete, "service-name"),
+            async call => call.Warn(await ServiceNameWrites.RemoveAsync(call.Manager, call.Name, call.Token))),
+        [SetBackupPolicy] = new($"POST {Own}/volume-backups/{{name}}", new(Verb.Update, BackupEndpoints.Kind), call =>
+            BackupWrites.SetPolicyAsync(
+                call.Manager, SlotTemplates.Normalize(call.Name), call.Body(VolumeBackupJson.Wire.BackupPolicyDto),
+                call.Token)),
+        ["remove backup-policy"] = new(
+            $"DELETE {Own}/volume-backups/{{name}}", new(Verb.Delete, BackupEndpoints.Kind),
+            call => BackupWrites.RemovePolicyAsync(call.Manager, SlotTemplates.Normalize(call.Name), call.Token)),
+        ["bind paths"] = new($"POST {Own}/paths/bind", new(Verb.Update, "service"), async call =>
+            call.Result.Paths = await new PathEndpoints(call.Api).PinAsync(
+                call.Manager, call.Body(PathJson.Wire.PathBindRequestDto), call.Token)),
+        ["record paths"] = new($"POST {Own}/stacks/{{name}}/paths", new(Verb.Update, "service"), call =>
+            PathTableEndpoints.StoreAsync(call.Manager, call.Name, call.Body(PathJson.Wire.PathTableDto), call.Token)),
+        [CreateService] = new("POST /services/create", new(Verb.Create, "service"), async call => call.Warn(
+            (await call.Services.CreateAsync(call.ServiceBody(), call.RegistryAuth, call.Token)).Warnings)),
+        [UpdateService] = new("POST /services/{name}/update", new(Verb.Update, "service"), UpdateServiceAsync),
+        ["remove service"] = new("DELETE /services/{name}", new(Verb.Delete, "service"), async call =>
+            call.Warn(await ServiceOperations.RemoveAsync(call.Manager, call.Name, call.Flag("single"), call.Token))),
+        [CompareService] = new(
+            $"POST {Own}/services/{{name}}/changes", new(Verb.Plan, "service"), call => Task.FromResult(Compare(call))),
+        [PlaceService] = new($"POST {Own}/explain/services", new(Verb.Plan, "service"), PlaceAsync),
     }.ToFrozenDictionary();
 
-    private readonly IEndpointRouteBuilder _application;
-    private readonly Dictionary<string, RouteEndpoint> _endpoints;
-
-    public DeploymentRoutes(IEndpointRouteBuilder application, ApiContext context)
-    {
-        _application = application;
-        new NamespaceEndpoints(context).Map(this);
-        new NetworkEndpoints(context).Map(this);
-        foreach (var kind in (FileKind[])[FileKind.Secret, FileKind.Config])
-        {
-            new SecretOrConfigEndpoints(context, kind).Map(this);
-            new FileVersionEndpoints(context, kind).Map(this);
-        }
-        new ServiceNameEndpoints(context).Map(this);
-        new BackupEndpoints(context).Map(this);
-        new PathEndpoints(context).Map(this);
-        new ServiceEndpoints(context).Map(this);
-        new RevisionEndpoints(context).Map(this);
-        new ExplainEndpoints(context).Map(this);
-        var mapped = DataSources.SelectMany(source => source.Endpoints).Cast<RouteEndpoint>()
-            .ToDictionary(endpoint => $"{MethodOf(endpoint)} {endpoint.RoutePattern.RawText}");
-        _endpoints = Actions.ToDictionary(action => action.Key, action => mapped[action.Value]);
-    }
-
-    public IServiceProvider ServiceProvider => _application.ServiceProvider;
-
-    public ICollection<EndpointDataSource> DataSources { get; } = [];
-
-    public static string MethodOf(RouteEndpoint endpoint) =>
-        endpoint.Metadata.GetRequiredMetadata<IHttpMethodMetadata>().HttpMethods[0];
-
-    public RouteEndpoint Find(string action) => _endpoints.GetValueOrDefault(action) ?? throw ApiException.Bad(
+    public static DeploymentRoute Find(string action) => Actions.GetValueOrDefault(action) ?? throw ApiException.Bad(
         $"Action must be one of: {string.Join(", ", Actions.Keys.Order(StringComparer.Ordinal))}");
 
-    /// <returns>null if the caller may use the action's route, or if the action is unknown</returns>
-    public ApiException? DenialOf(Caller caller, string action)
+    public static ServiceChangeDto Compare(StagedCall call) =>
+        call.Services.Compare(call.Name, call.ServiceBody(), call.Flag("deploy")).ToDto(warnings: null);
+
+    /// <summary>Skips the admission plugins, which review the creation itself.</summary>
+    public static Task<PlacementPlanDto> PlaceAsync(StagedCall call) =>
+        call.Services.PlaceAsync(call.ServiceBody(), skipsAdmission: true, call.Token);
+
+    private static Dictionary<string, DeploymentRoute> FileRoutes(FileKind kind)
     {
-        var permission = _endpoints.GetValueOrDefault(action)?.Metadata.GetRequiredMetadata<Permission>();
-        return permission is null || caller.Has(permission)
-            ? null
-            : ApiException.Forbidden(caller.DenialMessage(permission));
+        var (path, body) = ($"/{kind.Name}s", WireJson.Default.TaskFileSpecDto);
+        return new()
+        {
+            [$"create {kind.Name}"] = new($"POST {path}/create", new(Verb.Create, kind.Name), call =>
+                SecretOrConfigWrites.CreateAsync(call.Manager, kind, call.Body(body), call.Token)),
+            [$"update {kind.Name}"] = new($"POST {path}/{{name}}/update", new(Verb.Update, kind.Name), call =>
+                SecretOrConfigWrites.UpdateAsync(
+                    call.Manager, kind, call.Name, kind.Find(call.Manager.State, call.Name).Meta.Version,
+                    call.Body(body), call.Token)),
+            [$"rotate {kind.Name}"] = new($"POST {path}/{{name}}/versions", new(Verb.Update, kind.Name), call =>
+                FileVersionWrites.AddAsync(
+                    call.Manager, kind, call.Name, call.Body(body), call.Argument("deferred"), call.Token)),
+            [$"remove {kind.Name}"] = new($"DELETE {path}/{{name}}", new(Verb.Delete, kind.Name), call =>
+                SecretOrConfigWrites.RemoveAsync(call.Manager, kind, call.Name, call.Flag("retain"), call.Token)),
+        };
     }
 
-    public IApplicationBuilder CreateApplicationBuilder() => _application.CreateApplicationBuilder();
+    private static async Task CreateNetworkAsync(StagedCall call)
+    {
+        var created = await NetworkCreation.StageAsync(
+            call.Api, call.Manager, call.Body(WireJson.Default.NetworkCreateDto), call.Token);
+        call.Warn(created.Warning is [_, ..] warning ? [warning] : null);
+    }
+
+    private static async Task UpdateServiceNameAsync(StagedCall call)
+    {
+        var stored = Lookups.Find(call.Manager.State, StoredKinds.ServiceNames, call.Name);
+        var body = call.Body(ServiceNameJson.Wire.ServiceNameSpecDto);
+        call.Warn(await ServiceNameWrites.UpdateAsync(call.Manager, stored.Id, stored.Meta.Version, body, call.Token));
+    }
+
+    private static async Task UpdateServiceAsync(StagedCall call)
+    {
+        var target = new ServiceVersion(call.Name, Lookups.Service(call.Manager.State, call.Name).Meta.Version);
+        var options = ServiceUpdateOptions.Parse(call.Argument, call.RegistryAuth);
+        call.Warn(await call.Services.UpdateAsync(target, call.ServiceBody(), options, call.Token));
+    }
 }

@@ -5,9 +5,11 @@ namespace Orchestrator.Manager.Api.Http;
 /// <summary>Query arguments as the docker CLI writes them.</summary>
 internal static class QueryArguments
 {
+    public static bool Flag(this HttpContext http, string name) => IsTrue(http.Argument(name));
+
     /// <summary>As in the Docker engine, any value except empty, 0, no, false and none is true.</summary>
-    public static bool Flag(this HttpContext http, string name) =>
-        http.Request.Query[name].ToString().Trim().ToLowerInvariant() is not ("" or "0" or "no" or "false" or "none");
+    public static bool IsTrue(string value) =>
+        value.Trim().ToLowerInvariant() is not ("" or "0" or "no" or "false" or "none");
 
     public static string Argument(this HttpContext http, string name) => http.Request.Query[name].ToString();
 

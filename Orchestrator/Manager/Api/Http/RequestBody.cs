@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Http.Features;
@@ -47,6 +48,13 @@ internal static class RequestBody
                 reader.AdvanceTo(consumed, read.Buffer.End);
             }
         }
+    }
+
+    /// <summary>Parses a body that is embedded in another one, with the limit and errors of a separate body.</summary>
+    public static T ParseEmbedded<T>(JsonElement? body, JsonTypeInfo<T> type) where T : class
+    {
+        var bytes = body is { } json ? JsonMarshal.GetRawUtf8Value(json) : [];
+        return bytes.Length > Limit ? throw TooLarge(Limit) : Parse(new ReadOnlySequence<byte>(bytes.ToArray()), type);
     }
 
     public static T Parse<T>(ReadOnlySequence<byte> body, JsonTypeInfo<T> type) where T : class

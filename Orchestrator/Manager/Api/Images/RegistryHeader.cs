@@ -9,9 +9,11 @@ internal static class RegistryHeader
     public const string Name = "X-Registry-Auth";
 
     /// <returns>the raw value; empty if the client states that it has no credentials; null if absent</returns>
-    public static string? Text(HttpContext http)
+    public static string? Text(HttpContext http) => Text(http.Request.Headers[Name].ToString());
+
+    /// <inheritdoc cref="Text(HttpContext)"/>
+    public static string? Text(string header)
     {
-        var header = http.Request.Headers[Name].ToString();
         if (header.Length > Limits.RegistryAuth)
             throw ApiException.Bad($"X-Registry-Auth is longer than the limit of {Limits.RegistryAuth} characters");
         return header switch

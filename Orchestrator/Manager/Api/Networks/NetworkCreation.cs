@@ -11,15 +11,28 @@ internal sealed class NetworkCreation(HttpContext http, ApiContext context)
 {
     private readonly HostEngine _host = new(http, context);
 
+    /// <summary>Creates a network of a deployment, whose dry run must not reach an engine.</summary>
+    public static Task<NetworkCreateResponseDto> StageAsync(
+        ApiContext context, ManagerContext dryRun, NetworkCreateDto sent, CancellationToken ct)
+    {
+        var network = WithDefaults(sent, isForOneEngine: false);
+        if (NetworkMapper.IsEngineLocal(network))
+        {
+            NetworkPrivileges.RequireLocal(dryRun.Caller);
+            throw ApiException.Bad("a deployment cannot create a network of one engine: set Scope to swarm");
+        }
+        RequireNoNodePrefix(network.Name ?? "", () => context.Engines.OfCluster(dryRun));
+        return CreateInClusterAsync(context, dryRun, network, ct);
+    }
+
     public async Task RunAsync()
     {
-        var network = WithDefaults(await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto));
+        var sent = await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto);
+        var network = WithDefaults(sent, isForOneEngine: _host.ForwardTarget() is not null);
         var (name, isLocal) = (network.Name ?? "", NetworkMapper.IsEngineLocal(network));
         if (isLocal)
-            RequireLocalAllowed();
-        if (name.Split('/', 2) is [var node, _] && context.Engines.For(http).Find(node) is not null)
-            throw ApiException.Bad($"Name: a network cannot be created on another node: create it on {node} itself, "
-                + "or use an overlay network");
+            NetworkPrivileges.RequireLocal(Caller.Of(http));
+        RequireNoNodePrefix(name, () => context.Engines.For(http));
         if (_host.ForwardTarget(name) is { } engine && isLocal)
         {
             var body = JsonSerializer.SerializeToNode(network, WireJson.Default.NetworkCreateDto)!;
@@ -33,28 +46,29 @@ internal sealed class NetworkCreation(HttpContext http, ApiContext context)
             await RespondAsync(await localNetworks.CreateAsync(network, http.RequestAborted));
         }
         else // also rejects a local network on a host without Docker
-            await RespondAsync(await CreateInClusterAsync(network));
+            await RespondAsync(
+                await CreateInClusterAsync(context, context.RequireManager(http), network, http.RequestAborted));
     }
 
     /// <summary>The default driver is bridge on one engine, and an attachable overlay on a cluster.</summary>
-    private NetworkCreateDto WithDefaults(NetworkCreateDto network)
+    private static NetworkCreateDto WithDefaults(NetworkCreateDto network, bool isForOneEngine)
     {
         if (!string.IsNullOrEmpty(network.Driver) || network.Scope == PredefinedNetworks.SwarmScope || network.Ingress)
             return network;
-        var isLocal = _host.ForwardTarget() is not null || network.Scope == PredefinedNetworks.LocalScope;
+        var isLocal = isForOneEngine || network.Scope == PredefinedNetworks.LocalScope;
         return isLocal ? network with { Driver = "bridge" } : network with { Attachable = true };
     }
 
-    private void RequireLocalAllowed()
+    private static void RequireNoNodePrefix(string name, Func<EngineView> engines)
     {
-        NetworkPrivileges.RequireLocal(Caller.Of(http));
-        if (context.ManagerFor(http) is { IsDryRun: true }) // deployments are staged in a dry run
-            throw ApiException.Bad("a deployment cannot create a network of one engine: set Scope to swarm");
+        if (name.Split('/', 2) is [var node, _] && engines().Find(node) is not null)
+            throw ApiException.Bad($"Name: a network cannot be created on another node: create it on {node} itself, "
+                + "or use an overlay network");
     }
 
-    private async Task<NetworkCreateResponseDto> CreateInClusterAsync(NetworkCreateDto network)
+    private static async Task<NetworkCreateResponseDto> CreateInClusterAsync(
+        ApiContext context, ManagerContext manager, NetworkCreateDto network, CancellationToken ct)
     {
-        var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
         var spec = NetworkMapper.FromDto(network);
         var id = await NetworkWrites.CreateAsync(manager, spec, ct);
         var warning = SpecWarnings.Of(spec, manager.State);

@@ -41,29 +41,40 @@ internal sealed class NamespaceEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, AccessJson.Wire.NamespaceDto);
+        await CreateAsync(manager, request, http.RequestAborted).ThenEmptyAsync(http, StatusCodes.Status201Created);
+    }
+
+    public static Task CreateAsync(ManagerContext manager, NamespaceDto request, CancellationToken ct)
+    {
         if (!Namespaces.IsValid(request.Name))
             throw ApiException.Bad($"Name: a namespace's name has {Namespaces.Rule}");
         var row = Apply(manager, New(manager, request.Name), request);
-        await manager.CommitAndRespondAsync(http, state =>
+        return manager.CommitAsync(state =>
         {
             if (row.Name == Namespaces.Default || state.All(StoredKinds.Namespaces).ContainsKey(row.Name))
                 throw ApiException.Conflict($"namespace {row.Name} already exists");
             if (state.All(StoredKinds.Namespaces).Count >= MaxNamespaces)
                 throw ApiException.Conflict($"the limit of {MaxNamespaces} namespaces is reached");
             return WithPreconditions(state, Change.Create(row), request);
-        }, StatusCodes.Status201Created);
+        }, ct);
     }
 
     private async Task UpdateAsync(HttpContext http)
     {
         var (manager, name) = (context.RequireManager(http), http.RouteText("name"));
         var request = await RequestBody.ReadAsync(http, AccessJson.Wire.NamespaceDto);
+        await UpdateAsync(manager, name, request, http.RequestAborted).ThenEmptyAsync(http);
+    }
+
+    public static Task UpdateAsync(ManagerContext manager, string name, NamespaceDto request, CancellationToken ct)
+    {
         if (request.Name.Length > 0 && request.Name != name)
             throw ApiException.Bad("Name: a namespace cannot be renamed");
-        await manager.CommitAndRespondAsync(http,
+        return manager.CommitAsync(
             state => name == Namespaces.Default && !state.All(StoredKinds.Namespaces).ContainsKey(name)
                 ? WithPreconditions(state, Change.Create(Apply(manager, New(manager, name), request)), request)
-                : WithPreconditions(state, Change.Update(Apply(manager, Find(state, name), request)), request));
+                : WithPreconditions(state, Change.Update(Apply(manager, Find(state, name), request)), request),
+            ct);
     }
 
     private async Task RemoveAsync(HttpContext http)

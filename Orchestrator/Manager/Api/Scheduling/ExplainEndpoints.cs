@@ -10,7 +10,6 @@ using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Services;
-using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Tasks;
 using Orchestrator.Manager.Problems;
 
@@ -116,14 +115,9 @@ internal sealed class ExplainEndpoints(ApiContext context)
 
     private async Task PlanServiceAsync(HttpContext http)
     {
-        var manager = context.RequireManager(http);
-        var spec = ServiceSpecMapper.FromDto(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
-        var (plan, changes, defaults) = ServiceWrites.Plan(
-            manager, spec, await UsagePlacement.ReadAsync(manager, [spec], http.RequestAborted));
-        var specWarnings = SpecWarnings.Of(spec, manager.State);
-        var admissionWarnings = await AdmissionEndpoint.UnlessSkippedAsync(http, manager, changes);
-        var warnings = Wire.OrNull([.. specWarnings ?? [], .. admissionWarnings]);
-        var dto = ExplainMapper.ToDto(plan, warnings) with { Defaults = defaults };
+        var services = new ServiceOperations(context, context.RequireManager(http));
+        var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
+        var dto = await services.PlaceAsync(body, http.Flag(AdmissionEndpoint.SkipFlag), http.RequestAborted);
         await Respond.JsonAsync(http, dto, WireJson.Default.PlacementPlanDto);
     }
 }

@@ -14,6 +14,12 @@ namespace Orchestrator.Manager.Api.Secrets;
 /// <summary>Rotates secrets and configs ("files") by storing a new version under the same name.</summary>
 internal static class FileVersionWrites
 {
+    /// <param name="deferred">the services to skip, separated by commas</param>
+    public static Task<(FileId Id, bool IsNew)> AddAsync(
+        ManagerContext manager, FileKind kind, string name, TaskFileSpecDto sent, string deferred,
+        CancellationToken ct) => AddAsync(
+        manager, kind, name, old => SecretOrConfigMapper.ToNextVersion(kind, old, sent), deferred.Split(','), ct);
+
     /// <param name="next">builds the desired version from the current one</param>
     /// <param name="deferred">names of services to skip, because the caller updates them later</param>
     /// <returns>the resulting current version, which is not new if the content is unchanged</returns>
@@ -23,7 +29,7 @@ internal static class FileVersionWrites
         PutAsync(manager, kind, name, versions => next(versions[0]), deferred, ct);
 
     /// <param name="number">the version whose data to restore; null for the previous version</param>
-    /// <inheritdoc cref="AddAsync"/>
+    /// <returns>the resulting current version, which is not new if the content is unchanged</returns>
     public static Task<(FileId Id, bool IsNew)> RollBackAsync(
         ManagerContext manager, FileKind kind, string name, ulong? number, CancellationToken ct) =>
         PutAsync(manager, kind, name, versions =>

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Secrets;
@@ -55,11 +54,10 @@ internal sealed class SecretOrConfigEndpoints(ApiContext context, FileKind kind)
     private async Task CreateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var file = SecretOrConfigMapper.FromDto(
-            kind, FileId.From(manager.Ids.Next()), await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto));
-        await SecretOrConfigWrites.CreateAsync(manager, kind, file, http.RequestAborted);
+        var sent = await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto);
+        var id = await SecretOrConfigWrites.CreateAsync(manager, kind, sent, http.RequestAborted);
         await Respond.JsonAsync(
-            http, StatusCodes.Status201Created, new TaskFileCreateResponseDto { Id = file.Id.Value },
+            http, StatusCodes.Status201Created, new TaskFileCreateResponseDto { Id = id.Value },
             WireJson.Default.TaskFileCreateResponseDto);
     }
 
@@ -68,9 +66,7 @@ internal sealed class SecretOrConfigEndpoints(ApiContext context, FileKind kind)
         var manager = context.RequireManager(http);
         var (name, version) = (http.RouteText("id"), http.ObjectVersion(kind.Name));
         var sent = await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto);
-        var desired = SecretOrConfigMapper.FromDto(kind, FileId.From(name), sent);
-        var hasData = !desired.Data.IsEmpty || (sent.Data is not null && FileLabels.AllowsEmpty(desired.Labels));
-        await SecretOrConfigWrites.UpdateAsync(manager, kind, desired, hasData, version, http.RequestAborted)
+        await SecretOrConfigWrites.UpdateAsync(manager, kind, name, version, sent, http.RequestAborted)
             .ThenEmptyAsync(http);
     }
 

@@ -12,6 +12,14 @@ namespace Orchestrator.Manager.Api.Secrets;
 /// <summary>Creates, relabels and removes secrets and configs ("files"). A rotation adds a version of one.</summary>
 internal static class SecretOrConfigWrites
 {
+    public static async Task<FileId> CreateAsync(
+        ManagerContext manager, FileKind kind, TaskFileSpecDto sent, CancellationToken ct)
+    {
+        var file = SecretOrConfigMapper.FromDto(kind, FileId.From(manager.Ids.Next()), sent);
+        await CreateAsync(manager, kind, file, ct);
+        return file.Id;
+    }
+
     public static Task CreateAsync(ManagerContext manager, FileKind kind, SecretOrConfig file, CancellationToken ct)
     {
         SecretOrConfigValidator.Check(kind, file);
@@ -24,21 +32,25 @@ internal static class SecretOrConfigWrites
     }
 
     /// <summary>Redeploying a stack resends every file, so an unchanged file keeps its version.</summary>
-    /// <param name="desired">its id holds the caller's reference: an id, name or id prefix</param>
-    /// <param name="hasData">the caller sent data, which must be the stored data</param>
+    /// <param name="name">an id, name or id prefix</param>
     /// <param name="version">as the caller last saw it</param>
+    /// <param name="sent">any data in it must be the stored data</param>
     public static Task UpdateAsync(
-        ManagerContext manager, FileKind kind, SecretOrConfig desired, bool hasData, ulong version,
-        CancellationToken ct) => manager.CommitAsync(state =>
+        ManagerContext manager, FileKind kind, string name, ulong version, TaskFileSpecDto sent, CancellationToken ct)
     {
-        var file = kind.Find(state, desired.Id.Value);
-        if (!IsSame(file, desired, hasData))
-            throw ApiException.Bad("only updates to Labels are allowed", ErrorCodes.ImmutableField);
-        if (file.Meta.Version != version)
-            throw ApiException.OutOfSequence();
-        TextChecks.Labels("Labels", desired.Labels, file.Labels);
-        return Relabelled(file, desired.Labels, manager.Time.GetUtcNow());
-    }, ct);
+        var desired = SecretOrConfigMapper.FromDto(kind, FileId.From(name), sent);
+        var hasData = !desired.Data.IsEmpty || (sent.Data is not null && FileLabels.AllowsEmpty(desired.Labels));
+        return manager.CommitAsync(state =>
+        {
+            var file = kind.Find(state, name);
+            if (!IsSame(file, desired, hasData))
+                throw ApiException.Bad("only updates to Labels are allowed", ErrorCodes.ImmutableField);
+            if (file.Meta.Version != version)
+                throw ApiException.OutOfSequence();
+            TextChecks.Labels("Labels", desired.Labels, file.Labels);
+            return Relabelled(file, desired.Labels, manager.Time.GetUtcNow());
+        }, ct);
+    }
 
     public static IEnumerable<Change> Relabelled(
         SecretOrConfig file, ImmutableSortedDictionary<string, string> labels, DateTimeOffset now) =>

@@ -42,12 +42,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, ServiceNameJson.Wire.ServiceNameSpecDto);
-        ClusterFormat.Require(manager, Formats.Pods, "service names");
-        var (id, meta) = (manager.Ids.Next(), ObjectMeta.New(manager.Time.GetUtcNow()));
-        await manager.CommitAsync(state => ServiceNameWrites.Create(state, new ServiceNameRecord
-        {
-            Id = id, Meta = meta, Namespace = manager.Namespace, Spec = ServiceNameMapper.FromDto(state, request),
-        }), http.RequestAborted);
+        var id = await ServiceNameWrites.CreateAsync(manager, request, http.RequestAborted);
         await ShowAsync(http, StatusCodes.Status201Created, manager.State, id);
     }
 
@@ -57,21 +52,14 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
         var id = Find(manager.State, http.RouteText("id")).Id;
         var version = http.ObjectVersion("service name");
         var request = await RequestBody.ReadAsync(http, ServiceNameJson.Wire.ServiceNameSpecDto);
-        var warnings = await manager.CommitAsync(state =>
-        {
-            var stored = Find(state, id);
-            if (stored.Meta.Version != version)
-                throw ApiException.OutOfSequence();
-            return ServiceNameWrites.Update(manager, state, stored, ServiceNameMapper.FromDto(state, request));
-        }, http.RequestAborted);
-        Respond.Warn(http, warnings);
+        Respond.Warn(http, await ServiceNameWrites.UpdateAsync(manager, id, version, request, http.RequestAborted));
         await ShowAsync(http, StatusCodes.Status200OK, manager.State, id);
     }
 
     private async Task RemoveAsync(HttpContext http)
     {
-        Respond.Warn(http, await context.RequireManager(http).CommitAsync(
-            state => [Change.Delete(Find(state, http.RouteText("id")))], http.RequestAborted));
+        Respond.Warn(http, await ServiceNameWrites.RemoveAsync(
+            context.RequireManager(http), http.RouteText("id"), http.RequestAborted));
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 

@@ -3,13 +3,42 @@ using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.ServiceNames;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
-/// <summary>Decides the creation and update of service names, the counterpart of Kubernetes Services.</summary>
+/// <summary>Creates, updates and removes service names, the counterpart of Kubernetes Services.</summary>
 internal static class ServiceNameWrites
 {
+    /// <returns>the new ID</returns>
+    public static async Task<string> CreateAsync(ManagerContext manager, ServiceNameSpecDto sent, CancellationToken ct)
+    {
+        ClusterFormat.Require(manager, Formats.Pods, "service names");
+        var (id, meta) = (manager.Ids.Next(), ObjectMeta.New(manager.Time.GetUtcNow()));
+        await manager.CommitAsync(state => Create(state, new ServiceNameRecord
+        {
+            Id = id, Meta = meta, Namespace = manager.Namespace, Spec = ServiceNameMapper.FromDto(state, sent),
+        }), ct);
+        return id;
+    }
+
+    /// <param name="version">as the caller last saw it</param>
+    /// <returns>warnings</returns>
+    public static Task<IReadOnlyList<string>> UpdateAsync(
+        ManagerContext manager, string id, ulong version, ServiceNameSpecDto sent, CancellationToken ct) =>
+        manager.CommitAsync(state =>
+        {
+            var stored = Lookups.Find(state, StoredKinds.ServiceNames, id);
+            return stored.Meta.Version == version
+                ? Update(manager, state, stored, ServiceNameMapper.FromDto(state, sent))
+                : throw ApiException.OutOfSequence();
+        }, ct);
+
+    /// <returns>warnings</returns>
+    public static Task<IReadOnlyList<string>> RemoveAsync(ManagerContext manager, string name, CancellationToken ct) =>
+        manager.CommitAsync(state => [Change.Delete(Lookups.Find(state, StoredKinds.ServiceNames, name))], ct);
+
     /// <param name="state">the view of the name's namespace</param>
     public static IEnumerable<Change> Create(StateSnapshot state, ServiceNameRecord name)
     {

@@ -2,7 +2,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control.Safety;
 using Orchestrator.Core.Access;
-using Orchestrator.Manager.Api.Autoscaling;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;
@@ -42,23 +41,22 @@ internal sealed class RevisionEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
-        var old = Lookups.Service(manager.State, http.RouteText("id"));
-        OmittedFields.Restore(body, old.Spec);
-        AutoscaleRequests.KeepReplicaCount(body, manager.State, old);
-        var spec = ServiceSpecMapper.FromDto(body);
-        var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec, http.Flag("deploy"));
+        var comparison = new ServiceOperations(context, manager)
+            .Compare(http.RouteText("id"), body, http.Flag("deploy"));
+        var (spec, _, old, next) = comparison;
         var broken = ReferenceEquals(next, old)
             ? []
             : BrokenReferences.Of(manager.State, [Change.Update(next with { Meta = old.Meta })]);
         var warnings = Wire.OrNull(
         [
             .. SpecWarnings.Of(spec, manager.State) ?? [],
-            .. await AdmissionEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]),
+            .. http.Flag(AdmissionEndpoint.SkipFlag)
+                ? []
+                : await AdmissionEndpoint.WarningsAsync(manager, [Change.Update(next)], http.RequestAborted),
             .. BrokenReferenceWarnings.Of(manager.Caller, broken),
             .. RolloutWarnings.Of(manager.State, next),
         ]);
-        await Respond.JsonAsync(
-            http, RevisionMapper.ToDto(state, old, next, warnings), WireJson.Default.ServiceChangeDto);
+        await Respond.JsonAsync(http, comparison.ToDto(warnings), WireJson.Default.ServiceChangeDto);
     }
 
     private async Task RollBackAsync(HttpContext http)

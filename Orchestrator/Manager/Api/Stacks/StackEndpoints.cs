@@ -88,7 +88,7 @@ internal sealed class StackEndpoints(ApiContext context)
         var number = http.Number("to", "revision");
         var result = await RollbackOrder.SubmitAsync(
             manager, stack, state => RequireRevision(state, stack, number),
-            new BuiltTagLookup(context.Registries, manager.Time), http.RequestAborted);
+            new BuiltTagLookup(context.Registries, manager.Time), http.RequestAborted, http.Argument("login"));
         await Respond.JsonAsync(http, result, StackHistoryJson.Wire.StackRollbackDto);
     }
 
@@ -119,6 +119,9 @@ internal sealed class StackEndpoints(ApiContext context)
         };
         if (!request.OtherNamespaces.All(Namespaces.IsValid))
             throw ApiException.Bad($"others: a namespace's name has {Namespaces.Rule}");
+        var commit = RevisionOrigin.FromDto(http.Argument("commit") is [_, ..] id
+            ? new() { Id = id, Subject = http.Argument("subject"), Dirty = http.Flag("dirty") }
+            : null);
         // The stack's present state is recorded first, before the client changes it.
         if (begins && manager.State.Format >= Formats.Version05)
             await manager.CommitAsync(
@@ -128,10 +131,10 @@ internal sealed class StackEndpoints(ApiContext context)
                 http.RequestAborted);
         await manager.CommitAndRespondAsync(http, state =>
         {
-            if (begins && request.RollbackTo is not null)
-                RequireRevision(state, stack, request.RollbackTo); // throws if the revision does not exist
+            var target = begins && request.RollbackTo is { } number ? RequireRevision(state, stack, number) : null;
+            var revision = request.WithOrigin(manager, http.Argument("login"), target is null ? commit : target.Commit);
             var history = new StepwiseRevisions(state, stack);
-            return begins ? history.Begin(request) : history.Finish(request);
+            return begins ? history.Begin(revision) : history.Finish(revision);
         });
     }
 

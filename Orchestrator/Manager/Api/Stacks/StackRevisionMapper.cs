@@ -19,6 +19,8 @@ internal static class StackRevisionMapper
             Current = index == history.All.Count - 1,
             Status = StatusOf(history, revision),
             MadeBy = Wire.OrNull(revision.Author),
+            ClientLogin = Wire.OrNull(revision.ClientLogin),
+            Commit = RevisionOrigin.ToDto(revision.Commit),
             RollbackTo = revision.RollbackTo,
             // An unfinished revision has recorded no objects yet, so the stack's current objects stand in for them.
             Changes = Between(

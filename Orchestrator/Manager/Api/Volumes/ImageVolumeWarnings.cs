@@ -12,7 +12,7 @@ internal static class ImageVolumeWarnings
 
     /// <param name="previous">null for a new service</param>
     public static async Task<IEnumerable<string>> FindAsync(
-        ApiContext context, HttpContext http, ServiceId id, ServiceSpec? previous)
+        ApiContext context, ServiceId id, ServiceSpec? previous, CancellationToken ct)
     {
         // Volumes that are shared from another service may cover any path.
         if (context.Manager is not { } manager || manager.Store.Current.Service(id) is not { Spec: var spec } service
@@ -22,7 +22,7 @@ internal static class ImageVolumeWarnings
         if (!spec.Template.AnyContainer(
             container => ImageName.IsImmutable(container.Image) || EnginesFor(context, manager, container.Image).Any()))
             return [];
-        using var cancellation = new Deadline(LookupTimeout, context.Time, http.RequestAborted);
+        using var cancellation = new Deadline(LookupTimeout, context.Time, ct);
         var changed = ContainersOf(spec).Where(container => previous is null || IsChanged(container, previous));
         var paths = await Task.WhenAll(changed.Select(async container =>
         {

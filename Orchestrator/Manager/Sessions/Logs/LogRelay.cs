@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
+using Orchestrator.Manager.Legacy;
 
 namespace Orchestrator.Manager.Sessions.Logs;
 

@@ -13,18 +13,20 @@ namespace Orchestrator.Manager.Api.Plugins.Reviews;
 /// <remarks>Unlike in other dry runs, the spec's networks, secrets, configs and namespace need not exist yet.</remarks>
 internal static class AdmissionEndpoint
 {
+    /// <summary>A client that has called <c>admission/review</c> sets this flag on its other dry runs, because their
+    /// specs are incomplete.</summary>
+    public const string SkipFlag = "skipAdmission";
+
     public static void Map(IEndpointRouteBuilder routes, ApiContext context) => routes
         .MapPost("/swarmnet/v1/admission/review", http => ReviewAsync(http, context.RequireManager(http)))
         .OnlyReads().Requires(Verb.Plan, "service"); // Plan is the permission for dry runs
 
-    /// <summary>Runs the admission plugins for other dry-run endpoints, and returns the warnings. A client that has
-    /// called <c>admission/review</c> sets <c>skipAdmission</c>, as its other dry runs have incomplete specs.</summary>
-    public static async Task<IReadOnlyList<string>> UnlessSkippedAsync(
-        HttpContext http, ManagerContext manager, IEnumerable<Change> changes)
+    /// <summary>Runs the admission plugins for another dry run.</summary>
+    public static async Task<IReadOnlyList<string>> WarningsAsync(
+        ManagerContext manager, IEnumerable<Change> changes, CancellationToken ct)
     {
         var admission = new PluginAdmission(manager, isDryRun: true);
-        if (!http.Flag("skipAdmission"))
-            await admission.RunAsync(admission.Pending(manager.State, changes), http.RequestAborted);
+        await admission.RunAsync(admission.Pending(manager.State, changes), ct);
         return admission.Warnings;
     }
 

@@ -17,6 +17,32 @@ internal static class OmittedFields
         RestorePod(sent.TaskTemplate, stored.Template);
     }
 
+    /// <summary>Copies the parts that <see cref="Restore"/> changes. A list may contain null.</summary>
+    public static ServiceSpecDto CopyOf(ServiceSpecDto sent)
+    {
+        var copy = sent with { };
+        if (sent.EndpointSpec is { } endpoint)
+            copy.EndpointSpec = endpoint with { Ports = Each(endpoint.Ports, port => port with { }) };
+        if (sent.TaskTemplate is { } task)
+            copy.TaskTemplate = task with { ContainerSpec = Container(task.ContainerSpec) };
+        if (sent.TaskTemplate?.Pod is { } pod)
+            copy.TaskTemplate!.Pod = pod with
+            {
+                Containers = Each(pod.Containers, item => item with { ContainerSpec = Container(item.ContainerSpec) }),
+            };
+        return copy;
+
+        static ContainerSpecDto? Container(ContainerSpecDto? container) => container is null ? null : container with
+        {
+            Secrets = Each(container.Secrets, secret => secret with { }),
+            Configs = Each(container.Configs, config => config with { }),
+            Privileges = container.Privileges is { } privileges ? privileges with { } : null,
+        };
+
+        static List<T>? Each<T>(IReadOnlyList<T>? list, Func<T, T> copyOf) =>
+            list?.Select(item => item is null ? item : copyOf(item)).ToList();
+    }
+
     /// <summary>An omitted pod is kept. To remove init containers and sidecars, a client sends an empty pod.</summary>
     private static void RestorePod(TaskSpecDto? sent, TaskTemplate stored)
     {

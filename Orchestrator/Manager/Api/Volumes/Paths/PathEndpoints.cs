@@ -20,6 +20,8 @@ internal sealed class PathEndpoints(ApiContext context)
 
     private const int MaxPathLength = 4096;
 
+    private const string Feature = "bound paths";
+
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/swarmnet/v1/paths", ListAsync).Requires(Verb.Read, "service");
@@ -73,8 +75,15 @@ internal sealed class PathEndpoints(ApiContext context)
 
     private async Task PinAsync(HttpContext http)
     {
-        var manager = RequireManager(http);
+        var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, PathJson.Wire.PathBindRequestDto);
+        var pins = await PinAsync(manager, request, http.RequestAborted);
+        await Respond.JsonAsync(http, pins, PathJson.Wire.BoundPathsDto);
+    }
+
+    public async Task<BoundPathsDto> PinAsync(ManagerContext manager, PathBindRequestDto request, CancellationToken ct)
+    {
+        ClusterFormat.Require(manager, Formats.DataSafety, Feature);
         var services = ServicesOf(request, manager.State, manager.Namespace);
         HostPathPinner pinner = null!;
         await manager.CommitAsync(state =>
@@ -86,13 +95,13 @@ internal sealed class PathEndpoints(ApiContext context)
             var projectNode = clientNode ?? Lookups.Node(state, $"{context.Node.Status.NodeId}");
             pinner = new HostPathPinner(state, projectNode, request.Local, manager.Time.GetUtcNow());
             return pinner.PinPaths(services);
-        }, http.RequestAborted);
-        await RespondAsync(http, pinner.Records, pinner.Warnings);
+        }, ct);
+        return new() { Paths = PathsOf(pinner.Records), Warnings = pinner.Warnings };
     }
 
     private async Task ResetAsync(HttpContext http)
     {
-        var manager = RequireManager(http);
+        var manager = context.RequireManager(http, Formats.DataSafety, Feature);
         var (path, node) = (MountSources.Normalize(http.Argument("path")), http.Argument("node"));
         if (!path.StartsWith('/'))
             throw ApiException.Bad($"path '{path}' is not absolute: give the source of a bind mount");
@@ -138,9 +147,6 @@ internal sealed class PathEndpoints(ApiContext context)
             : throw ApiException.Bad(
                 $"a stack with relative paths is limited to {MaxServices} services and {MaxMounts} mounts: split it");
     }
-
-    private ManagerContext RequireManager(HttpContext http) =>
-        context.RequireManager(http, Formats.DataSafety, "bound paths");
 
     private Task RespondAsync(HttpContext http, IEnumerable<PlacementRecord> records, IReadOnlyList<string> warnings) =>
         Respond.JsonAsync(

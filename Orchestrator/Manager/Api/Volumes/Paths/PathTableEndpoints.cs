@@ -31,14 +31,18 @@ internal sealed class PathTableEndpoints(ApiContext context)
 
     private async Task StoreAsync(HttpContext http)
     {
-        var manager = context.RequireManager(http, Formats.Version06, "recorded project paths");
-        var stack = http.RouteText("id");
+        var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, PathJson.Wire.PathTableDto);
+        await StoreAsync(manager, http.RouteText("id"), request, http.RequestAborted).ThenEmptyAsync(http);
+    }
+
+    public static Task StoreAsync(ManagerContext manager, string stack, PathTableDto request, CancellationToken ct)
+    {
+        ClusterFormat.Require(manager, Formats.Version06, "recorded project paths");
         if (request.Paths is not { Count: <= MaxPaths })
             throw ApiException.Bad($"Paths: expected a list of at most {MaxPaths} paths");
         ImmutableArray<RecordedPath> paths = [.. request.Paths.Select(FromDto)];
-        await manager.CommitAndRespondAsync(
-            http, state => StackPathTables.Replace(state, stack, paths, manager.Time.GetUtcNow()));
+        return manager.CommitAsync(state => StackPathTables.Replace(state, stack, paths, manager.Time.GetUtcNow()), ct);
     }
 
     private static RecordedPath FromDto(RecordedPathDto? dto, int index)

@@ -1,6 +1,7 @@
+using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
 
-namespace Orchestrator.Client.Transport;
+namespace Orchestrator.Client.Legacy;
 
 /// <summary>
 /// Interprets the messages of servers that send no error code or field. Nothing else in the CLI matches on their text.

@@ -1,25 +1,21 @@
 using Orchestrator.Client.Commands.Scheduling;
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Transport;
-using Orchestrator.Core.Names;
+using Orchestrator.Client.Legacy;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Deploys a stack to managers before version 0.4, which cannot validate a whole deployment in a dry run. They
-/// preview each service separately, so only the real request checks rules that span several objects.</summary>
-internal static class LegacyDeployment
+/// <summary>Previews each service separately, so only the real request checks rules that span several objects. This
+/// replaces the dry run of a deployment that exceeds <see cref="DeploymentDto.MaxBytes"/>, that the caller may only
+/// plan, or that an older manager cannot take as a batch.</summary>
+internal static class ServicePreviews
 {
     /// <summary>Adds the managers' preview to the planned change of each service in one namespace. If the namespace is
     /// new, <see cref="NamespaceDeploy.ExistingCli"/> sends the requests in the default namespace instead.</summary>
-    public static Task<StackChanges> PreviewAsync(NamespaceDeploy ns, CancellationToken ct) =>
+    public static Task<StackChanges> CreateAsync(NamespaceDeploy ns, CancellationToken ct) =>
         StackPreview.MapServicesAsync(ns.Plan, ns.Changes, async change =>
         {
-            if (change.Desired.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
-                await ns.ExistingCli.Api.RequireFormatAsync(Formats.DataSafety, "the update strategy OnDelete", ct);
-            // Resuming a paused update would make these managers promote its canary.
-            if (change.Desired.Labels?.ContainsKey(ServiceOptions.UpdateCanary.Label) == true)
-                change = change with { Resumes = false };
+            change = await LegacyDeployment.AdaptAsync(ns.ExistingCli, change, ct);
             if (!ns.IsNew)
                 change = await CompareAsync(ns.Cli, change, ns.Changes, ct);
             var warnings = change.Diff?.Warnings ?? change.Placement?.Warnings ?? [];
@@ -27,48 +23,6 @@ internal static class LegacyDeployment
                 ? change with { Warnings = [.. warnings, .. await AdmissionWarningsAsync(ns, change, ct)] }
                 : change;
         });
-
-    /// <summary>A service that conflicts is retried after the others, and again after pruning.</summary>
-    public static async Task SendAsync(IReadOnlyList<StackRequest> requests, Func<StackRequest, Task> send)
-    {
-        var phases = requests.ToLookup(request => request.Phase);
-        var pending = phases[DeploymentPhases.Change].ToList();
-        await RetryWhileProgressingAsync(pending, send, throwOnConflict: !phases.Contains(DeploymentPhases.Prune));
-        foreach (var request in phases[DeploymentPhases.Prune])
-            await send(request);
-        await RetryWhileProgressingAsync(pending, send, throwOnConflict: true);
-        foreach (var request in phases[DeploymentPhases.Finish])
-            await send(request);
-    }
-
-    private static async Task RetryWhileProgressingAsync(
-        List<StackRequest> pending, Func<StackRequest, Task> send, bool throwOnConflict)
-    {
-        CliException? conflict = null;
-        int pendingBefore;
-        do
-        {
-            pendingBefore = pending.Count;
-            foreach (var request in pending.ToList())
-            {
-                if (request.Prerequisites.Any(pending.Contains))
-                    continue;
-                try
-                {
-                    await send(request);
-                    pending.Remove(request);
-                }
-                catch (CliException e) when (request.Body is ServiceSpecDto
-                    && e is { ExitCode: ExitCode.Conflict, Code: not ErrorCodes.VersionConflict })
-                {
-                    conflict = e;
-                }
-            }
-        }
-        while (pending.Count < pendingBefore);
-        if (throwOnConflict && pending.Count > 0)
-            throw conflict!; // only a conflict leaves requests pending
-    }
 
     private static async Task<IReadOnlyList<string>> AdmissionWarningsAsync(
         NamespaceDeploy ns, ServiceChange change, CancellationToken ct)

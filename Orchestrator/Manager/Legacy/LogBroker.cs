@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using Orchestrator.Manager.Sessions;
+using Orchestrator.Manager.Sessions.Logs;
 
-namespace Orchestrator.Manager.Sessions.Logs;
+namespace Orchestrator.Manager.Legacy;
 
 /// <summary>Reads logs through the agents' sessions at the leader, for version 0.2, which has no streams.</summary>
 internal sealed class LogBroker(DispatchingContext context, SessionTable sessions)

@@ -1,6 +1,6 @@
 using Orchestrator.Core.Options;
 
-namespace Orchestrator.Manager.Sessions;
+namespace Orchestrator.Manager.Legacy;
 
 /// <summary>A node may be downgraded to version 0.2 after it got a task that needs a later version. Such a task is shut
 /// down, so that it is rescheduled. Pure.</summary>

@@ -1,8 +1,9 @@
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 
-namespace Orchestrator.Client.Commands.Stacks;
+namespace Orchestrator.Client.Legacy;
 
 /// <summary>
 /// Versions before 0.4 ignore <c>container_name</c> and <c>links</c>, and replace tasks for a new alias.

@@ -1,10 +1,11 @@
+using Orchestrator.Client.Commands;
 using Orchestrator.Client.Commands.Access;
+using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Client.Transport;
 using Orchestrator.Core.Options;
 
-namespace Orchestrator.Client.Commands.Stacks;
+namespace Orchestrator.Client.Legacy;
 
 /// <summary>Versions before 0.3 ignored the Compose keys privileged, devices and pid. Redeploying a service of such a
 /// version omits them while no node allows that host access, because its new tasks would be unschedulable.</summary>

@@ -1,9 +1,10 @@
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
-namespace Orchestrator.Client.Commands.Stacks;
+namespace Orchestrator.Client.Legacy;
 
 /// <summary>Managers before version 0.6 cannot enforce a single-writer claim. A manifest with ReadWriteOncePod must
 /// still deploy there, so it gets its claim only after the upgrade.</summary>

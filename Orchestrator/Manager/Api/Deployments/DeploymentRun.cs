@@ -1,0 +1,80 @@
+using Orchestrator.Control.Stacks;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Stacks;
+
+namespace Orchestrator.Manager.Api.Deployments;
+
+/// <summary>The writes that make a stack equal to a client's files, or to an earlier revision.</summary>
+internal interface IStackWrites
+{
+    IReadOnlyList<DeploymentWrite> Writes { get; }
+
+    /// <summary>The fields that the new revisions of all namespaces share.</summary>
+    StackRevision Revision { get; }
+
+    /// <summary>The names of the services that must become ready, by namespace.</summary>
+    /// <param name="rejections">the errors of optional writes, by index</param>
+    ILookup<string, string> AwaitedServices(IReadOnlyDictionary<int, ApiException> rejections);
+}
+
+/// <summary>Runs a deployment or a rollback: stages its writes on a private copy of the state, and finds an order in
+/// which all are accepted. A submission also stores them in one transaction, and starts again after a conflict.
+/// </summary>
+/// <param name="namespaces">the namespaces of the stack's objects; the default one is the empty string</param>
+internal sealed class DeploymentRun(ManagerContext manager, string stack, IEnumerable<string> namespaces)
+{
+    /// <summary>False stores nothing.</summary>
+    public required bool IsSubmission { get; init; }
+
+    /// <inheritdoc cref="DeploymentCommit.Tags"/>
+    public BuiltTagLookup? Tags { get; init; }
+
+    /// <inheritdoc cref="DeploymentCommit.Files"/>
+    public IReadOnlyList<ProjectFiles> Files { get; init; } = [];
+
+    /// <param name="describe">lists the writes for the state of one attempt</param>
+    public async Task<DeploymentOutcome<T>> RunAsync<T>(Func<DryRunCluster, T> describe, CancellationToken ct)
+        where T : IStackWrites
+    {
+        for (var attempt = 0; attempt < Proposals.DefaultAttempts; attempt++)
+        {
+            var commit = IsSubmission
+                ? new DeploymentCommit(manager, stack, namespaces) { Tags = Tags, Files = Files }
+                : null;
+            var dryRun = commit?.DryRun ?? new DryRunCluster(manager);
+            var desired = describe(dryRun);
+            // A preview keeps no pruned service, because a client may send its order one request at a time.
+            var search = new WriteOrder(dryRun, desired.Writes) { MayTakeOverRoutes = IsSubmission };
+            var order = await search.FindAsync(ct);
+            var outcome = new DeploymentOutcome<T>(desired, order, search.Rejections, dryRun.Start, dryRun.State);
+            if (order is null)
+                return outcome;
+            var services = desired.AwaitedServices(search.Rejections);
+            if (commit is null)
+                return outcome with { OneShots = [.. services.SelectMany(ns => Preview(dryRun, desired, ns))] };
+            if (await commit.TryStoreAsync(search, desired.Writes, services, desired.Revision, ct))
+                return outcome with { Commit = commit, OneShots = commit.OneShotVerdicts };
+        }
+        throw DeploymentCommit.TooManyConflicts(stack);
+    }
+
+    /// <param name="services">those of one namespace</param>
+    private IEnumerable<OneShotVerdict> Preview(
+        DryRunCluster dryRun, IStackWrites desired, IGrouping<string, string> services)
+    {
+        var (before, after) = (dryRun.Start.In(services.Key), dryRun.State.In(services.Key));
+        return new OneShotPlan(before, after, Release.Of(desired.Revision, after, services, Files)).Verdicts;
+    }
+}
+
+/// <param name="Order">the indexes of all writes; null if no order works</param>
+/// <param name="After">the state after all writes, including the removals that the commit defers</param>
+internal sealed record DeploymentOutcome<T>(
+    T Desired, IReadOnlyList<int>? Order, IReadOnlyDictionary<int, ApiException> Rejections, StateSnapshot Before,
+    StateSnapshot After)
+{
+    /// <summary>Null unless the writes were stored.</summary>
+    public DeploymentCommit? Commit { get; init; }
+
+    public IReadOnlyList<OneShotVerdict> OneShots { get; init; } = [];
+}
