@@ -48,6 +48,10 @@ internal sealed class OneShotRig(BackupRig backups, CommandCluster commands) : I
         return new(backups, commands);
     }
 
+    /// <summary>From now on, deployments and rollbacks exceed one log entry, and are sent step by step.</summary>
+    public void RefuseBatches() => commands.IsTooLarge = transaction =>
+        transaction.Changes.Any(change => change.Value is Service) && transaction.Changes.Any(change => change.Value is StackRevision);
+
     /// <summary>Runs the command, and then the cluster.</summary>
     public async Task<CliOutcome> RunAsync(string line, string file = "")
     {

@@ -33,6 +33,9 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
     /// <summary>Changes the client's environment.</summary>
     public Func<CliContext, CliContext> ChangeClient { get; set; } = context => context;
 
+    /// <summary>Selects the transactions that exceed one log entry.</summary>
+    public Func<Transaction, bool> IsTooLarge { get; set; } = _ => false;
+
     public static Task<CommandCluster> StartAsync(int level = Formats.DataSafety) =>
         StartAsync(new VolumeCluster(level));
 
@@ -97,7 +100,10 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
 
     public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
     {
-        var applied = cluster.Plane.Propose(RecordSerializer.Deserialize<Transaction>(command));
+        var transaction = RecordSerializer.Deserialize<Transaction>(command);
+        if (IsTooLarge(transaction))
+            throw new ProposalException(ProposalFailure.TooLarge, "too large");
+        var applied = cluster.Plane.Propose(transaction);
         AfterWrite();
         return new(applied);
     }

@@ -5,10 +5,8 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>Keeps a service's tasks from starting until its dependencies are ready, like Compose's depends_on. Pure.
 /// - A first start waits for the condition of each dependency, and for the one-shots of an earlier deployment to end.
-/// - Every run of a job or a one-shot is a first start. A one-shot also waits for its dependencies' updates to end.
+/// - Every run of a job or a migration is a first start. It also waits for its dependencies' updates to end.
 /// - Any other start is a restart, which normally waits for nothing (<see cref="RestartGate"/>).</summary>
-/// <remarks>A one-shot runs once to completion: it is a job without a schedule, or a migration. A migration is a Helm
-/// hook, or a service whose completion other services depend on.</remarks>
 public static class StartGate
 {
     /// <returns>what the tasks wait for; null if they may start</returns>
@@ -51,7 +49,7 @@ public static class StartGate
         if (isPostHook || !HasUnfinishedUpdate(other))
             return null;
         // A task that runs only once must not run against a partly updated dependency.
-        var runsOnce = OneShots.IsOneShot(state, service) || OneShots.IsComposeJobRerun(state, service);
+        var runsOnce = OneShots.RunsOnce(state, service) || OneShots.IsComposeJobRerun(state, service);
         return runsOnce ? $"waiting for the update of {other.Spec.Name} to complete" : null;
     }
 

@@ -71,7 +71,7 @@ internal sealed class CrashLoops(
     {
         if (ServiceOptions.Schedule.IsSet(other.Service.Spec))
             return null;
-        var runsOnce = OneShots.IsOneShot(context.State, other.Service);
+        var runsOnce = OneShots.RunsOnce(context.State, other.Service);
         var isDependency = ServiceOptions.DependsOn.Of(crashing)
             .Contains(new(other.Service.Spec.Name, StartCondition.Started));
         var warmUp = isDependency ? DependencyWarmUp : WarmUp;

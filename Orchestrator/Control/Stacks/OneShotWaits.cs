@@ -23,7 +23,7 @@ public static class OneShotWaits
         {
             var awaited = started.FindAll(task => task.ServiceId == service.Id || migrations.Contains(task.ServiceId));
             var old = before.Service(service.Id);
-            var mustWait = old is null ? OneShots.IsOneShot(after, service) : GetsNewTasks(old, service);
+            var mustWait = old is null ? OneShots.RunsOnce(after, service) : GetsNewTasks(old, service);
             if (mustWait && awaited.Count > 0 && !service.IsHeld)
                 yield return Change.Update(service with
                 {

@@ -2,9 +2,9 @@ using Orchestrator.Control.Nodes;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Recognizes one-shots: services that run once to completion, like a Kubernetes Job. A one-shot is a job
-/// without a schedule, or a migration. A migration is a Helm hook, or a service whose completion other services depend
-/// on. It probably changes a database, so it must not be interrupted. Pure.</summary>
+/// <summary>Recognizes the services that run once to completion: jobs without a schedule, and migrations. A migration
+/// is a one-shot (see <see cref="OneShotStatus"/>) or a Helm hook. It probably changes a database, so it must not be
+/// interrupted. Pure.</summary>
 public static class OneShots
 {
     /// <summary>Waiting services poll, because they are not reconciled when another service's task ends.</summary>
@@ -12,7 +12,7 @@ public static class OneShots
 
     // Kinds of service
 
-    public static bool IsOneShot(StateSnapshot state, Service service) =>
+    public static bool RunsOnce(StateSnapshot state, Service service) =>
         IsUnscheduledJob(service.Spec) || IsMigration(state, service);
 
     internal static bool IsUnscheduledJob(ServiceSpec spec) => spec.Mode.IsJob && !ServiceOptions.Schedule.IsSet(spec);
@@ -67,7 +67,7 @@ public static class OneShots
 
     /// <param name="state">the view of the stack's namespace</param>
     internal static IEnumerable<Service> In(StateSnapshot state, string stack) =>
-        new StackObjects(state, stack).Services.Where(service => IsOneShot(state, service));
+        new StackObjects(state, stack).Services.Where(service => RunsOnce(state, service));
 
     private static bool KeepsCompletedTasks(ServiceSpec spec) =>
         spec.Template.Restart?.Condition is RestartCondition.None or RestartCondition.OnFailure;

@@ -33,12 +33,15 @@ internal sealed class StepwiseDeployment(
             if (change.Current is null || action is null or OneShotVerdictDto.Continue)
                 return change;
             if (action == OneShotVerdictDto.Skip)
-                return change.Diff is { Replaced: 0, RunsAgain: false }
-                    ? change
-                    : change with { Diff = new(), Resumes = false, RegistryAuth = null };
+                return change.Diff?.Changes.Any(IsOfTasks) == true
+                    ? change with { Diff = new(), Resumes = false, RegistryAuth = null }
+                    : change;
             change.Desired.TaskTemplate!.ForceUpdate++;
             return change with { Resumes = true };
         }
+
+        static bool IsOfTasks(SpecChangeDto change) =>
+            change.Field.StartsWith(nameof(ServiceSpecDto.TaskTemplate), StringComparison.Ordinal);
     }
 
     /// <param name="waits">the command waits for the services, and then calls <see cref="FinishAsync"/></param>
