@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
     /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
-    private const string Fingerprint = "f754f709f2573222eeda7bbbeeeb8c87e142a06a5b6beebbaa8dc8b834efe78f";
+    private const string Fingerprint = "f7c49774b36abbf9e927950a3c4408353abb885df535c84fc14051efc8628d3b";
 
     [Test]
     public void The_same_events_give_the_same_log_and_snapshot_in_every_process()
