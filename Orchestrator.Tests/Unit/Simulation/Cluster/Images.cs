@@ -1,11 +1,13 @@
+using System.Text;
+
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>The name or tag of an image selects its simulated behavior.</summary>
+/// <summary>The name, tag or digest of an image selects its simulated behavior.</summary>
 internal static class Images
 {
     public const string Good = "good";
 
-    /// <summary>Exits with code 0 after a while.</summary>
+    /// <summary>Exits with code 0 after a while. As the only argument, it makes a good image do so.</summary>
     public const string Ends = "ends";
 
     /// <summary>Fails soon after its start.</summary>
@@ -18,5 +20,11 @@ internal static class Images
     public const string Missing = "missing";
 
     public static bool Is(string image, string kind) =>
-        image.StartsWith(kind, StringComparison.Ordinal) || image.EndsWith($":{kind}", StringComparison.Ordinal);
+        image.StartsWith(kind, StringComparison.Ordinal) || image.EndsWith($":{kind}", StringComparison.Ordinal)
+        || (image.Contains('@') && image.Contains(DigestPrefix(kind), StringComparison.Ordinal));
+
+    /// <summary>A build of the name with the behavior <paramref name="kind"/>.</summary>
+    public static string Built(string name, string kind, int number) => $"{name}{DigestPrefix(kind).PadRight(66, '0')}{number:000000}";
+
+    private static string DigestPrefix(string kind) => $"@sha256:{Convert.ToHexStringLower(Encoding.ASCII.GetBytes(kind))}";
 }

@@ -25,7 +25,7 @@ internal sealed class Rules(SimulatedCluster cluster)
 
     private readonly Dictionary<string, Heartbeats> _heartbeats = new(StringComparer.Ordinal);
 
-    /// <summary>The volume that each slot wrote to. The workload never resets volumes or allows failover.</summary>
+    /// <summary>The volume that each slot wrote to. The workloads never allow failover.</summary>
     private readonly Dictionary<(string Service, int Slot), (NodeId Host, string Volume)> _data = [];
 
     /// <summary>Tasks that the destroyed managers may have stopped, although the restored state wants them.</summary>
@@ -50,6 +50,9 @@ internal sealed class Rules(SimulatedCluster cluster)
         _onceLost.UnionWith(_known.Keys);
         _ofLostLog.UnionWith(_known.Keys);
     }
+
+    /// <summary>A user has reset the volume of this service, which has one replica.</summary>
+    public void ForgetData(string service) => _data.Remove((service, 1));
 
     /// <summary>Records a heartbeat if the newest leader received it.</summary>
     public void Heard(NodeId node, ulong term)

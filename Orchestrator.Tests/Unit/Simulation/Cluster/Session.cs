@@ -102,6 +102,6 @@ internal sealed class Session
             _link.ToAgent(agent => agent.Hear(set));
         }
         if (_volumes.Next(_leader.State, _description!) is { } volumes)
-            _link.ToAgent(agent => agent.Host.Storage!.Take(volumes));
+            _link.ToAgent(agent => agent.Host.Storage?.Take(volumes));
     }
 }

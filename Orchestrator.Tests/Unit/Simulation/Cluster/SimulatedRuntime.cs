@@ -160,7 +160,7 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
         var image = container.Assignment.Template.Container.Image;
         if (Images.Is(image, Images.Fails))
             cluster.After(TimeSpan.FromSeconds(cluster.Random.Next(1, 4)), () => Exit(container, 1));
-        else if (Images.Is(image, Images.Ends))
+        else if (Images.Is(image, Images.Ends) || container.Assignment.Template.Container.Args is [Images.Ends])
             cluster.After(TimeSpan.FromSeconds(cluster.Random.Next(1, 15)), () => Exit(container, 0));
         host.Agent?.Hint(container.TaskId);
     }

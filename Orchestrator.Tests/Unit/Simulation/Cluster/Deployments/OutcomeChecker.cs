@@ -5,7 +5,7 @@ using static Orchestrator.Tests.Unit.Simulation.Cluster.Data.TaskFacts;
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Deployments;
 
 /// <summary>Deployments run one at a time, success means that their versions run, and the history is true.</summary>
-internal sealed class OutcomeChecker(SimulatedCluster cluster, ICollection<string> effects)
+internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel model, ICollection<string> effects)
 {
     private const string OneAtATime = "one deployment at a time";
     private const string Success = "success means that the requested version runs";
@@ -19,6 +19,7 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, ICollection<strin
     /// <summary>By row and version: the last state on which a change of the revision was decided.</summary>
     private readonly Dictionary<(string Key, ulong Version), StateSnapshot> _decidedOn = [];
 
+    private readonly Dictionary<ulong, StackRevision> _revisions = [];
     private readonly HashSet<string> _recordedImages = [];
 
     public void Proposed(StateSnapshot state, Transaction transaction)
@@ -61,9 +62,10 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, ICollection<strin
     private void Written(StateSnapshot before, StackRevision? old, StackRevision revision)
     {
         var deployment = revision.Deployment!;
+        _revisions[revision.Number] = revision;
         _recordedImages.UnionWith(revision.Services.Select(one => $"{one.Spec.Name} {ImageOf(one.Spec)}"));
         if (old is null && revision.RollbackTo is { } target)
-            CheckTarget(before, revision.Number, target);
+            CheckTarget(revision.Number, target);
         if (old?.Deployment!.State == deployment.State)
             return;
         effects.Add($"{(revision.IsExternal ? "external " : "")}{deployment.State}");
@@ -75,27 +77,39 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, ICollection<strin
             CheckReady(seen, revision, recorded.Spec);
     }
 
-    private static void CheckReady(StateSnapshot state, StackRevision revision, ServiceSpec spec)
+    private void CheckReady(StateSnapshot state, StackRevision revision, ServiceSpec spec)
     {
         var tasks = state.Tasks.Values.Where(task => state.Service(task.ServiceId)?.Spec.Name == spec.Name).ToList();
         var own = tasks.FindAll(task => ImageOf(state.SpecOf(task)) == ImageOf(spec));
         var goal = spec.Name == StackVersion.Migration ? TaskState.Complete : TaskState.Running;
-        var isReady = own.Count(task => task.Status.State == goal) >= (int)spec.Mode.Replicas
+        var isSkipped = spec.Name == StackVersion.Migration && model.NeedsNoTask(ImageOf(spec));
+        var isReady = (isSkipped || own.Count(task => task.Status.State == goal) >= (int)spec.Mode.Replicas)
             && tasks.Except(own).All(task => task.Status.State != TaskState.Running || state.Node(task.NodeId!.Value)!.IsDown);
         // Such an image never recovers.
-        var hasCrashed = Images.Is(ImageOf(spec), Images.Fails) && own.Exists(task => task.Status.State == TaskState.Failed);
+        var hasCrashed = !isSkipped && Images.Is(ImageOf(spec), Images.Fails) && own.Exists(task => task.Status.State == TaskState.Failed);
         SafetyViolation.Unless(isReady && !hasCrashed, Success, () => $"revision {revision.Number} with {spec.Name} {ImageOf(spec)}");
     }
 
     /// <summary>The stack's state before the rollback is the revision that precedes it.</summary>
-    private void CheckTarget(StateSnapshot before, ulong number, ulong target)
+    private void CheckTarget(ulong number, ulong target)
     {
-        var current = before.All(StoredKinds.StackRevisions).Values.FirstOrDefault(one => one.Number == number - 1);
-        if (current?.RollbackTo == target || _succeeded.LastOrDefault(one => one < number - 1) is not (> 0 and var expected))
+        var current = _revisions.GetValueOrDefault(number - 1);
+        var since = number - 1;
+        while (since > 1 && IsIrreversible(_revisions[since - 1], _revisions[since]))
+            since--;
+        if (current?.RollbackTo == target || _succeeded.LastOrDefault(one => one < since) is not (> 0 and var expected))
             return;
         effects.Add("rolled back");
         SafetyViolation.Unless(target == expected, History, () => $"rollback {number} goes to {target}, not to {expected}");
     }
+
+    /// <summary>The revision has only rotated the external secret or repeated the migration, which no rollback undoes.</summary>
+    private bool IsIrreversible(StackRevision earlier, StackRevision revision) =>
+        (revision.IsExternal || (revision.RollbackTo is null && _succeeded.IsSupersetOf([earlier.Number, revision.Number])))
+        && earlier.Services.Select(one => Describe(one.Spec)).SequenceEqual(revision.Services.Select(one => Describe(one.Spec)));
+
+    private static string Describe(ServiceSpec spec) =>
+        $"{spec.Name} {ImageOf(spec)} {Inputs.Of(spec).Settings} {spec.Mode.Replicas} {spec.Update?.FailureAction} {string.Join(' ', spec.Labels)}";
 
     private void RequireRecord(ServiceId id, string image) => cluster.After(RecordingTime, () =>
     {

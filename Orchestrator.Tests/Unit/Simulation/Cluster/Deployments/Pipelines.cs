@@ -2,8 +2,10 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Manager.Api.Networks;
+using Orchestrator.Manager.Api.Secrets;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Stacks;
 using Orchestrator.Manager.Sessions;
@@ -12,13 +14,16 @@ using static Orchestrator.Tests.Unit.Simulation.Cluster.Deployments.StackVersion
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Deployments;
 
 /// <summary>Clients that deploy, roll back and update one stack, without waiting for each other or for the outcome.</summary>
-internal sealed class Pipelines(SimulatedCluster cluster) : IWorkload
+internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, MigrationModel model) : IWorkload
 {
     private static readonly CancellationToken None = CancellationToken.None;
 
     private readonly SimulatedApi _api = new(cluster);
     private readonly int _longestPause = cluster.Random.GetItems([10, 40, 90], 1)[0];
-    private StackVersion _last = new(0) { IsMigrationJob = cluster.Random.Next(2) == 0 };
+    private readonly DatabaseCommands _database = new(cluster, model);
+    private readonly List<StackVersion> _deployed = [];
+    private StackVersion _last = first;
+    private int _lastNumber;
     private StackVersion? _final;
 
     private StateSnapshot State => cluster.Rules.State.In("");
@@ -33,6 +38,7 @@ internal sealed class Pipelines(SimulatedCluster cluster) : IWorkload
         cluster.Load(
         [
             new Core.Model.Cluster { Id = new ClusterId("simulated"), CaKey = "key" },
+            new Secret { Id = new(Password), Name = Password, Data = "first"u8.ToArray() },
             .. cluster.Hosts.Select(host => NodeChanges.Joined(host.Id, NodeRole.Worker, new() { Hostname = host.Id.Value }, now)),
         ]);
         Continue();
@@ -41,9 +47,9 @@ internal sealed class Pipelines(SimulatedCluster cluster) : IWorkload
     /// <summary>Whatever has happened, one deployment of a working version succeeds.</summary>
     public bool HaveSaidAll()
     {
-        _final ??= _last with { Number = _last.Number + 1, Broken = null };
+        _final ??= _last with { Number = ++_lastNumber, MigrationNumber = null, Broken = null };
         var newest = new StackRevisions(State, Stack).Newest;
-        if (newest?.Services.All(one => one.Spec.Template.Container.Image.EndsWith($":{_final.Number}", StringComparison.Ordinal)) == true)
+        if (newest?.Services.All(one => one.Spec.Template.Container.Image == _final.ImageOf(one.Spec.Name)) == true)
             return newest.Deployment!.State == DeploymentState.Succeeded;
         Deploy(_final);
         return false;
@@ -57,36 +63,82 @@ internal sealed class Pipelines(SimulatedCluster cluster) : IWorkload
     {
         if (cluster.IsHealed)
             return;
-        switch (cluster.Random.Next(12))
+        if (OneIn(2))
+            _database.BackUp();
+        if (OneIn(12))
+            cluster.Mishaps.MoveLeadership();
+        if (OneIn(12))
+            cluster.Mishaps.KillFor(Any([.. cluster.Hosts]), TimeSpan.FromSeconds(3));
+        switch (cluster.Random.Next(32))
         {
-            case < 6: Deploy(_last = NextVersion()); break;
-            case 6: Deploy(_last); break;
-            case 7 or 8: RollBack(); break;
-            case 9: UpdateDirectly(); break;
-            case 10: cluster.Mishaps.MoveLeadership(); break;
-            default: cluster.Mishaps.KillFor(Any([.. cluster.Hosts]), TimeSpan.FromSeconds(3)); break;
+            case < 10: Deploy(NextVersion()); break;
+            case < 17: Deploy(Edited(), builds: OneIn(3)); break;
+            case 17: Deploy(Any([_last, .. _deployed])); break;
+            case < 22: RollBack(); break;
+            case < 24: UpdateDirectly(); break;
+            case < 26: Rotate(); break;
+            case < 28: CallWebhook(); break;
+            case < 31: _database.Restore(); break;
+            default: _database.Reset(); break;
         }
         Continue();
     });
 
     private StackVersion NextVersion()
     {
-        var site = OneIn(4) ? Any("shop_web", "shop_site") : _last.Site;
+        var site = OneIn(4) ? Any([.. Sites]) : _last.Site;
         return _last with
         {
-            Number = _last.Number + 1, Site = site, Port = Any(_last.Port, 8000, 9000), Path = Any(_last.Path, "", "/api"),
+            Number = ++_lastNumber, MigrationNumber = OneIn(5) ? _last.MigrationNumber ?? _last.Number : null,
+            Site = site, Port = Any(_last.Port, 8000, 9000), Path = Any(_last.Path, "", "/api"),
             HasAllowList = !OneIn(3), HasCache = OneIn(2), OnFailure = Any(FailureAction.Pause, FailureAction.Rollback),
             Broken = OneIn(3) ? Any(site, site, Worker, Migration) : null, Fault = Any(Images.Fails, Images.Missing),
         };
     }
 
-    /// <summary>As <c>stack deploy --prune</c> and its route do.</summary>
-    private void Deploy(StackVersion version) => _api.Send("", $"stack deploy {version}", async manager =>
+    /// <summary>The same source, perhaps with another setting or project file.</summary>
+    private StackVersion Edited() => cluster.Random.Next(4) switch
     {
-        if (manager.State.NetworkNamed(Network) is null)
-            await NetworkWrites.CreateAsync(manager, new NetworkSpec { Name = Network }, None);
-        var specs = version.Specs().ToList();
-        var commit = new DeploymentCommit(manager, Stack, [""]);
+        0 => _last with { Setting = cluster.Random.Next(3) },
+        1 when _last.MountsFiles => _last with { Files = cluster.Random.Next(3) },
+        _ => _last,
+    };
+
+    /// <summary>As <c>stack deploy --prune</c> and its route do.</summary>
+    private void Deploy(StackVersion version, bool builds = true)
+    {
+        _deployed.Add(_last = version);
+        var keepsImages = version.IsBuilt && !builds;
+        _api.Send("", $"stack deploy {(keepsImages ? "without a build " : "")}{version}", async manager =>
+        {
+            if (manager.State.NetworkNamed(Network) is null)
+                await NetworkWrites.CreateAsync(manager, new NetworkSpec { Name = Network }, None);
+            var state = manager.State;
+            var specs = version.Specs(state.SecretNamed(Password)!.Id).Select(spec => keepsImages ? WithDeployedImage(state, spec) : spec).ToList();
+            var command = new Command.Deploy(specs.Single(spec => spec.Name == Migration), version.Site, version.Files, keepsImages);
+            var revision = new StackRevision
+            {
+                Stack = Stack,
+                BuiltImages = version.IsBuilt && builds ? [.. specs.Where(spec => spec.Name != Database).Select(spec => version.ImageOf(spec.Name))] : [],
+            };
+            ProjectFiles[] files = version.MountsFiles ? [new(ProjectFolder, "sql", $"content:{version.Files}")] : [];
+            var storing = StoreAsync(model.Commands.Marking(manager, () => command), specs, revision, files);
+            if (storing.IsCompletedSuccessfully && state.Index == State.Index) // it has proposed nothing
+                model.AcceptedUnchanged(command, state);
+            await storing;
+        });
+    }
+
+    private static ServiceSpec WithDeployedImage(StateSnapshot state, ServiceSpec spec)
+    {
+        var images = DeploymentMapper.ImagesOf(state, Stack).Select(one => one.Image).Where(one => one.Service != Database).ToList();
+        var kept = images.Find(one => one.Service == spec.Name) ?? images.FirstOrDefault() ?? throw ApiException.Bad("nothing was built");
+        return spec.Name == Database ? spec : With(spec, container => container with { Image = kept.Image });
+    }
+
+    private static async Task StoreAsync(ManagerContext manager, List<ServiceSpec> specs, StackRevision revision, ProjectFiles[] files)
+    {
+        var commit = new DeploymentCommit(manager, Stack, [""]) { Files = files };
         var pruned = manager.State.Services.Values.Select(one => one.Spec.Name).Except(specs.Select(spec => spec.Name));
         List<DeploymentWrite> writes =
         [
@@ -99,33 +151,53 @@ internal sealed class Pipelines(SimulatedCluster cluster) : IWorkload
         var search = new WriteOrder(commit.DryRun, writes) { MayTakeOverRoutes = true };
         if (await search.FindAsync(None) is null)
             throw search.Rejections.Values.First();
-        await commit.TryStoreAsync(search, writes, specs.ToLookup(_ => "", spec => spec.Name), new() { Stack = Stack }, None);
-    });
+        await commit.TryStoreAsync(search, writes, specs.ToLookup(_ => "", spec => spec.Name), revision, None);
+    }
 
     private static Task WriteAsync(ManagerContext manager, ServiceSpec spec)
     {
         if (manager.State.ServiceNamed(spec.Name) is not { } old)
             return ServiceWrites.CreateAsync(manager, spec, "", None);
-        return old.Spec.Template.Container.Image == spec.Template.Container.Image && old.Spec.Labels.SequenceEqual(spec.Labels)
+        return Inputs.Of(old.Spec) == Inputs.Of(spec) && old.Spec.Labels.SequenceEqual(spec.Labels) && old.Spec.Mode.Replicas == spec.Mode.Replicas
             ? Task.CompletedTask
             : ServiceWrites.UpdateAsync(manager, new(spec.Name, old.Meta.Version), spec, _ => "", None, isDeployment: true);
     }
 
-    private void RollBack() => _api.Send("", "stack rollback", manager => RollbackOrder.SubmitAsync(manager, Stack, state =>
+    private void RollBack() => _api.Send("", "stack rollback", manager =>
     {
-        var history = new StackRevisions(state, Stack);
-        return history.All.FirstOrDefault(one => one.Number == history.DefaultRollbackTarget) ?? throw ApiException.Bad("no earlier revision");
-    }, tags: null, None));
+        StackRevision? target = null;
+        return RollbackOrder.SubmitAsync(model.Commands.Marking(manager, () => new Command.RollBack(target!)), Stack, state =>
+        {
+            var history = new StackRevisions(state, Stack);
+            return target = history.All.FirstOrDefault(one => one.Number == history.DefaultRollbackTarget) ?? throw ApiException.Bad("no earlier revision");
+        }, tags: null, None);
+    });
 
     private void UpdateDirectly()
     {
         var (name, image) = (Any(Worker, _last.Site), $"{Any(Images.Good, Images.Good, Images.Fails)}:direct{cluster.Time.Now}");
-        _api.Send("", $"service update --image {image} {name}", manager =>
-        {
-            if (manager.State.ServiceNamed(name) is not { Spec: var spec } old)
-                return Task.CompletedTask;
-            spec = spec with { Template = spec.Template with { Container = spec.Template.Container with { Image = image } } };
-            return ServiceWrites.UpdateAsync(manager, new(name, old.Meta.Version), spec, _ => "", None);
-        });
+        _api.Send("", $"service update --image {image} {name}", manager => manager.State.ServiceNamed(name) is { } old
+            ? ServiceWrites.UpdateAsync(
+                model.Commands.Marking(manager, () => new Command.UpdateDirectly()), new(name, old.Meta.Version),
+                With(old.Spec, container => container with { Image = image }), _ => "", None)
+            : Task.CompletedTask);
+    }
+
+    private void Rotate()
+    {
+        var data = BitConverter.GetBytes(cluster.Time.Now);
+        _api.Send("", "secret update", manager => FileVersionWrites.AddAsync(
+            model.Commands.Marking(manager, () => new Command.Rotate()), FileKind.Secret, Password, old => old with { Data = data },
+            deferred: [], None));
+    }
+
+    /// <summary>The site's nodes never pull, so the manager needs no registry.</summary>
+    private void CallWebhook()
+    {
+        var (site, tag) = (_last.Site, Any($"hook{cluster.Time.Now}", $"hook{cluster.Time.Now}", $"{Any([_last, .. _deployed]).Number}", Images.Fails));
+        _api.Send("", $"deploy webhook of {site}, tag {tag}", manager => manager.State.ServiceNamed(site) is { } service
+            ? new ImageUpdate(model.Commands.Marking(manager, () => new Command.Webhook(site)), registries: null!)
+                .RunAsync(new() { Id = new("hook"), ServiceId = service.Id }, tag, image: "", None)
+            : Task.CompletedTask);
     }
 }

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Deployments;
 
-/// <summary>One version of the files of a stack with a migration, a site, a worker and perhaps a cache.</summary>
+/// <summary>One version of the files of a stack with a database, a migration, a site, a worker and perhaps a cache.</summary>
 internal sealed record StackVersion(int Number)
 {
     public const string Stack = "shop";
@@ -11,6 +11,16 @@ internal sealed record StackVersion(int Number)
     public const string Host = "shop.test";
     public const string Migration = "shop_migrate";
     public const string Worker = "shop_worker";
+    public const string Database = "shop_db";
+    public const string DataVolume = "shop_data";
+    public const string ProjectFolder = "/project/sql";
+
+    /// <summary>An external secret of the migration and the site.</summary>
+    public const string Password = "password";
+
+    private const string BuiltName = "shop_app:latest";
+
+    public static ImmutableArray<string> Sites { get; } = ["shop_web", "shop_site"];
 
     public string Site { get; init; } = "shop_web";
 
@@ -24,6 +34,23 @@ internal sealed record StackVersion(int Number)
 
     public bool IsMigrationJob { get; init; }
 
+    public bool RunsInEveryRelease { get; init; }
+
+    /// <summary>The migration mounts <see cref="ProjectFolder"/>.</summary>
+    public bool MountsFiles { get; init; }
+
+    /// <summary>The content of <see cref="ProjectFolder"/>.</summary>
+    public int Files { get; init; }
+
+    /// <summary>A variable of the migration.</summary>
+    public int Setting { get; init; }
+
+    /// <summary>The number of the migration's image, if it is not that of the others.</summary>
+    public int? MigrationNumber { get; init; }
+
+    /// <summary>The files have <c>build</c> sections with one image name, instead of a tag for each version.</summary>
+    public bool IsBuilt { get; init; }
+
     public FailureAction OnFailure { get; init; }
 
     /// <summary>The service whose image is <see cref="Fault"/>; null if all work.</summary>
@@ -31,34 +58,55 @@ internal sealed record StackVersion(int Number)
 
     public string Fault { get; init; } = Images.Fails;
 
-    public IEnumerable<ServiceSpec> Specs()
+    public IEnumerable<ServiceSpec> Specs(FileId password)
     {
-        var migration = Spec(Migration, Images.Ends, replicas: 1);
+        var database = Spec(Database, replicas: 1);
+        yield return With(database with { Update = null, Rollback = null }, container => container with
+        {
+            Mounts = [new() { Type = MountType.Volume, Source = DataVolume, Target = "/data" }],
+        });
+        ImmutableArray<FileReference> secrets = [new() { Id = password, Name = Password, Target = Password }];
+        var migration = With(Spec(Migration, replicas: 1, $"SETTING={Setting}"), container => container with
+        {
+            Args = [Images.Ends], Secrets = secrets,
+            Mounts = MountsFiles ? [new() { Type = MountType.Bind, Source = ProjectFolder, Target = "/sql", ReadOnly = true }] : [],
+        });
+        var options = migration.Labels.Add(ServiceOptions.DependsOn.Label, $"{Database}:started");
         yield return migration with
         {
+            Labels = RunsInEveryRelease ? options.Add(ServiceOptions.Run.Label, "every-release") : options,
             Mode = IsMigrationJob ? new() { Kind = ModeKind.ReplicatedJob, Replicas = 1 } : migration.Mode,
             Update = null,
             Template = migration.Template with { Restart = new() { Condition = RestartCondition.None } },
         };
-        var site = Spec(Site, Images.Good, replicas: 2, $"PORT={Port}");
-        var labels = site.Labels.Add(ServiceOptions.DependsOn.Label, $"{Migration}:completed")
+        var site = With(Spec(Site, replicas: 2, $"PORT={Port}"), container => container with { Secrets = secrets });
+        var labels = site.Labels.Add(ServiceOptions.DependsOn.Label, $"{Migration}:completed").Add(ServiceOptions.Pull.Label, "never")
             .Add(GatewayOptions.Domains.Label, $"{Host}={Port}{(Path.Length > 0 ? $",{Host}{Path}={Port}" : "")}");
         yield return site with { Labels = HasAllowList ? labels.Add(GatewayOptions.AllowedClients.Label, "10.0.0.0/8") : labels };
-        yield return Spec(Worker, Images.Good, replicas: 1);
+        yield return Spec(Worker, replicas: 1);
         if (HasCache)
-            yield return Spec("shop_cache", Images.Good, replicas: 1);
+            yield return Spec("shop_cache", replicas: 1);
     }
 
-    private ServiceSpec Spec(string name, string kind, ulong replicas, params ImmutableArray<string> variables) => new()
+    public static ServiceSpec With(ServiceSpec spec, Func<ContainerSpec, ContainerSpec> change) =>
+        spec with { Template = spec.Template with { Container = change(spec.Template.Container) } };
+
+    public string ImageOf(string name)
+    {
+        var (kind, number) = (name == Broken ? Fault : Images.Good, name == Migration ? MigrationNumber ?? Number : Number);
+        return name == Database ? $"{Images.Good}:db" : IsBuilt ? Images.Built(BuiltName, kind, number) : $"{kind}:{number}";
+    }
+
+    private ServiceSpec Spec(string name, ulong replicas, params ImmutableArray<string> variables) => new()
     {
         Name = name,
-        Labels = StringMap.Empty.Add(StackLabels.Namespace, Stack),
+        Labels = StringMap.Empty.Add(StackLabels.Namespace, Stack).Add(StackLabels.Image, ImageOf(name).Split('@')[0]),
         Mode = new() { Replicas = replicas },
         Update = new() { Order = UpdateOrder.StartFirst, FailureAction = OnFailure },
         Rollback = new() { Order = UpdateOrder.StartFirst },
         Template = new()
         {
-            Container = new() { Image = $"{(name == Broken ? Fault : kind)}:{Number}", Env = variables },
+            Container = new() { Image = ImageOf(name), Env = variables },
             Networks = [new() { Network = Network }],
         },
     };

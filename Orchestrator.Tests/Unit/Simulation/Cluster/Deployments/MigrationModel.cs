@@ -1,0 +1,274 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Tests.Unit.Simulation.Raft;
+using static Orchestrator.Tests.Unit.Simulation.Cluster.Deployments.StackVersion;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster.Deployments;
+
+/// <summary>
+/// The manual's rule for one-shots (docs/deploy/jobs.md and docs/reference/stacks.md). It decides from the committed
+/// commands, the specs and the observed tasks. It must use neither the product's rule nor its records of runs.
+/// </summary>
+internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stack, ICollection<string> effects)
+{
+    public const string OpenAnswer = "answer: open";
+    public const string DefiniteAnswer = "answer: definite";
+
+    private const string Rule = "a one-shot that is due completes first";
+
+    private readonly MigrationRuns _runs = new(cluster, effects);
+
+    /// <summary>By stack revision.</summary>
+    private readonly Dictionary<ulong, RunPermit> _awaitedByDeployment = [];
+
+    /// <summary>The versions of sites that must not start before the due run has completed.</summary>
+    private readonly List<(ServiceId Service, ulong Revision, Inputs Version)> _awaiting = [];
+
+    /// <summary>By the site's name: whether a user's rollback has given it its image.</summary>
+    private readonly Dictionary<string, Answer> _rolledBack = [];
+
+    private Inputs? _inputs;
+    private int _files;
+
+    /// <summary>The spec is that of an older version, or the last run was abandoned.</summary>
+    private Answer _isHeld;
+
+    /// <summary>The last release has changed the site from this version, and its run belongs to the new one.</summary>
+    private Inputs? _siteBeforeRun;
+
+    public CommandLog Commands { get; } = new();
+
+    public bool IsRunning => _runs.Last is { EndedAt: null };
+
+    /// <summary>Whether a revision may succeed without a completed task of this image.</summary>
+    public bool NeedsNoTask(string image) =>
+        _isHeld != Answer.No || _runs.All.Any(run => run.HasCompleted && run.Permit.Inputs.Image == image);
+
+    public void Committed(StateSnapshot before, StateSnapshot after)
+    {
+        if (Commands.Between(before, after) is { } entry)
+            Apply(entry, before, after);
+        else
+            NoteAutomaticRollbacks(before, after);
+        _runs.Observe(before, after);
+        foreach (var task in StateChanges.Written(before.Tasks, after.Tasks))
+            CheckDependent(after, task);
+        foreach (var revision in StateChanges.Written(before.All(StoredKinds.StackRevisions), after.All(StoredKinds.StackRevisions)))
+            CheckOutcome(revision);
+    }
+
+    /// <summary>A deployment that the manager has accepted without a write.</summary>
+    public void AcceptedUnchanged(Command.Deploy command, StateSnapshot state)
+    {
+        Apply(new(command, state.Index), state, state);
+        CheckOutcome(NewestRevision(state));
+    }
+
+    private static StackRevision NewestRevision(StateSnapshot state) => state.All(StoredKinds.StackRevisions).Values.Last();
+
+    private static Answer If(bool condition) => condition ? Answer.Yes : Answer.No;
+
+    private static Inputs? VersionOf(Service? service) => service is null ? null : Inputs.Of(service.Spec);
+
+    private static IEnumerable<Service> SitesIn(StateSnapshot state) =>
+        state.Services.Values.Where(service => Sites.Contains(service.Spec.Name));
+
+    private void Apply(CommandLog.Entry entry, StateSnapshot before, StateSnapshot after)
+    {
+        (before, after) = (before.In(""), after.In(""));
+        var change = new Transition(before, after, IsRace: entry.DecidedAt < _runs.ChangedAt);
+        var secret = after.SecretNamed(Password)!.Id;
+        switch (entry.Command)
+        {
+            case Command.Deploy deploy:
+                Deploy(change, deploy, Inputs.Of(deploy.Migration) with { Secret = secret });
+                break;
+            case Command.RollBack rollback:
+                var restored = rollback.Target.Services.Single(service => service.Spec.Name == Migration).Spec;
+                RollBack(change, Inputs.Of(restored) with { Secret = secret }, rollback.Target.HasSucceeded);
+                break;
+            case Command.Rotate when _inputs is not null:
+                _inputs = _inputs with { Secret = secret };
+                Decide(change, "rotation", _isHeld == Answer.Yes ? (Answer.No, "abandoned") : (_isHeld == Answer.No ? Answer.Yes : Answer.Open, "secret"));
+                break;
+            case Command.Webhook webhook:
+                CallWebhook(change, webhook.Site);
+                break;
+            case Command.Restore restore:
+                _runs.Rewind(restore.BackupTime, after.Index);
+                effects.Add($"restored to {(_runs.Last?.IsUndone == Answer.No ? "after" : "before")} the last run");
+                break;
+            case Command.Reset:
+                _runs.Rewind(backupTime: null, after.Index);
+                cluster.Rules.ForgetData(Database);
+                effects.Add("reset");
+                break;
+        }
+        foreach (var site in SitesIn(after).Where(site => change.HasNewImage(site.Spec.Name)))
+            _rolledBack[site.Spec.Name] = If(entry.Command is Command.RollBack);
+    }
+
+    private void Deploy(Transition change, Command.Deploy command, Inputs inputs)
+    {
+        var hadImage = _inputs?.Image == inputs.Image;
+        var isRequested = _runs.Permit is { Run: null } waiting && waiting.Inputs.Image == inputs.Image;
+        (_inputs, _files) = (inputs, command.Files);
+        if (command.KeepsImages && !isRequested && _runs.Last is { } last && last.Permit.Inputs.Image != inputs.Image)
+        {
+            var isUndone = _runs.All.LastOrDefault(run => run.Permit.Inputs.Image == inputs.Image)?.IsUndone ?? Answer.Open;
+            _isHeld = Answer.Yes;
+            Decide(change, "deployment", (isUndone, isUndone == Answer.No ? "older image" : "older image undone"));
+        }
+        else
+        {
+            _isHeld = _isHeld == Answer.No ? Answer.No : Answer.Open;
+            Decide(change, "deployment", [.. Triggers(), (ForNewImage(change, command.Site, hadImage), "new image of the site")]);
+        }
+        var number = NewestRevision(change.After).Number;
+        _awaitedByDeployment.Remove(number);
+        if (_runs.Permit is { IsDue: true } permit && !_runs.HasCompleted(permit))
+            _awaitedByDeployment.Add(number, permit);
+    }
+
+    private void CallWebhook(Transition change, string site)
+    {
+        var (old, image) = (VersionOf(change.Before.ServiceNamed(site))!.Image, VersionOf(change.After.ServiceNamed(site))!.Image);
+        var follows = _inputs!.Image == old;
+        if (follows)
+            _inputs = _inputs with { Image = image };
+        if (!follows && _isHeld == Answer.Yes)
+            Decide(change, "webhook", (Answer.No, "abandoned"));
+        else if (!follows && _isHeld == Answer.Open)
+            Decide(change, "webhook", (Answer.Open, "perhaps abandoned"));
+        else
+            Decide(change, "webhook", [.. Triggers(), (ForNewImage(change, site, hadImage: !follows), "new image of the site")]);
+    }
+
+    /// <param name="hasSucceeded">of the target; if none has, a rollback returns to a superseded revision</param>
+    private void RollBack(Transition change, Inputs restored, bool hasSucceeded)
+    {
+        var isUnchanged = restored == _inputs;
+        _inputs = restored;
+        var isLast = _runs.Last is { HasCompleted: true } last && last.Permit.Inputs.IsSameVersion(restored);
+        var isUnfinished = _runs.Permit is { Run: null or { EndedAt: null } } || _runs.Starting.Any();
+        _isHeld = _runs.Last?.Permit.Inputs.IsSameVersion(restored) != true ? Answer.Yes
+            : isLast && isUnchanged && !isUnfinished && _isHeld == Answer.No ? Answer.No : Answer.Open;
+        var mayRun = !hasSucceeded && !_runs.All.Any(run => run.HasCompleted && run.Permit.Inputs.IsSameVersion(restored));
+        _runs.Permit = mayRun ? new(change.After.Index, restored, _files, "rollback to an unsuccessful revision") : null;
+        if (mayRun)
+            _isHeld = Answer.Open;
+        _awaiting.Clear();
+        _awaitedByDeployment.Remove(NewestRevision(change.After).Number);
+        effects.Add(mayRun ? OpenAnswer : DefiniteAnswer);
+        if (!mayRun && !isLast)
+            effects.Add("rollback skips");
+        cluster.Trace(() => $"model: rollback to {restored}, held: {_isHeld}");
+    }
+
+    private void NoteAutomaticRollbacks(StateSnapshot before, StateSnapshot after)
+    {
+        foreach (var (old, site) in StateChanges.Updated(before.Services, after.Services))
+        {
+            if (!Sites.Contains(site.Spec.Name) || VersionOf(old) == VersionOf(site))
+                continue;
+            _rolledBack.Remove(site.Spec.Name);
+            var abandons = _runs.Last is { HasCompleted: true } last && last.Permit == _runs.Permit && SitesIn(after).Count() == 1
+                && _siteBeforeRun == VersionOf(site) && _siteBeforeRun!.Image != VersionOf(old)!.Image;
+            if (_isHeld != Answer.Yes)
+                _isHeld = abandons ? Answer.Yes : Answer.Open;
+        }
+    }
+
+    /// <summary>The reasons of the guide's paragraph.</summary>
+    private IEnumerable<(Answer, string)> Triggers()
+    {
+        if (_runs.Last is not { } last)
+            return [(Answer.Yes, "first run")];
+        var ran = last.Permit;
+        return
+        [
+            (If(ran.Inputs.Image != _inputs!.Image), "image"), (If(ran.Inputs.Settings != _inputs.Settings), "settings"),
+            (If(ran.Inputs.Secret != _inputs.Secret), "secret"), (If(ran.Files != _files), "files"),
+            (If(last is { EndedAt: not null, HasCompleted: false }), "failed"), (last.IsUndone, "undone"),
+            (Unless(last, If(stack.RunsInEveryRelease)), "every release"),
+        ];
+    }
+
+    /// <summary>The reference's row for a service that awaits the one-shot and gets a new image.</summary>
+    private Answer ForNewImage(Transition change, string site, bool hadImage)
+    {
+        if (_runs.Last is not { } last || !change.HasNewImage(site) || change.Before.ServiceNamed(site) is null)
+            return Answer.No;
+        var isShared = hadImage && _inputs!.Image == VersionOf(change.After.ServiceNamed(site))!.Image;
+        return Unless(last, isShared || stack.MountsFiles ? Answer.Yes : _rolledBack.GetValueOrDefault(site));
+    }
+
+    /// <summary>A release may share a run that has not ended, instead of repeating it.</summary>
+    private static Answer Unless(MigrationRun last, Answer repeats) =>
+        last.EndedAt is null && repeats == Answer.Yes ? Answer.Open : repeats;
+
+    private void Decide(Transition change, string kind, params (Answer Answer, string Reason)[] triggers)
+    {
+        var (answer, reason) = triggers.MaxBy(trigger => trigger.Answer);
+        var (earlier, inputs) = (_runs.Permit, _inputs!);
+        var isSkipped = answer == Answer.No && triggers.Length == 1; // held, whatever its inputs are
+        var isUnfinished = earlier is { Run: null or { EndedAt: null } };
+        var isShared = !isSkipped && isUnfinished && earlier!.Inputs == inputs && earlier.Files == _files;
+        var couldBeLast = _runs.Starting.Append(earlier is { Run: null } ? earlier : null).OfType<RunPermit>()
+            .Where(permit => !isShared || permit != earlier).ToList();
+        // The answer may depend on whether an earlier run is still going to start.
+        if (change.IsRace || couldBeLast.Exists(permit => answer == Answer.No ? !isSkipped : permit.Inputs == inputs && permit.Files == _files))
+            answer = Answer.Open;
+        if (isShared && (earlier!.Run is null || answer == Answer.No))
+            (answer, reason) = (earlier.IsDue || answer == Answer.Yes ? Answer.Yes : Answer.Open, "shared");
+        else
+            _runs.Permit = answer == Answer.No ? null : new(change.After.Index, inputs, _files, reason);
+        effects.Add(answer == Answer.Open ? OpenAnswer : DefiniteAnswer);
+        if (answer != Answer.Open)
+            effects.Add(answer == Answer.Yes ? $"{kind} runs: {reason}" : $"{kind} skips: {(isSkipped ? reason : "unchanged")}");
+        cluster.Trace(() => $"model: {kind} of {inputs}, files {_files}: {answer} ({reason}), held: {_isHeld}");
+        if (answer != Answer.Yes || earlier is null || _runs.HasCompleted(earlier))
+            _awaiting.Clear();
+        if (answer == Answer.Yes)
+            Require(change);
+        else if (answer == Answer.Open && _isHeld == Answer.Yes)
+            _isHeld = Answer.Open;
+    }
+
+    private void Require(Transition change)
+    {
+        (_runs.Permit!.IsDue, _isHeld, _siteBeforeRun) = (true, Answer.No, null);
+        foreach (var site in SitesIn(change.After))
+        {
+            var (old, version) = (VersionOf(change.Before.Service(site.Id)), VersionOf(site)!);
+            if (old == version)
+                continue;
+            _siteBeforeRun = old;
+            // A version that still has tasks is not new.
+            if (!change.Before.TasksOf(site.Id).Values.Any(task =>
+                task is { MayStart: true, Desired: <= TaskState.Complete } && Inputs.Of(change.Before.SpecOf(task)) == version))
+                _awaiting.Add((site.Id, site.Revision, version));
+        }
+    }
+
+    private void CheckDependent(StateSnapshot state, ServiceTask task)
+    {
+        if (task.Status.State != TaskState.Running || _runs.Permit is not { } permit || !_awaiting.Exists(site =>
+            site.Service == task.ServiceId && task.Revision >= site.Revision && Inputs.Of(state.SpecOf(task)) == site.Version))
+            return;
+        effects.Add("dependent started after its migration");
+        SafetyViolation.Unless(_runs.HasCompleted(permit), Rule, () => $"the site's task {task.Id} starts before {permit}");
+    }
+
+    private void CheckOutcome(StackRevision revision)
+    {
+        if (revision.Deployment!.State is DeploymentState.Pruning or DeploymentState.Succeeded
+            && _awaitedByDeployment.TryGetValue(revision.Number, out var permit))
+            SafetyViolation.Unless(_runs.HasCompleted(permit), Rule, () => $"revision {revision.Number} succeeds without {permit}");
+    }
+
+    /// <param name="IsRace">a run has started, ended or been undone since the manager read the state</param>
+    private sealed record Transition(StateSnapshot Before, StateSnapshot After, bool IsRace)
+    {
+        public bool HasNewImage(string name) => VersionOf(Before.ServiceNamed(name))?.Image != VersionOf(After.ServiceNamed(name))?.Image;
+    }
+}

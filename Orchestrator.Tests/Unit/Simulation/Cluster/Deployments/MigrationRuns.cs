@@ -1,0 +1,143 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Tests.Unit.Simulation.Raft;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster.Deployments;
+
+/// <summary>Ordered, so that the larger of two values is their logical or.</summary>
+internal enum Answer
+{
+    No,
+
+    /// <summary>It depends on a race, so both are accepted.</summary>
+    Open,
+    Yes,
+}
+
+/// <summary>The inputs of the migration that are part of its spec.</summary>
+internal sealed record Inputs(string Image, string Settings, FileId Secret)
+{
+    public static Inputs Of(ServiceSpec spec) => new(
+        spec.Template.Container.Image, string.Join(' ', spec.Template.Container.Env),
+        spec.Template.Container.Secrets.Select(secret => secret.Id).FirstOrDefault());
+
+    public bool IsSameVersion(Inputs other) => (Image, Settings) == (other.Image, other.Settings);
+}
+
+/// <summary>Allows one run of the migration.</summary>
+/// <param name="index">of the command in the log</param>
+internal sealed class RunPermit(ulong index, Inputs inputs, int files, string reason)
+{
+    public ulong Index => index;
+
+    public Inputs Inputs => inputs;
+
+    public int Files => files;
+
+    /// <summary>The run is required, too.</summary>
+    public bool IsDue { get; set; }
+
+    public MigrationRun? Run { get; set; }
+
+    public override string ToString() => $"{inputs} ({reason})";
+}
+
+/// <param name="startedAt">in the simulation's time</param>
+internal sealed class MigrationRun(RunPermit permit, long startedAt)
+{
+    public RunPermit Permit => permit;
+
+    public long StartedAt => startedAt;
+
+    public long? EndedAt { get; set; }
+
+    public bool HasCompleted { get; set; }
+
+    /// <summary>The database was reset since, or restored to before the run.</summary>
+    public Answer IsUndone { get; set; }
+}
+
+/// <summary>Observes the tasks of the migration, and checks that each one that starts has a permit.</summary>
+internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string> effects)
+{
+    private const string Rule = "a one-shot runs only when it is due";
+
+    /// <summary>Exceeds the error of the managers' clocks.</summary>
+    private static readonly long Skew = HostClock.Units(TimeSpan.FromSeconds(5));
+
+    private readonly List<MigrationRun> _all = [];
+    private readonly Dictionary<TaskId, MigrationRun> _started = [];
+
+    /// <summary>The tasks that their nodes may start. A later command cannot recall them in time.</summary>
+    private readonly Dictionary<TaskId, RunPermit> _released = [];
+
+    /// <summary>Oldest first.</summary>
+    public IReadOnlyList<MigrationRun> All => _all;
+
+    public MigrationRun? Last => _all.LastOrDefault();
+
+    /// <summary>The permit of the last command, until a command withdraws it.</summary>
+    public RunPermit? Permit { get; set; }
+
+    /// <summary>The log index of the last start, end, restore or reset.</summary>
+    public ulong ChangedAt { get; private set; }
+
+    /// <summary>The permits of tasks that may start at any moment.</summary>
+    public IEnumerable<RunPermit> Starting => _released.Values;
+
+    public bool HasCompleted(RunPermit permit) => _all.Exists(run => run.HasCompleted && run.Permit.Index >= permit.Index);
+
+    public void Observe(StateSnapshot before, StateSnapshot after)
+    {
+        foreach (var task in StateChanges.Written(before.Tasks, after.Tasks))
+            if (after.Service(task.ServiceId)?.Spec.Name == StackVersion.Migration)
+                Observe(after, task);
+    }
+
+    /// <param name="backupTime">null for a reset</param>
+    public void Rewind(long? backupTime, ulong index)
+    {
+        ChangedAt = index;
+        foreach (var run in _all)
+            if (backupTime - Skew > run.EndedAt) // the backup may bring back a run that was undone
+                run.IsUndone = run.IsUndone == Answer.No ? Answer.No : Answer.Open;
+            else if (cluster.Time.Now - Skew > run.EndedAt && (backupTime is null || backupTime + Skew < run.StartedAt))
+                run.IsUndone = Answer.Yes;
+            else if (run.IsUndone == Answer.No)
+                run.IsUndone = Answer.Open;
+    }
+
+    private void Observe(StateSnapshot state, ServiceTask task)
+    {
+        var (inputs, status) = (Inputs.Of(state.SpecOf(task)), task.Status.State);
+        if (!_started.TryGetValue(task.Id, out var run))
+        {
+            var isReleased = task is { NodeId: not null, MayStart: true, Desired: <= TaskState.Complete };
+            if (isReleased && Permit is { Run: null } && Permit.Inputs == inputs)
+                _released[task.Id] = Permit;
+            // A task that cannot be prepared is a failed run, although it starts nothing.
+            if (status is TaskState.Running or TaskState.Complete or TaskState.Failed
+                || (status == TaskState.Rejected && (Permit is { Run: null } && Permit.Inputs == inputs || _released.ContainsKey(task.Id))))
+                run = Start(state, task, inputs);
+            else if (status.IsTerminal())
+                _released.Remove(task.Id);
+        }
+        if (run is not { EndedAt: null } || !status.IsTerminal())
+            return;
+        (run.EndedAt, run.HasCompleted, ChangedAt) = (cluster.Time.Now, status == TaskState.Complete, state.Index);
+        if (status is TaskState.Shutdown or TaskState.Orphaned) // a task on a lost node is replaced
+            run.Permit.Run = null;
+    }
+
+    private MigrationRun Start(StateSnapshot state, ServiceTask task, Inputs inputs)
+    {
+        _released.Remove(task.Id, out var permit);
+        if (Permit is { Run: null } && Permit.Inputs == inputs && (permit is null || permit.Run is not null))
+            permit = Permit;
+        SafetyViolation.Unless(
+            permit is { Run: null }, Rule, () => $"{task.Id} runs {inputs}, and the permit is {Permit?.ToString() ?? "withdrawn"}");
+        effects.Add(permit!.IsDue ? "due run" : "open run");
+        ChangedAt = state.Index;
+        _all.Add(permit.Run = _started[task.Id] = new MigrationRun(permit, cluster.Time.Now));
+        return permit.Run;
+    }
+}
