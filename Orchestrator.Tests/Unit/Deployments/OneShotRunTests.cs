@@ -1,6 +1,8 @@
 using Orchestrator.Client.CommandLine;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Deployments;
@@ -124,6 +126,24 @@ public sealed class OneShotRunTests(string mode)
     }
 
     [Test]
+    public async Task An_older_image_is_only_kept_also_if_no_deployment_has_succeeded()
+    {
+        _rig.Slow.Add("1");
+        await _rig.DeployAsync(Built(1));
+        _rig.Failing.Add("2");
+        await _rig.DeployAsync(Built(2));
+        _rig.Slow.Clear();
+        _rig.Run();
+        _rig.Slow.Add("3");
+        await _rig.DeployAsync(Built(3));
+        await _rig.SucceedAsync(RollBack);
+        await _rig.DeployAsync(Kept("new"));
+        _rig.Slow.Clear();
+        _rig.Run();
+        Assert.That((_rig.Runs, _rig.Site), Is.EqualTo(("1 2 3", "1")));
+    }
+
+    [Test]
     public async Task A_pruned_one_shot_that_a_rollback_creates_again_does_not_run_its_older_image()
     {
         await _rig.DeployAsync(Built(1));
@@ -192,6 +212,33 @@ public sealed class OneShotRunTests(string mode)
     }
 
     [Test]
+    public async Task A_rotation_does_not_repeat_a_run_whose_dependent_with_another_image_was_rolled_back()
+    {
+        await DeployAsync(1);
+        await _rig.DeployAsync(File(2).Replace("web: {image: 'app:2'", "web: {image: 'web:2'", StringComparison.Ordinal));
+        await _rig.SucceedAsync("service rollback -d shop_web");
+        await _rig.SucceedAsync(Rotate, "two");
+        Assert.That((_rig.Runs, _rig.Site), Is.EqualTo(("1 2", "1")));
+    }
+
+    [Test]
+    public async Task A_held_run_stays_active_until_its_task_can_no_longer_start()
+    {
+        _rig.Slow.Add("1");
+        await DeployAsync(1);
+        var task = _rig.State.TasksOf(_rig.Migration.Id).Values.Single();
+        _rig.Plane.Apply(
+        [
+            Change.Update(task with { Status = new() { State = TaskState.Preparing, Error = "the pull is retried" }, RunningSince = null }),
+            Change.Update(_rig.Migration with { OneShot = _rig.Migration.OneShot! with { IsHeld = true } }),
+        ]);
+        var decision = new ServiceController().Decide(new(_rig.Plane.State, _rig.Plane.Now, _rig.Plane.Ids), task.ServiceId.Value);
+        var written = decision.Parts.SelectMany(part => part.Changes).Select(change => change.Value).ToList();
+        Assert.That(written.OfType<Service>(), Is.Empty, "the stop may lose against the task's start");
+        Assert.That(written.OfType<ServiceTask>().Single().Desired, Is.EqualTo(TaskState.Shutdown));
+    }
+
+    [Test]
     public async Task A_restore_to_before_the_last_run_makes_the_next_deployment_repeat_it([Values] bool isOlder)
     {
         await DeployAsync(1);
@@ -226,6 +273,63 @@ public sealed class OneShotRunTests(string mode)
         _rig.Backups.Restore("shop_data");
         await _rig.DeployAsync(Kept());
         Assert.That(_rig.Runs, Is.EqualTo(runs));
+    }
+
+    [Test]
+    public async Task A_kept_image_does_not_run_on_restored_data_that_a_newer_one_has_migrated()
+    {
+        await _rig.DeployAsync(Built(1));
+        _rig.Backups.SetPolicy("shop_data");
+        _rig.Backups.BackUp("shop_data");
+        await _rig.DeployAsync(Built(2));
+        _rig.Backups.Restore("shop_data");
+        await _rig.DeployAsync(Built(3));
+        await _rig.SucceedAsync(RollBack);
+        await _rig.DeployAsync(Kept());
+        Assert.That((_rig.Runs, _rig.Site), Is.EqualTo(("1 2 3", "2")));
+    }
+
+    [Test]
+    public async Task The_revisions_of_completed_runs_outlast_the_history_of_the_service()
+    {
+        for (var version = 1; version <= 8; version++)
+            await _rig.DeployAsync(Built(version));
+        for (var label = 0; label < 12; label++)
+            await _rig.SucceedAsync($"service update -d --label-add n={label} shop_migrate");
+        var history = new OneShotHistory(_rig.State, _rig.Migration);
+        Assert.That(history.Runs.Select(history.SpecOf), Has.Exactly(8).Items.And.None.Null);
+    }
+
+    [Test]
+    public async Task Files_that_name_a_version_run_it_after_a_failed_deploy_webhook()
+    {
+        await DeployAsync(1);
+        _rig.Failing.Add("2");
+        await _rig.CallWebhookAsync("web", "2");
+        await DeployAsync(1);
+        Assert.That((_rig.Runs, _rig.Site), Is.EqualTo(("1 2 1", "1")));
+    }
+
+    [Test]
+    public async Task The_image_of_a_deploy_webhook_is_only_kept_by_a_deployment_without_a_build()
+    {
+        await _rig.DeployAsync(Built(1));
+        await _rig.CallWebhookAsync("migrate", "2");
+        _rig.Failing.Add("3");
+        await _rig.DeployAsync(Built(3));
+        await _rig.DeployAsync(Kept());
+        Assert.That(_rig.Runs, Is.EqualTo("1 2 3"));
+    }
+
+    [Test]
+    public async Task A_reset_before_the_end_of_a_run_is_reported_makes_the_next_deployment_repeat_it()
+    {
+        _rig.Slow.Add("1");
+        await DeployAsync(1);
+        _rig.Plane.Apply([Change.Update(_rig.State.CopiesOf("shop_data").Single() with { IsStale = true })]);
+        _rig.Slow.Clear();
+        _rig.Run();
+        Assert.That(await DeployAsync(1), Does.Contain("volume shop_data was reset"));
     }
 
     [Test]

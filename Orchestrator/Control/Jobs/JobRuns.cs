@@ -91,7 +91,7 @@ internal static class JobRuns
         if (isFinished)
             return Ended(JobOutcome.Failed,
                 $"{failedPermanently} of {completed + failedPermanently} tasks failed permanently{LastError(failed)}");
-        if (service.IsHeld && !tasks.Any(task => OneShots.IsInProgress(plan.State, task)))
+        if (service.IsHeld && !tasks.Any(task => OneShots.MayBeRunning(plan.State, task)))
             return Ended(failures == 0 ? JobOutcome.Stopped : JobOutcome.Failed, "its release was abandoned");
         var newestRun = service.Job!.LastRun;
         // An older run has stalled if its tasks only wait or retry. It is ended, so that runs do not pile up.

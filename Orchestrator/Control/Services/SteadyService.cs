@@ -13,7 +13,7 @@ internal static class SteadyService
     /// <param name="historyLimit">the number of tasks kept per slot</param>
     public static bool IsSteady(StateSnapshot state, Service service, int historyLimit)
     {
-        if (service.Spec.Mode.Kind != ModeKind.Replicated
+        if (service.Spec.Mode.Kind != ModeKind.Replicated || service.IsHeld
             || service.UpdateStatus is { IsInProgress: true } or { IsPaused: true }
             || OneShotWaits.DescribeAwaited(state, service) is not null) // waits for a run-once task to complete
             return false;

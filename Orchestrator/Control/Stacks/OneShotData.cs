@@ -7,7 +7,8 @@ namespace Orchestrator.Control.Stacks;
 internal sealed class OneShotData(StateSnapshot state, Service oneShot)
 {
     /// <summary>The value for <see cref="OneShotRun.Data"/>.</summary>
-    public ImmutableSortedDictionary<string, string> Identities => Stores.Where(store => store.Identities.Count > 0)
+    public ImmutableSortedDictionary<string, string> Identities => Stores
+        .Where(store => store.Identities.Count > 0 || store.HasStaleCopy) // a reset during the run leaves no identity
         .ToImmutableSortedDictionary(
             store => store.Source, store => string.Join(',', store.Identities), StringComparer.Ordinal);
 
@@ -42,9 +43,12 @@ internal sealed class OneShotData(StateSnapshot state, Service oneShot)
         var mounts = Enumerable.Range(1, slots).SelectMany(slot => VolumeMounts.Of(user.Spec, user.Id, slot));
         foreach (var volume in mounts.GroupBy(mount => mount.Mount.Source, mount => mount.Name))
         {
-            var copies = volume.Distinct().SelectMany(name => state.CopiesOf(name)).Where(copy => copy.IsActive)
-                .ToList();
-            yield return new($"volume {volume.Key}", volume.Key, [.. copies.Select(copy => copy.LineageId)], copies);
+            var all = volume.Distinct().SelectMany(name => state.CopiesOf(name)).ToList();
+            var copies = all.FindAll(copy => copy.IsActive);
+            yield return new($"volume {volume.Key}", volume.Key, [.. copies.Select(copy => copy.LineageId)], copies)
+            {
+                HasStaleCopy = all.Exists(copy => copy.IsStale),
+            };
         }
         // The files of a bound path are on one node, so a reset to another node gives the service other data.
         if (HostPathPins.Of(state, user.Spec) is not { IsConfirmed: true } pin)
@@ -54,5 +58,8 @@ internal sealed class OneShotData(StateSnapshot state, Service oneShot)
     }
 
     /// <param name="Source">as in the mount, so one template stands for the volumes of all replicas</param>
-    private sealed record Store(string Subject, string Source, List<string> Identities, List<Volume> Copies);
+    private sealed record Store(string Subject, string Source, List<string> Identities, List<Volume> Copies)
+    {
+        public bool HasStaleCopy { get; init; }
+    }
 }

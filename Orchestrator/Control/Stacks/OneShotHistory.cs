@@ -49,9 +49,14 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
         return Canonical.Same(stored, current) ? null : Change.Update(service with { OneShot = current });
     }
 
-    /// <summary>The revisions that later decisions compare with: of the last run, and of one that follows it.</summary>
-    public static IEnumerable<ulong> NeededRevisions(Service service) =>
-        (service.OneShot?.Runs ?? []).TakeLast(2).Select(run => run.Revision);
+    /// <summary>The revisions that later decisions compare with: of the last run, of one that follows it, and of the
+    /// completed ones, to whose images the stack may return.</summary>
+    public static IEnumerable<ulong> NeededRevisions(Service service)
+    {
+        var runs = service.OneShot?.Runs ?? [];
+        return runs.Where(run => run.Outcome == JobOutcome.Complete).Concat(runs.TakeLast(2))
+            .Select(run => run.Revision);
+    }
 
     public static ImmutableArray<OneShotRun> Trimmed(IEnumerable<OneShotRun> runs) => [.. runs.TakeLast(MaxRuns)];
 
@@ -59,7 +64,7 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
     public ServiceSpec? SpecOf(OneShotRun run) => state.Revision(service.Id, run.Revision)?.Spec;
 
     public bool HasStarted(OneShotRun run) => run.Outcome != JobOutcome.Active
-        || TasksOf(run).Any(task => OneShots.IsInProgress(state, task) || task.Restart is { Failures: > 0 }
+        || TasksOf(run).Any(task => OneShots.MayBeRunning(state, task) || task.Restart is { Failures: > 0 }
             || (task.IsDesiredToRun() && WasTried(task)));
 
     private ImmutableArray<OneShotRun> UpToDateRuns()
@@ -118,7 +123,7 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
         if (run.Outcome != JobOutcome.Active)
             return run.Outcome;
         var tasks = TasksOf(run).ToList();
-        if (tasks.Exists(task => OneShots.IsInProgress(state, task)))
+        if (tasks.Exists(task => OneShots.MayBeRunning(state, task))) // even one with an error may still start
             return JobOutcome.Active;
         var attempts = tasks.Where(WasTried).GroupBy(task => task.SlotKey)
             .Select(slot => slot.MaxBy(task => task.Meta.CreatedAt)!).ToList();

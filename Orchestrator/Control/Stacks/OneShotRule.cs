@@ -75,11 +75,15 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
         return reason is null ? Skip(Unchanged + string.Concat(notCompared)) : Run(reason);
     }
 
-    /// <summary>The older image runs only on data that has lost the effects of that image's own run.</summary>
+    /// <summary>The older image runs only on data that has lost the effects of that image's own run, and of all later
+    /// ones. If its own run has left the records, all of them are later.</summary>
     private OneShotVerdict ForOlderImage()
     {
-        var ownRun = Started.LastOrDefault(run => run.Outcome == JobOutcome.Complete && ImageOf(run) == Image);
-        if ((ownRun ?? LastRun) is { } run && new OneShotData(after, oneShot).LossSince(run) is { } loss)
+        var effective = Started.Where(run => run.Outcome is JobOutcome.Complete or JobOutcome.Active).ToList();
+        var ownRun = effective.FindLastIndex(run => run.Outcome == JobOutcome.Complete && ImageOf(run) == Image);
+        var data = new OneShotData(after, oneShot);
+        var losses = (effective.Count > 0 ? effective.Skip(ownRun) : Started.Take(1)).Select(data.LossSince).ToList();
+        if (losses is [{ } loss, ..] && !losses.Contains(null))
             return Run(loss);
         return Skip($"the stack keeps an older image than that of its last run. {RunHint}", abandons: true);
     }
@@ -149,7 +153,11 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
             || release.BuiltImages.Any(built => DeployedImages.DigestOf(built) == Image))
             return false;
         var revisions = new StackRevisions(before, stack);
-        var kept = RecordedIn(revisions.LastSucceeded);
+        // Without a successful revision, a deployment keeps the present image, which a rollback may have restored.
+        var source = revisions.LastSucceeded;
+        if (WasHeld && RecordedIn(source) is null)
+            source = revisions.Newest;
+        var kept = RecordedIn(source);
         if (kept is null || DeployedImages.DigestOf(DeployedImages.Of(kept)) != Image)
             return false;
         // The records of a removed service are gone, but the stack's history has its later images.
@@ -157,16 +165,25 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
             ? History!.SpecOf(last)
             : revisions.All.Select(revision => RecordedIn(revision)?.Spec).OfType<ServiceSpec>()
                 .SkipWhile(HasOtherImage).LastOrDefault(HasOtherImage);
-        return newer is not null && HasOtherImage(newer)
-            && WrittenImageOf(oneShot.Spec) == WrittenImageOf(newer).Split('@')[0];
+        if (newer is null || !HasOtherImage(newer))
+            return false;
+        // A deploy webhook changes the tag, but not the label. Files with the earlier tag then name that version.
+        var written = WrittenImageOf(oneShot.Spec);
+        var isNamed = NameOf(oneShot.Spec) == written && NameOf(newer) != written && !IsBuilt(source!);
+        return !isNamed && written == WrittenImageOf(newer).Split('@')[0];
 
         RecordedService? RecordedIn(StackRevision? revision) =>
             revision?.Services.FirstOrDefault(service => service.Spec.Name == oneShot.Spec.Name);
 
         bool HasOtherImage(ServiceSpec spec) => DeployedImages.DigestOf(spec) != Image;
 
+        bool IsBuilt(StackRevision revision) =>
+            revision.BuiltImages.Any(built => DeployedImages.DigestOf(built) == Image);
+
+        static string NameOf(ServiceSpec spec) => spec.Template.Container.Image.Split('@')[0];
+
         static string WrittenImageOf(ServiceSpec spec) =>
-            spec.Labels.GetValueOrDefault(StackLabels.Image) ?? spec.Template.Container.Image.Split('@')[0];
+            spec.Labels.GetValueOrDefault(StackLabels.Image) ?? NameOf(spec);
     }
 
     private bool IsAbandoned()
@@ -178,7 +195,13 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
         // The rollback of a single service, by a user or after a failure, leaves no mark on the one-shot.
         var dependents = OneShots.DependentsOf(before, _old!).ToList();
         return dependents.Count > 0 && dependents.TrueForAll(dependent => IsRolledBack(dependent)
-            && (newest.Outcome == JobOutcome.Failed || HasLeftImageOfOneShot(dependent)));
+            && (newest.Outcome == JobOutcome.Failed || HasLeftImageOfOneShot(dependent) || PredatesRun(dependent)));
+
+        // A dependent with an image of its own has returned from the one that it had when the run was requested.
+        bool PredatesRun(Service dependent) =>
+            before.RevisionsOf(dependent.Id).LastOrDefault(old => old.Meta.CreatedAt <= newest.RequestedAt) is { } then
+            && dependent.TemplateRevision < then.Number
+            && DeployedImages.DigestOf(dependent.Spec) != DeployedImages.DigestOf(then.Spec);
 
         bool HasLeftImageOfOneShot(Service dependent) => DeployedImages.DigestOf(dependent.Spec) != ImageOf(newest)
             && before.Revision(dependent.Id, dependent.UpdateStatus!.From ?? 0) is { } undone
