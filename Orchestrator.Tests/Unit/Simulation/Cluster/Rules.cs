@@ -28,6 +28,8 @@ internal sealed class Rules(SimulatedCluster cluster)
     /// <summary>The volume that each slot wrote to. The workloads never allow failover.</summary>
     private readonly Dictionary<(string Service, int Slot), (NodeId Host, string Volume)> _data = [];
 
+    private readonly HashSet<string> _withResetData = new(StringComparer.Ordinal);
+
     /// <summary>Tasks that the destroyed managers may have stopped, although the restored state wants them.</summary>
     private readonly HashSet<string> _ofLostLog = new(StringComparer.Ordinal);
 
@@ -51,8 +53,8 @@ internal sealed class Rules(SimulatedCluster cluster)
         _ofLostLog.UnionWith(_known.Keys);
     }
 
-    /// <summary>A user has reset the volume of this service, which has one replica.</summary>
-    public void ForgetData(string service) => _data.Remove((service, 1));
+    /// <summary>A user has reset the service's volume, so its tasks may start on another one.</summary>
+    public void ForgetData(string service) => _withResetData.Add(service);
 
     /// <summary>Records a heartbeat if the newest leader received it.</summary>
     public void Heard(NodeId node, ulong term)
@@ -90,7 +92,7 @@ internal sealed class Rules(SimulatedCluster cluster)
     {
         var task = _known[container.TaskId.Value];
         RequireSingleWriter(task, container);
-        if (host.Storage is null)
+        if (host.Storage is null && !_withResetData.Contains(container.Assignment.ServiceName))
             RequireOwnData(host, task, container.Assignment);
         var beside = cluster.Hosts.SelectMany(other => other.Runtime.Running)
             .Where(other => other != container && !_onceLost.Contains(other.TaskId.Value)

@@ -58,6 +58,6 @@ public sealed class DeploymentSimulationTests
         cluster.MoreControllers.AddRange([() => new NetworkController(), () => new DeploymentController()]);
         var outcomes = new OutcomeChecker(cluster, model, effects);
         cluster.ProposalObservers.Add(outcomes.Proposed);
-        cluster.Observers.AddRange([model.Committed, outcomes.Committed, new TrafficChecker(effects).Committed]);
+        cluster.Observers.AddRange([model.Committed, outcomes.Committed, new TrafficChecker(model.Commands, effects).Committed]);
     }
 }

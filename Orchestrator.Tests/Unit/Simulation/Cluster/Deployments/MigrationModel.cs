@@ -26,11 +26,17 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
     /// <summary>By the site's name: whether a user's rollback has given it its image.</summary>
     private readonly Dictionary<string, Answer> _rolledBack = [];
 
+    private RunPermit? _due;
     private Inputs? _inputs;
     private int _files;
 
     /// <summary>The spec is that of an older version, or the last run was abandoned.</summary>
     private Answer _isHeld;
+
+    private bool _isAbandonedBySite;
+
+    /// <summary>The images of the sites when the last run was requested.</summary>
+    private HashSet<string> _siteImages = [];
 
     /// <summary>The last release has changed the site from this version, and its run belongs to the new one.</summary>
     private Inputs? _siteBeforeRun;
@@ -53,14 +59,16 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         foreach (var task in StateChanges.Written(before.Tasks, after.Tasks))
             CheckDependent(after, task);
         foreach (var revision in StateChanges.Written(before.All(StoredKinds.StackRevisions), after.All(StoredKinds.StackRevisions)))
-            CheckOutcome(revision);
+            if (OutcomeChecker.BecomesReady(before.All(StoredKinds.StackRevisions).GetValueOrDefault(revision.Key), revision))
+                NoteSuccess(revision);
     }
 
     /// <summary>A deployment that the manager has accepted without a write.</summary>
     public void AcceptedUnchanged(Command.Deploy command, StateSnapshot state)
     {
         Apply(new(command, state.Index), state, state);
-        CheckOutcome(NewestRevision(state));
+        if (NewestRevision(state) is { Deployment.State: DeploymentState.Pruning or DeploymentState.Succeeded } newest)
+            NoteSuccess(newest);
     }
 
     private static StackRevision NewestRevision(StateSnapshot state) => state.All(StoredKinds.StackRevisions).Values.Last();
@@ -75,7 +83,10 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
     private void Apply(CommandLog.Entry entry, StateSnapshot before, StateSnapshot after)
     {
         (before, after) = (before.In(""), after.In(""));
-        var change = new Transition(before, after, IsRace: entry.DecidedAt < _runs.ChangedAt);
+        var isRace = entry.DecidedAt < _runs.ChangedAt;
+        foreach (var permit in _runs.Starting)
+            permit.WasOverlooked |= isRace;
+        var change = new Transition(before, after, isRace || _runs.Last is { Permit.WasOverlooked: true });
         var secret = after.SecretNamed(Password)!.Id;
         switch (entry.Command)
         {
@@ -93,6 +104,9 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
             case Command.Webhook webhook:
                 CallWebhook(change, webhook.Site);
                 break;
+            case Command.UpdateDirectly when _isAbandonedBySite && _isHeld == Answer.Yes:
+                _isHeld = Answer.Open; // the site may no longer be rolled back
+                break;
             case Command.Restore restore:
                 _runs.Rewind(restore.BackupTime, after.Index);
                 effects.Add($"restored to {(_runs.Last?.IsUndone == Answer.No ? "after" : "before")} the last run");
@@ -109,23 +123,31 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
 
     private void Deploy(Transition change, Command.Deploy command, Inputs inputs)
     {
-        var hadImage = _inputs?.Image == inputs.Image;
-        var isRequested = _runs.Permit is { Run: null } waiting && waiting.Inputs.Image == inputs.Image;
+        var waiting = _runs.Permit is { Run: null } unused && unused.Inputs.Image == inputs.Image ? unused : null;
+        var isOlder = command.KeepsImages && _runs.Last is { } last && last.Permit.Inputs.Image != inputs.Image;
         (_inputs, _files) = (inputs, command.Files);
-        if (command.KeepsImages && !isRequested && _runs.Last is { } last && last.Permit.Inputs.Image != inputs.Image)
+        // Whether the image is the older one may depend on a run that has not started yet.
+        if (command.KeepsImages && waiting is not { IsDue: true } && (isOlder
+            ? waiting is not null || _runs.Starting.Any(permit => permit.Inputs.Image == inputs.Image)
+            : _runs.Starting.Any(permit => permit.Inputs.Image != inputs.Image)))
         {
-            var isUndone = _runs.All.LastOrDefault(run => run.Permit.Inputs.Image == inputs.Image)?.IsUndone ?? Answer.Open;
+            _isHeld = Answer.Open;
+            Decide(change, "deployment", (Answer.Open, "perhaps an older image"));
+        }
+        else if (isOlder && waiting is null)
+        {
+            var isUndone = _runs.IsUndoneSinceRunOf(inputs.Image);
             _isHeld = Answer.Yes;
             Decide(change, "deployment", (isUndone, isUndone == Answer.No ? "older image" : "older image undone"));
         }
         else
         {
             _isHeld = _isHeld == Answer.No ? Answer.No : Answer.Open;
-            Decide(change, "deployment", [.. Triggers(), (ForNewImage(change, command.Site, hadImage), "new image of the site")]);
+            Decide(change, "deployment", [.. Triggers(), (ForNewImage(change, command.Site), "new image of the site")]);
         }
         var number = NewestRevision(change.After).Number;
         _awaitedByDeployment.Remove(number);
-        if (_runs.Permit is { IsDue: true } permit && !_runs.HasCompleted(permit))
+        if (_runs.Permit is { } permit && !_runs.HasCompleted(permit))
             _awaitedByDeployment.Add(number, permit);
     }
 
@@ -140,14 +162,15 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         else if (!follows && _isHeld == Answer.Open)
             Decide(change, "webhook", (Answer.Open, "perhaps abandoned"));
         else
-            Decide(change, "webhook", [.. Triggers(), (ForNewImage(change, site, hadImage: !follows), "new image of the site")]);
+            Decide(change, "webhook", [.. Triggers()]);
     }
 
     /// <param name="hasSucceeded">of the target; if none has, a rollback returns to a superseded revision</param>
     private void RollBack(Transition change, Inputs restored, bool hasSucceeded)
     {
-        var isUnchanged = restored == _inputs;
-        _inputs = restored;
+        var isUnchanged = restored == _inputs && SitesIn(change.After)
+            .All(site => !change.HasNewImage(site.Spec.Name) || _siteImages.Contains(VersionOf(site)!.Image));
+        (_inputs, _isAbandonedBySite) = (restored, false);
         var isLast = _runs.Last is { HasCompleted: true } last && last.Permit.Inputs.IsSameVersion(restored);
         var isUnfinished = _runs.Permit is { Run: null or { EndedAt: null } } || _runs.Starting.Any();
         _isHeld = _runs.Last?.Permit.Inputs.IsSameVersion(restored) != true ? Answer.Yes
@@ -174,7 +197,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
             var abandons = _runs.Last is { HasCompleted: true } last && last.Permit == _runs.Permit && SitesIn(after).Count() == 1
                 && _siteBeforeRun == VersionOf(site) && _siteBeforeRun!.Image != VersionOf(old)!.Image;
             if (_isHeld != Answer.Yes)
-                _isHeld = abandons ? Answer.Yes : Answer.Open;
+                (_isHeld, _isAbandonedBySite) = (abandons ? Answer.Yes : Answer.Open, true);
         }
     }
 
@@ -189,16 +212,17 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
             (If(ran.Inputs.Image != _inputs!.Image), "image"), (If(ran.Inputs.Settings != _inputs.Settings), "settings"),
             (If(ran.Inputs.Secret != _inputs.Secret), "secret"), (If(ran.Files != _files), "files"),
             (If(last is { EndedAt: not null, HasCompleted: false }), "failed"), (last.IsUndone, "undone"),
+            (last.EndedAt is null && ran != _runs.Permit ? Answer.Open : Answer.No, "abandoned before its end"),
             (Unless(last, If(stack.RunsInEveryRelease)), "every release"),
         ];
     }
 
     /// <summary>The reference's row for a service that awaits the one-shot and gets a new image.</summary>
-    private Answer ForNewImage(Transition change, string site, bool hadImage)
+    private Answer ForNewImage(Transition change, string site)
     {
         if (_runs.Last is not { } last || !change.HasNewImage(site) || change.Before.ServiceNamed(site) is null)
             return Answer.No;
-        var isShared = hadImage && _inputs!.Image == VersionOf(change.After.ServiceNamed(site))!.Image;
+        var isShared = _inputs!.Image == VersionOf(change.After.ServiceNamed(site))!.Image;
         return Unless(last, isShared || stack.MountsFiles ? Answer.Yes : _rolledBack.GetValueOrDefault(site));
     }
 
@@ -222,11 +246,16 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
             (answer, reason) = (earlier.IsDue || answer == Answer.Yes ? Answer.Yes : Answer.Open, "shared");
         else
             _runs.Permit = answer == Answer.No ? null : new(change.After.Index, inputs, _files, reason);
+        var mayRepeat = stack.RunsInEveryRelease || Sites.Any(change.HasNewImage);
+        if (isShared && mayRepeat && (change.IsRace || _runs.Starting.Contains(earlier)))
+            earlier!.Repetition = new(change.After.Index, inputs, _files, "repetition");
+        if (answer != Answer.No)
+            _siteImages = [.. SitesIn(change.After).Select(site => VersionOf(site)!.Image)];
         effects.Add(answer == Answer.Open ? OpenAnswer : DefiniteAnswer);
         if (answer != Answer.Open)
             effects.Add(answer == Answer.Yes ? $"{kind} runs: {reason}" : $"{kind} skips: {(isSkipped ? reason : "unchanged")}");
         cluster.Trace(() => $"model: {kind} of {inputs}, files {_files}: {answer} ({reason}), held: {_isHeld}");
-        if (answer != Answer.Yes || earlier is null || _runs.HasCompleted(earlier))
+        if (answer != Answer.Yes || _due is null || _runs.HasCompleted(_due))
             _awaiting.Clear();
         if (answer == Answer.Yes)
             Require(change);
@@ -236,7 +265,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
 
     private void Require(Transition change)
     {
-        (_runs.Permit!.IsDue, _isHeld, _siteBeforeRun) = (true, Answer.No, null);
+        _due = _runs.Permit!;
+        (_due.IsDue, _isHeld, _isAbandonedBySite, _siteBeforeRun) = (true, Answer.No, false, null);
         foreach (var site in SitesIn(change.After))
         {
             var (old, version) = (VersionOf(change.Before.Service(site.Id)), VersionOf(site)!);
@@ -252,21 +282,24 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
 
     private void CheckDependent(StateSnapshot state, ServiceTask task)
     {
-        if (task.Status.State != TaskState.Running || _runs.Permit is not { } permit || !_awaiting.Exists(site =>
+        if (task.Status.State != TaskState.Running || _due is not { } permit || !_awaiting.Exists(site =>
             site.Service == task.ServiceId && task.Revision >= site.Revision && Inputs.Of(state.SpecOf(task)) == site.Version))
             return;
         effects.Add("dependent started after its migration");
         SafetyViolation.Unless(_runs.HasCompleted(permit), Rule, () => $"the site's task {task.Id} starts before {permit}");
     }
 
-    private void CheckOutcome(StackRevision revision)
+    private void NoteSuccess(StackRevision revision)
     {
-        if (revision.Deployment!.State is DeploymentState.Pruning or DeploymentState.Succeeded
-            && _awaitedByDeployment.TryGetValue(revision.Number, out var permit))
+        if (!_awaitedByDeployment.Remove(revision.Number, out var permit))
+            return;
+        if (permit.IsDue)
             SafetyViolation.Unless(_runs.HasCompleted(permit), Rule, () => $"revision {revision.Number} succeeds without {permit}");
+        else if (permit.Run is null && _runs.Permit == permit) // the managers have decided to skip it
+            _runs.Permit = null;
     }
 
-    /// <param name="IsRace">a run has started, ended or been undone since the manager read the state</param>
+    /// <param name="IsRace">the manager may not have known the state of the last run</param>
     private sealed record Transition(StateSnapshot Before, StateSnapshot After, bool IsRace)
     {
         public bool HasNewImage(string name) => VersionOf(Before.ServiceNamed(name))?.Image != VersionOf(After.ServiceNamed(name))?.Image;

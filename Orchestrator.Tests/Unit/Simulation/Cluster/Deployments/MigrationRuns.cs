@@ -38,6 +38,12 @@ internal sealed class RunPermit(ulong index, Inputs inputs, int files, string re
 
     public MigrationRun? Run { get; set; }
 
+    /// <summary>A release that has shared this run when it was about to start may also repeat it.</summary>
+    public RunPermit? Repetition { get; set; }
+
+    /// <summary>A command was decided before the run's task existed, and committed afterwards.</summary>
+    public bool WasOverlooked { get; set; }
+
     public override string ToString() => $"{inputs} ({reason})";
 }
 
@@ -60,6 +66,7 @@ internal sealed class MigrationRun(RunPermit permit, long startedAt)
 internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string> effects)
 {
     private const string Rule = "a one-shot runs only when it is due";
+    private const int RecordedRuns = 10;
 
     /// <summary>Exceeds the error of the managers' clocks.</summary>
     private static readonly long Skew = HostClock.Units(TimeSpan.FromSeconds(5));
@@ -78,13 +85,25 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
     /// <summary>The permit of the last command, until a command withdraws it.</summary>
     public RunPermit? Permit { get; set; }
 
-    /// <summary>The log index of the last start, end, restore or reset.</summary>
+    /// <summary>The log index of the last release, start, end, restore or reset.</summary>
     public ulong ChangedAt { get; private set; }
 
     /// <summary>The permits of tasks that may start at any moment.</summary>
     public IEnumerable<RunPermit> Starting => _released.Values;
 
     public bool HasCompleted(RunPermit permit) => _all.Exists(run => run.HasCompleted && run.Permit.Index >= permit.Index);
+
+    /// <summary>Whether the data has lost the last completed run of the image, and has nothing of a later one.</summary>
+    public Answer IsUndoneSinceRunOf(string image)
+    {
+        var own = _all.FindLastIndex(run => run.HasCompleted && run.Permit.Inputs.Image == image);
+        var answer = _all.Skip(own).Where(run => run.HasCompleted || run.EndedAt is null)
+            .Select(run => run.EndedAt is null ? Answer.Open : run.IsUndone).DefaultIfEmpty(Answer.Open).Min();
+        var isRecorded = own >= Math.Max(0, _all.Count - (RecordedRuns - 1)); // a waiting run has a record too
+        return isRecorded || _all.TakeLast(RecordedRuns - 1).Any(run => run is { HasCompleted: true, IsUndone: Answer.No })
+            ? answer
+            : Answer.Open;
+    }
 
     public void Observe(StateSnapshot before, StateSnapshot after)
     {
@@ -104,6 +123,7 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
                 run.IsUndone = Answer.Yes;
             else if (run.IsUndone == Answer.No)
                 run.IsUndone = Answer.Open;
+        cluster.Trace(() => $"model: runs undone: {string.Join(' ', _all.Select(run => run.IsUndone))}");
     }
 
     private void Observe(StateSnapshot state, ServiceTask task)
@@ -111,12 +131,12 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
         var (inputs, status) = (Inputs.Of(state.SpecOf(task)), task.Status.State);
         if (!_started.TryGetValue(task.Id, out var run))
         {
-            var isReleased = task is { NodeId: not null, MayStart: true, Desired: <= TaskState.Complete };
-            if (isReleased && Permit is { Run: null } && Permit.Inputs == inputs)
-                _released[task.Id] = Permit;
+            var isReleased = task is { MayStart: true, Desired: <= TaskState.Complete };
+            if (isReleased && UnusedPermitFor(inputs) is { } permit && _released.TryAdd(task.Id, permit))
+                ChangedAt = state.Index;
             // A task that cannot be prepared is a failed run, although it starts nothing.
             if (status is TaskState.Running or TaskState.Complete or TaskState.Failed
-                || (status == TaskState.Rejected && (Permit is { Run: null } && Permit.Inputs == inputs || _released.ContainsKey(task.Id))))
+                || (status == TaskState.Rejected && (UnusedPermitFor(inputs) is not null || _released.ContainsKey(task.Id))))
                 run = Start(state, task, inputs);
             else if (status.IsTerminal())
                 _released.Remove(task.Id);
@@ -128,15 +148,19 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
             run.Permit.Run = null;
     }
 
+    private RunPermit? UnusedPermitFor(Inputs inputs) => Permit is { Run: null } && Permit.Inputs == inputs ? Permit : null;
+
     private MigrationRun Start(StateSnapshot state, ServiceTask task, Inputs inputs)
     {
         _released.Remove(task.Id, out var permit);
-        if (Permit is { Run: null } && Permit.Inputs == inputs && (permit is null || permit.Run is not null))
-            permit = Permit;
+        if (permit is not { Run: null })
+            permit = UnusedPermitFor(inputs);
         SafetyViolation.Unless(
-            permit is { Run: null }, Rule, () => $"{task.Id} runs {inputs}, and the permit is {Permit?.ToString() ?? "withdrawn"}");
+            permit is not null, Rule, () => $"{task.Id} runs {inputs}, and the permit is {Permit?.ToString() ?? "withdrawn"}");
         effects.Add(permit!.IsDue ? "due run" : "open run");
         ChangedAt = state.Index;
+        if (Permit == permit)
+            Permit = permit.Repetition ?? permit;
         _all.Add(permit.Run = _started[task.Id] = new MigrationRun(permit, cluster.Time.Now));
         return permit.Run;
     }

@@ -19,7 +19,7 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
     /// <summary>By row and version: the last state on which a change of the revision was decided.</summary>
     private readonly Dictionary<(string Key, ulong Version), StateSnapshot> _decidedOn = [];
 
-    private readonly Dictionary<ulong, StackRevision> _revisions = [];
+    private readonly SortedDictionary<ulong, StackRevision> _revisions = [];
     private readonly HashSet<string> _recordedImages = [];
 
     public void Proposed(StateSnapshot state, Transaction transaction)
@@ -57,6 +57,15 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
         }
     }
 
+    /// <summary>One transaction may find that a deployment is ready, and supersede its pruning.</summary>
+    public static bool BecomesReady(StackRevision? old, StackRevision revision) => revision.Deployment!.State switch
+    {
+        DeploymentState.Pruning or DeploymentState.Succeeded =>
+            old?.Deployment!.State is not (DeploymentState.Pruning or DeploymentState.Succeeded),
+        DeploymentState.Superseded => revision.Deployment.WasReady && old is { Deployment.WasReady: false },
+        _ => false,
+    };
+
     private static string ImageOf(ServiceSpec? spec) => spec?.Template.Container.Image ?? "";
 
     private void Written(StateSnapshot before, StackRevision? old, StackRevision revision)
@@ -66,10 +75,9 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
         _recordedImages.UnionWith(revision.Services.Select(one => $"{one.Spec.Name} {ImageOf(one.Spec)}"));
         if (old is null && revision.RollbackTo is { } target)
             CheckTarget(revision.Number, target);
-        if (old?.Deployment!.State == deployment.State)
-            return;
-        effects.Add($"{(revision.IsExternal ? "external " : "")}{deployment.State}");
-        if (deployment.State is not (DeploymentState.Pruning or DeploymentState.Succeeded) || old?.Deployment!.State == DeploymentState.Pruning)
+        if (old?.Deployment!.State != deployment.State)
+            effects.Add($"{(revision.IsExternal ? "external " : "")}{deployment.State}");
+        if (!BecomesReady(old, revision))
             return;
         _succeeded.Add(revision.Number);
         var seen = old is null ? before : _decidedOn[(old.Key, old.Meta.Version)];
@@ -82,11 +90,14 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
         var tasks = state.Tasks.Values.Where(task => state.Service(task.ServiceId)?.Spec.Name == spec.Name).ToList();
         var own = tasks.FindAll(task => ImageOf(state.SpecOf(task)) == ImageOf(spec));
         var goal = spec.Name == StackVersion.Migration ? TaskState.Complete : TaskState.Running;
+        // Scaling changes no version.
+        var replicas = spec.Name == StackVersion.Database ? state.In("").ServiceNamed(spec.Name)!.Spec.Mode.Replicas : spec.Mode.Replicas;
         var isSkipped = spec.Name == StackVersion.Migration && model.NeedsNoTask(ImageOf(spec));
-        var isReady = (isSkipped || own.Count(task => task.Status.State == goal) >= (int)spec.Mode.Replicas)
+        var isReady = (isSkipped || own.Count(task => task.Status.State == goal) >= (int)replicas)
             && tasks.Except(own).All(task => task.Status.State != TaskState.Running || state.Node(task.NodeId!.Value)!.IsDown);
         // Such an image never recovers.
-        var hasCrashed = !isSkipped && Images.Is(ImageOf(spec), Images.Fails) && own.Exists(task => task.Status.State == TaskState.Failed);
+        var hasCrashed = !isSkipped && Images.Is(ImageOf(spec), Images.Fails)
+            && own.Exists(task => task.Status.State == TaskState.Failed && Inputs.Of(state.SpecOf(task)) == Inputs.Of(spec));
         SafetyViolation.Unless(isReady && !hasCrashed, Success, () => $"revision {revision.Number} with {spec.Name} {ImageOf(spec)}");
     }
 
@@ -97,7 +108,9 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
         var since = number - 1;
         while (since > 1 && IsIrreversible(_revisions[since - 1], _revisions[since]))
             since--;
-        if (current?.RollbackTo == target || _succeeded.LastOrDefault(one => one < since) is not (> 0 and var expected))
+        var candidates = _succeeded.Where(one => one < since).Reverse().ToList();
+        // The managers see a failed service only while its deployment is in the history.
+        if (current?.RollbackTo == target || candidates.Find(one => one == target || !HoldsFailedService(_revisions[one])) is not (> 0 and var expected))
             return;
         effects.Add("rolled back");
         SafetyViolation.Unless(target == expected, History, () => $"rollback {number} goes to {target}, not to {expected}");
@@ -107,6 +120,11 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
     private bool IsIrreversible(StackRevision earlier, StackRevision revision) =>
         (revision.IsExternal || (revision.RollbackTo is null && _succeeded.IsSupersetOf([earlier.Number, revision.Number])))
         && earlier.Services.Select(one => Describe(one.Spec)).SequenceEqual(revision.Services.Select(one => Describe(one.Spec)));
+
+    private bool HoldsFailedService(StackRevision revision) => revision.RollbackTo is null
+        && revision.Services.Select(one => one.Spec.Name).Except([StackVersion.Migration, .. revision.Deployment!.Services]).Any(name =>
+            _revisions.Values.LastOrDefault(one => one.Number < revision.Number && one.Deployment!.Services.Contains(name)) is { } last
+            && !_succeeded.Contains(last.Number));
 
     private static string Describe(ServiceSpec spec) =>
         $"{spec.Name} {ImageOf(spec)} {Inputs.Of(spec).Settings} {spec.Mode.Replicas} {spec.Update?.FailureAction} {string.Join(' ', spec.Labels)}";

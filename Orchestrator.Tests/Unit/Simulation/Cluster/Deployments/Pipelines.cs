@@ -24,6 +24,7 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
     private readonly List<StackVersion> _deployed = [];
     private StackVersion _last = first;
     private int _lastNumber;
+    private bool _hasGoneBack;
     private StackVersion? _final;
 
     private StateSnapshot State => cluster.Rules.State.In("");
@@ -69,15 +70,18 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
             cluster.Mishaps.MoveLeadership();
         if (OneIn(12))
             cluster.Mishaps.KillFor(Any([.. cluster.Hosts]), TimeSpan.FromSeconds(3));
-        switch (cluster.Random.Next(32))
+        // The command after a rollback or a restore decides most about the migration.
+        var choice = _hasGoneBack && OneIn(2) ? cluster.Random.Next(10, 21) : cluster.Random.Next(32);
+        _hasGoneBack = choice >= 24;
+        switch (choice)
         {
             case < 10: Deploy(NextVersion()); break;
-            case < 17: Deploy(Edited(), builds: OneIn(3)); break;
-            case 17: Deploy(Any([_last, .. _deployed])); break;
-            case < 22: RollBack(); break;
+            case < 16: Deploy(Edited(), builds: OneIn(4)); break;
+            case 16: Deploy(Any([_last, .. _deployed])); break;
+            case < 19: Rotate(); break;
+            case < 21: CallWebhook(); break;
             case < 24: UpdateDirectly(); break;
-            case < 26: Rotate(); break;
-            case < 28: CallWebhook(); break;
+            case < 28: RollBack(); break;
             case < 31: _database.Restore(); break;
             default: _database.Reset(); break;
         }
@@ -158,6 +162,7 @@ internal sealed class Pipelines(SimulatedCluster cluster, StackVersion first, Mi
     {
         if (manager.State.ServiceNamed(spec.Name) is not { } old)
             return ServiceWrites.CreateAsync(manager, spec, "", None);
+        spec = spec with { Template = spec.Template with { ForceUpdate = old.Spec.Template.ForceUpdate } };
         return Inputs.Of(old.Spec) == Inputs.Of(spec) && old.Spec.Labels.SequenceEqual(spec.Labels) && old.Spec.Mode.Replicas == spec.Mode.Replicas
             ? Task.CompletedTask
             : ServiceWrites.UpdateAsync(manager, new(spec.Name, old.Meta.Version), spec, _ => "", None, isDeployment: true);

@@ -6,15 +6,23 @@ using Orchestrator.Tests.Unit.Simulation.Raft;
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Deployments;
 
 /// <summary>Checks the routes that the managers send to the nodes against the tasks that serve.</summary>
-internal sealed class TrafficChecker(ICollection<string> effects)
+internal sealed class TrafficChecker(CommandLog commands, ICollection<string> effects)
 {
     private const string Rule = "traffic follows tasks";
 
     /// <summary>The service that receives the requests for the site, while it has a ready task.</summary>
     private ServiceId? _server;
 
-    public void Committed(StateSnapshot _, StateSnapshot state)
+    /// <summary>The versions that a user has requested without an allow-list, even if they had one before.</summary>
+    private readonly HashSet<(ServiceId, Inputs)> _opened = [];
+
+    public void Committed(StateSnapshot before, StateSnapshot state)
     {
+        if (commands.Between(before, state) is not null)
+            _opened.UnionWith(
+                from service in state.Services.Values
+                where GatewayOptions.Domains.IsSet(service.Spec) && !GatewayOptions.AllowedClients.IsSet(service.Spec)
+                select (service.Id, Inputs.Of(service.Spec)));
         var sites = (
             from service in state.Services.Values
             let routes = ServiceRoutes.Of(state, service.Id, before: null)
@@ -41,7 +49,8 @@ internal sealed class TrafficChecker(ICollection<string> effects)
     {
         var task = state.Task(routed.Id)!;
         var spec = state.SpecOf(task);
-        foreach (var route in http.Routes)
+        // A site that has lost its routes may still get a new template, and no label states the port of that one.
+        foreach (var route in GatewayOptions.Domains.IsSet(spec) ? http.Routes : [])
         {
             var target = routed.Targets.FirstOrDefault(one => (one.Host, one.Path) == (route.Host, route.Path));
             if (target is not null)
@@ -50,7 +59,8 @@ internal sealed class TrafficChecker(ICollection<string> effects)
             SafetyViolation.Unless(
                 port == Container.PortOf(spec.Template), Rule, () => $"{route.Host}{route.Path} reaches {task.Id} on port {port}");
         }
-        if (!GatewayOptions.AllowedClients.IsSet(spec) || GatewayOptions.AllowedClients.IsSet(service.Spec))
+        if (!GatewayOptions.AllowedClients.IsSet(spec) || GatewayOptions.AllowedClients.IsSet(service.Spec)
+            || _opened.Contains((service.Id, Inputs.Of(spec))))
             return;
         effects.Add("rule held");
         SafetyViolation.Unless(
