@@ -296,8 +296,9 @@ public sealed class OneShotRunTests(string mode)
             await _rig.DeployAsync(Built(version));
         for (var label = 0; label < 12; label++)
             await _rig.SucceedAsync($"service update -d --label-add n={label} shop_migrate");
+        await _rig.DeployAsync(Built(9));
         var history = new OneShotHistory(_rig.State, _rig.Migration);
-        Assert.That(history.Runs.Select(history.SpecOf), Has.Exactly(8).Items.And.None.Null);
+        Assert.That(history.Runs.Select(history.SpecOf), Has.Exactly(9).Items.And.None.Null);
     }
 
     [Test]

@@ -74,7 +74,7 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
         _revisions[revision.Number] = revision;
         _recordedImages.UnionWith(revision.Services.Select(one => $"{one.Spec.Name} {ImageOf(one.Spec)}"));
         if (old is null && revision.RollbackTo is { } target)
-            CheckTarget(revision.Number, target);
+            CheckTarget(before, revision.Number, target);
         if (old?.Deployment!.State != deployment.State)
             effects.Add($"{(revision.IsExternal ? "external " : "")}{deployment.State}");
         if (!BecomesReady(old, revision))
@@ -102,7 +102,7 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
     }
 
     /// <summary>The stack's state before the rollback is the revision that precedes it.</summary>
-    private void CheckTarget(ulong number, ulong target)
+    private void CheckTarget(StateSnapshot before, ulong number, ulong target)
     {
         var current = _revisions.GetValueOrDefault(number - 1);
         var since = number - 1;
@@ -111,6 +111,9 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
         var candidates = _succeeded.Where(one => one < since).Reverse().ToList();
         // The managers see a failed service only while its deployment is in the history.
         if (current?.RollbackTo == target || candidates.Find(one => one == target || !HoldsFailedService(_revisions[one])) is not (> 0 and var expected))
+            return;
+        // Of the older revisions, the history keeps only the last successful one, which may be the irreversible one.
+        if (since < number - 1 && before.All(StoredKinds.StackRevisions).Values.All(one => one.Number != expected))
             return;
         effects.Add("rolled back");
         SafetyViolation.Unless(target == expected, History, () => $"rollback {number} goes to {target}, not to {expected}");
