@@ -7,36 +7,36 @@ namespace Orchestrator.Control.Stacks;
 internal sealed class OneShotData(StateSnapshot state, Service oneShot)
 {
     /// <summary>The value for <see cref="OneShotRun.Data"/>.</summary>
-    public ImmutableSortedDictionary<string, string> Identities => Stores
-        .Where(store => store.Identities.Count > 0 || store.HasStaleCopy) // a reset during the run leaves no identity
+    public ImmutableSortedDictionary<string, string> Identities => DataSets
+        .Where(data => data.Identities.Count > 0 || data.HasStaleCopy) // a reset during the run leaves no identity
         .ToImmutableSortedDictionary(
-            store => store.Source, store => string.Join(',', store.Identities), StringComparer.Ordinal);
+            data => data.Source, data => string.Join(',', data.Identities), StringComparer.Ordinal);
 
-    private List<Store> Stores => field ??=
+    private List<DataSet> DataSets => field ??=
     [
-        .. OneShots.DependenciesOf(state, oneShot).Prepend(oneShot).SelectMany(StoresOf)
-            .DistinctBy(store => store.Source),
+        .. OneShots.DependenciesOf(state, oneShot).Prepend(oneShot).SelectMany(DataSetsOf)
+            .DistinctBy(data => data.Source),
     ];
 
     /// <param name="name">in the form of <see cref="Volume.Name"/></param>
-    public bool Includes(string name) => Stores.Exists(store => store.Copies.Exists(copy => copy.Name == name));
+    public bool Includes(string name) => DataSets.Exists(data => data.Copies.Exists(copy => copy.Name == name));
 
     /// <returns>why the data lacks the effects of the run; null if it has them, or if the run has not ended</returns>
     public string? LossSince(OneShotRun run)
     {
-        foreach (var store in Stores)
+        foreach (var data in DataSets)
         {
-            var rewinds = store.Copies.SelectMany(copy => copy.Rewinds);
+            var rewinds = data.Copies.SelectMany(copy => copy.Rewinds);
             if (rewinds.Any(rewind => rewind.To < run.EndedAt && run.EndedAt < rewind.At))
-                return $"{store.Subject} was restored to before its last run";
+                return $"{data.Subject} was restored to before its last run";
             // One surviving copy is enough, because the replicas of a database rebuild each other.
-            if (run.Data.TryGetValue(store.Source, out var left) && !left.Split(',').Intersect(store.Identities).Any())
-                return $"{store.Subject} was reset";
+            if (run.Data.TryGetValue(data.Source, out var left) && !left.Split(',').Intersect(data.Identities).Any())
+                return $"{data.Subject} was reset";
         }
         return null;
     }
 
-    private IEnumerable<Store> StoresOf(Service user)
+    private IEnumerable<DataSet> DataSetsOf(Service user)
     {
         var hasVolumePerSlot = user.Spec.Template.AllMounts().Any(VolumeMounts.IsPerSlot);
         var slots = hasVolumePerSlot ? Math.Max(1, int.CreateSaturating(state.ReplicasOf(user))) : 1;
@@ -58,7 +58,7 @@ internal sealed class OneShotData(StateSnapshot state, Service oneShot)
     }
 
     /// <param name="Source">as in the mount, so one template stands for the volumes of all replicas</param>
-    private sealed record Store(string Subject, string Source, List<string> Identities, List<Volume> Copies)
+    private sealed record DataSet(string Subject, string Source, List<string> Identities, List<Volume> Copies)
     {
         public bool HasStaleCopy { get; init; }
     }

@@ -63,6 +63,9 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
     /// <returns>null if the run's revision has expired</returns>
     public ServiceSpec? SpecOf(OneShotRun run) => state.Revision(service.Id, run.Revision)?.Spec;
 
+    /// <returns>the digest of the run's image; null if its revision has expired</returns>
+    public string? ImageOf(OneShotRun run) => SpecOf(run) is { } spec ? DeployedImages.DigestOf(spec) : null;
+
     public bool HasStarted(OneShotRun run) => run.Outcome != JobOutcome.Active
         || TasksOf(run).Any(task => OneShots.MayBeRunning(state, task) || task.Restart is { Failures: > 0 }
             || (task.IsDesiredToRun() && WasTried(task)));

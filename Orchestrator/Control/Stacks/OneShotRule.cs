@@ -35,7 +35,7 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
 
     private OneShotRun? LastRun => Started.Count == 0 ? null : Started[^1];
 
-    private bool WasHeld => _old is { IsHeld: true };
+    private OneShotVersions Versions => new(before, oneShot, History);
 
     private string Image => DeployedImages.DigestOf(oneShot.Spec);
 
@@ -48,9 +48,9 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
             return Skip("it has no replicas");
         return release.Kind switch
         {
-            ReleaseKind.Deployment => KeepsOlderImage() ? ForOlderImage() : ForChanges(),
+            ReleaseKind.Deployment => Versions.KeepsOlderImage(release.BuiltImages) ? ForOlderImage() : ForChanges(),
             ReleaseKind.Rollback => ForRollback(release.Target!),
-            ReleaseKind.Rotation or ReleaseKind.Webhook => IsAbandoned() && !HasNewImage(oneShot)
+            ReleaseKind.Rotation or ReleaseKind.Webhook => Versions.IsAbandoned() && !HasNewImage(oneShot)
                 ? Skip($"a rollback has abandoned its last run. {RunHint}", abandons: true)
                 : ForChanges(),
         };
@@ -80,7 +80,7 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
     private OneShotVerdict ForOlderImage()
     {
         var effective = Started.Where(run => run.Outcome is JobOutcome.Complete or JobOutcome.Active).ToList();
-        var ownRun = effective.FindLastIndex(run => run.Outcome == JobOutcome.Complete && ImageOf(run) == Image);
+        var ownRun = effective.FindLastIndex(run => run.EndedAt is not null && History!.ImageOf(run) == Image);
         var data = new OneShotData(after, oneShot);
         var losses = (effective.Count > 0 ? effective.Skip(ownRun) : Started.Take(1)).Select(data.LossSince).ToList();
         if (losses is [{ } loss, ..] && !losses.Contains(null))
@@ -136,80 +136,13 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
     /// has restored by hand after taking a release back.</summary>
     private string? NewImageOfDependent() => OneShots.DependentsOf(after, oneShot).Where(HasNewImage)
         .Where(dependent => _inputs.Mounted.Count > 0 || DeployedImages.DigestOf(dependent.Spec) == Image
-            || (before.Service(dependent.Id) is { PreviousRevision: not null } old && IsRolledBack(old)))
+            || (before.Service(dependent.Id) is { PreviousRevision: not null } old
+                && OneShotVersions.IsRolledBack(old)))
         .Select(dependent => $"{dependent.Spec.Name} gets a new image").FirstOrDefault();
 
     /// <summary>Clients before version 0.6 raise the counter. More replicas need a run too.</summary>
     private bool IsForced() => _old is not null && (_old.Spec.Template.ForceUpdate != oneShot.Spec.Template.ForceUpdate
         || (!oneShot.Spec.Mode.IsJob && before.ReplicasOf(_old) < after.ReplicasOf(oneShot)));
-
-    // Older and abandoned versions
-
-    /// <summary>Whether the image is merely carried over from the last successful revision, as without a build, and
-    /// another image has run since. The files name an older image with its digest, or with another tag.</summary>
-    private bool KeepsOlderImage()
-    {
-        if (StackObjects.StackOf(oneShot) is not { } stack
-            || release.BuiltImages.Any(built => DeployedImages.DigestOf(built) == Image))
-            return false;
-        var revisions = new StackRevisions(before, stack);
-        // Without a successful revision, a deployment keeps the present image, which a rollback may have restored.
-        var source = revisions.LastSucceeded;
-        if (WasHeld && RecordedIn(source) is null)
-            source = revisions.Newest;
-        var kept = RecordedIn(source);
-        if (kept is null || DeployedImages.DigestOf(DeployedImages.Of(kept)) != Image)
-            return false;
-        // The records of a removed service are gone, but the stack's history has its later images.
-        var newer = LastRun is { } last
-            ? History!.SpecOf(last)
-            : revisions.All.Select(revision => RecordedIn(revision)?.Spec).OfType<ServiceSpec>()
-                .SkipWhile(HasOtherImage).LastOrDefault(HasOtherImage);
-        if (newer is null || !HasOtherImage(newer))
-            return false;
-        // A deploy webhook changes the tag, but not the label. Files with the earlier tag then name that version.
-        var written = WrittenImageOf(oneShot.Spec);
-        var isNamed = NameOf(oneShot.Spec) == written && NameOf(newer) != written && !IsBuilt(source!);
-        return !isNamed && written == WrittenImageOf(newer).Split('@')[0];
-
-        RecordedService? RecordedIn(StackRevision? revision) =>
-            revision?.Services.FirstOrDefault(service => service.Spec.Name == oneShot.Spec.Name);
-
-        bool HasOtherImage(ServiceSpec spec) => DeployedImages.DigestOf(spec) != Image;
-
-        bool IsBuilt(StackRevision revision) =>
-            revision.BuiltImages.Any(built => DeployedImages.DigestOf(built) == Image);
-
-        static string NameOf(ServiceSpec spec) => spec.Template.Container.Image.Split('@')[0];
-
-        static string WrittenImageOf(ServiceSpec spec) =>
-            spec.Labels.GetValueOrDefault(StackLabels.Image) ?? NameOf(spec);
-    }
-
-    private bool IsAbandoned()
-    {
-        if (History?.Runs is not [.., var newest])
-            return WasHeld;
-        if (newest.IsAbandoned || WasHeld)
-            return newest.IsAbandoned;
-        // The rollback of a single service, by a user or after a failure, leaves no mark on the one-shot.
-        var dependents = OneShots.DependentsOf(before, _old!).ToList();
-        return dependents.Count > 0 && dependents.TrueForAll(dependent => IsRolledBack(dependent)
-            && (newest.Outcome == JobOutcome.Failed || HasLeftImageOfOneShot(dependent) || PredatesRun(dependent)));
-
-        // A dependent with an image of its own has returned from the one that it had when the run was requested.
-        bool PredatesRun(Service dependent) =>
-            before.RevisionsOf(dependent.Id).LastOrDefault(old => old.Meta.CreatedAt <= newest.RequestedAt) is { } then
-            && dependent.TemplateRevision < then.Number
-            && DeployedImages.DigestOf(dependent.Spec) != DeployedImages.DigestOf(then.Spec);
-
-        bool HasLeftImageOfOneShot(Service dependent) => DeployedImages.DigestOf(dependent.Spec) != ImageOf(newest)
-            && before.Revision(dependent.Id, dependent.UpdateStatus!.From ?? 0) is { } undone
-            && DeployedImages.DigestOf(undone.Spec) == ImageOf(newest);
-    }
-
-    private static bool IsRolledBack(Service service) =>
-        service.UpdateStatus?.State is UpdateState.RollbackStarted or UpdateState.RollbackCompleted;
 
     private bool IsUnderWay() => History?.UnderWay is { } run && _inputs.ChangeSince(run) is null;
 
@@ -217,8 +150,6 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
 
     private bool HasNewImage(Service service) => before.Service(service.Id) is { } old
         && old.Spec.Template.Container.Image != service.Spec.Template.Container.Image;
-
-    private string? ImageOf(OneShotRun run) => History!.SpecOf(run) is { } spec ? DeployedImages.DigestOf(spec) : null;
 
     private OneShotVerdict Run(string reason) => new(oneShot, OneShotAction.Run, reason);
 

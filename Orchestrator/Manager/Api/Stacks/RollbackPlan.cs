@@ -29,7 +29,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         foreach (var spec in services)
             AddService(spec, restoredFiles);
         // A skipped migration is still updated if its newer version could be retried. That update ends the retries.
-        foreach (var migration in migrations.Select(spec => _target.Jobs.Legacy?.WithoutRetries(spec)).OfType<ServiceSpec>())
+        foreach (var migration in migrations.Where(spec => _target.Jobs.Legacy?.WithoutRetries(spec) is not null))
             _draft.Restore(StackChangeDto.Service, migration.Name, state.ServiceNamed(migration.Name));
         new RollbackBackupPolicies(state, revision, _draft).AddAll();
         AddRemovals();
