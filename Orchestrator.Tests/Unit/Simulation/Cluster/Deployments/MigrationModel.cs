@@ -127,7 +127,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         var isOlder = command.KeepsImages && _runs.Last is { } last && last.Permit.Inputs.Image != inputs.Image;
         (_inputs, _files) = (inputs, command.Files);
         // Whether the image is the older one may depend on a run that has not started yet.
-        if (command.KeepsImages && waiting is not { IsDue: true } && (isOlder
+        var isNew = waiting is { IsDue: true } && _runs.All.All(run => run.Permit.Inputs.Image != inputs.Image);
+        if (command.KeepsImages && !isNew && (isOlder
             ? waiting is not null || _runs.Starting.Any(permit => permit.Inputs.Image == inputs.Image)
             : _runs.Starting.Any(permit => permit.Inputs.Image != inputs.Image)))
         {
