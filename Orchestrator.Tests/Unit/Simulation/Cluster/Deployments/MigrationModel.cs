@@ -93,6 +93,9 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
             case Command.Deploy deploy:
                 Deploy(change, deploy, Inputs.Of(deploy.Migration) with { Secret = secret });
                 break;
+            // It changes no service and has not seen the last request of a run, so it counts as the earlier command.
+            case Command.RollBack when entry.DecidedAt < _runs.Permit?.Index && !StateChanges.Written(before.Services, after.Services).Any():
+                break;
             case Command.RollBack rollback:
                 var restored = rollback.Target.Services.Single(service => service.Spec.Name == Migration).Spec;
                 RollBack(change, Inputs.Of(restored) with { Secret = secret }, rollback.Target.HasSucceeded);
