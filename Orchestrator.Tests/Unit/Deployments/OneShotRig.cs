@@ -6,7 +6,6 @@ using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Backups;
-using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Deployments;

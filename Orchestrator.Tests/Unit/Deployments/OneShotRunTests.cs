@@ -251,7 +251,7 @@ public sealed class OneShotRunTests(string mode)
         var restore = _rig.Backups.Restore("shop_data");
         _rig.Run();
         Assert.That((restore.Error, _rig.Runs), Is.EqualTo(("", "1 2")));
-        Assert.That(restore.Note.Contains("runs one-shot shop_migrate", StringComparison.Ordinal), Is.EqualTo(isOlder));
+        Assert.That(restore.Note.Contains("lacks the last run of one-shot shop_migrate", StringComparison.Ordinal), Is.EqualTo(isOlder));
         Assert.That((await _rig.RunAsync(Diff, File(2))).ExitCode, Is.EqualTo(isOlder ? ExitCode.Changes : ExitCode.Ok));
         await DeployAsync(2);
         await DeployAsync(2);
@@ -343,6 +343,19 @@ public sealed class OneShotRunTests(string mode)
         _rig.Failing.Add("1");
         Assert.That(await DeployAsync(1), Does.Contain("volume shop_data was reset"));
         Assert.That(_rig.Outcomes, Is.EqualTo("Succeeded Failed"));
+        Assert.That(await _rig.SucceedAsync("stack history shop"), Does.Match("failed +run of one-shot shop_migrate"));
+    }
+
+    [Test]
+    public async Task The_end_of_a_run_wakes_a_service_that_awaits_it_through_another()
+    {
+        _rig.Slow.Add("1");
+        await _rig.DeployAsync($"{File(1)}\n  worker: {{image: worker, depends_on: [web]}}");
+        var (controller, before) = (new ServiceController(), _rig.Plane.State);
+        _ = controller.KeysOf(new(before, null), before).ToList();
+        _rig.Plane.Report(_rig.Plane.Running(_rig.Migration.Id).Single(), TaskState.Complete);
+        var woken = controller.KeysOf(new(_rig.Plane.State, StateDifference.Between(before, _rig.Plane.State)), before);
+        Assert.That(woken, Has.Member(_rig.State.ServiceNamed("shop_worker")!.Key));
     }
 
     [Test]

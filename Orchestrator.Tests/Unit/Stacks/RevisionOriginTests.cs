@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Linux;
-using Orchestrator.Tests.Support;
 using Orchestrator.Tests.Unit.Deployments;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
@@ -54,6 +54,18 @@ public sealed class RevisionOriginTests
             $"commit {first[..12]}: First release", $"commit {second[..12]} with uncommitted changes: Second release",
             "login alice (stated by the client)",
         ]));
+    }
+
+    [Test]
+    public async Task A_revision_that_keeps_built_images_also_names_their_commit()
+    {
+        var built = await CommitAsync(1, "Built");
+        await _rig.OkAsync(DeployFile);
+        await CommitAsync(2, "Not built");
+        await _rig.OkAsync(DeployFile);
+        foreach (var revision in _rig.Host.State.All(StoredKinds.StackRevisions).Values)
+            await _rig.Host.ApplyAsync(Change.Update(revision with { BuiltImages = ["app@sha256:1"] }));
+        Assert.That((await HistoryAsync()).Select(item => (string?)item!["ImageCommit"]?["Id"]), Is.EqualTo([null, built]));
     }
 
     [TestCase("touch outside app/ignored.log", false)]

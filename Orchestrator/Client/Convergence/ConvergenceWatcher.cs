@@ -70,6 +70,10 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
             : $"service {service.Name}: {rollout.Message}";
         var hint = rollout.Kind switch
         {
+            // Its rollback would run the earlier version on the data that this one has changed.
+            RolloutPhase.Paused or RolloutPhase.Ended when service.HasFailedAsOneShot =>
+                $"See the task logs: swarmnet service logs {service.Name}\n"
+                + $"Run it again: swarmnet service run {service.Name}",
             RolloutPhase.RolledBack => $"See why the new tasks failed: swarmnet service ps {service.Name}",
             RolloutPhase.Ended => $"See the task logs: swarmnet service logs {service.Name}\n"
                 + $"Run it again: swarmnet service update --force {service.Name}",

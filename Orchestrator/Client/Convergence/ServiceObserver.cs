@@ -71,6 +71,8 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
             { ReplicatedJob: { } job } => (ServiceKind.ReplicatedJob, job.TotalCompletions ?? job.MaxConcurrent ?? 1),
             _ => (ServiceKind.Replicated, mode?.Replicated?.Replicas ?? 1),
         };
+        if (service.OneShot?.State == OneShotDto.Skipped) // its tasks belong to an abandoned run
+            return new(service.Spec.Name ?? service.Id, ServiceKind.Replicated, 0) { Rollout = service.Rollout };
         var iteration = service.JobStatus?.JobIteration.Index;
         var currentRun = service.JobStatus?.Runs is [.., var newest] && newest.Number == iteration ? newest : null;
         return new ServiceSnapshot(service.Spec.Name ?? service.Id, kind, (int)Math.Min(desired, int.MaxValue))
@@ -83,6 +85,7 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
             IsCanary = service.UpdateStatus?.Canary > 0,
             FirstRunAt = iteration == 0 ? service.JobStatus?.NextExecution : null,
             IsScheduled = service.JobStatus?.NextExecution is not null,
+            HasFailedAsOneShot = service.OneShot?.State == OneShotDto.Failed,
             Outcome = currentRun?.Outcome ?? "",
             OutcomeMessage = currentRun?.Message ?? "",
             Tasks = tasks.Where(task => iteration is null || (task.JobIteration?.Index ?? 0) == iteration)

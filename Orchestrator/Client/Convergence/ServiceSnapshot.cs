@@ -34,6 +34,8 @@ internal sealed record ServiceSnapshot(string Name, ServiceKind Kind, int Desire
 
     public bool IsScheduled { get; init; }
 
+    public bool HasFailedAsOneShot { get; init; }
+
     /// <summary>The tasks with the current spec, including those that have ended.</summary>
     public IReadOnlyList<ObservedTask> Tasks { get; init; } = [];
 

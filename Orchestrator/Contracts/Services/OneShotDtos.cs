@@ -3,6 +3,7 @@ namespace Orchestrator.Contracts;
 /// <summary>A service whose completion another one awaits, or that has the label <c>swarmnet.run</c>.</summary>
 public sealed record OneShotDto
 {
+    public const string Failed = "failed";
     public const string Skipped = "skipped";
 
     /// <summary>waiting, running, completed, failed, or skipped if its present version does not run.</summary>
@@ -20,6 +21,9 @@ public sealed record OneShotRunDto
 
     /// <inheritdoc cref="JobRunDto.Outcome"/>
     public string Outcome { get; set; } = "";
+
+    /// <summary>The service's revision with the run's spec.</summary>
+    public ulong Revision { get; set; }
 
     /// <summary>Absent if the run's revision has expired.</summary>
     public string? Image { get; set; }

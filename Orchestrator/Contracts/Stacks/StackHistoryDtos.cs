@@ -22,6 +22,12 @@ public sealed record StackRevisionDto
     /// <summary>Absent unless the project was in a Git work tree. A rollback has the commit of its target.</summary>
     public GitCommitDto? Commit { get; set; }
 
+    /// <summary>Absent unless the revision keeps images that were built from another commit.</summary>
+    public GitCommitDto? ImageCommit { get; set; }
+
+    /// <summary>The one-shots whose runs it has started; absent if there is none.</summary>
+    public IReadOnlyList<string>? OneShots { get; set; }
+
     /// <summary>Absent unless a rollback created the revision.</summary>
     public ulong? RollbackTo { get; set; }
 

@@ -151,7 +151,7 @@ internal sealed class RestoreTransitions(StateSnapshot state, BackupRun run, Run
             .Select(service => service.Spec.Name).Distinct().Order(StringComparer.Ordinal).ToList();
         if (due.Count == 0)
             return ended;
-        var text = $"the next deployment runs one-shot {string.Join(", ", due)} on the restored data";
+        var text = $"the data lacks the last run of one-shot {string.Join(", ", due)}: deploy its stack to run it";
         return ImmutableArray.CreateRange(ended, change => change.Value is BackupRun member
             ? change with { Value = member with { Note = member.Note.Length > 0 ? $"{text}; {member.Note}" : text } }
             : change);

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Stacks;
 
 namespace Orchestrator.Control.Services;
 
@@ -81,8 +82,19 @@ public sealed class ServiceController : IController
         return now.Node(ended.NodeId)?.Spec.Availability == Availability.Drain ? _index.Global : [];
     }
 
-    private IEnumerable<string> DependentsOf(ServiceId id, StateSnapshot now, StateSnapshot before) =>
-        _index.DependentsOf(now.Service(id) ?? before.Service(id));
+    /// <summary>An update also waits for its indirect jobs (<see cref="JobDependencies"/>).</summary>
+    private IEnumerable<string> DependentsOf(ServiceId id, StateSnapshot now, StateSnapshot before)
+    {
+        var service = now.Service(id) ?? before.Service(id);
+        if (service is null || !OneShots.RunsToCompletion(service.Spec))
+            return _index.DependentsOf(service);
+        var found = new HashSet<string>(StringComparer.Ordinal);
+        var pending = new Stack<Service?>([service]);
+        while (pending.TryPop(out var next))
+            foreach (var key in _index.DependentsOf(next).Where(found.Add))
+                pending.Push(now.Services.GetValueOrDefault(key));
+        return found;
+    }
 
     /// <summary>The services that a change of the node affects: it may move their tasks, or add global tasks.</summary>
     private IEnumerable<string> ServicesOn(NodeId id, StateSnapshot now, StateSnapshot before)

@@ -20,8 +20,12 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
     ];
 
     /// <summary>Whether the release starts a run, or ends one that has not completed.</summary>
-    public bool ChangesRuns => Verdicts.Any(verdict => verdict.Action == OneShotAction.Run
-        || (MustHold(verdict) && before.Service(verdict.Service.Id) is not { IsHeld: true }));
+    public bool ChangesRuns => !Started.IsEmpty
+        || Verdicts.Any(verdict => MustHold(verdict) && before.Service(verdict.Service.Id) is not { IsHeld: true });
+
+    /// <summary>The names of the one-shots that run.</summary>
+    public ImmutableArray<string> Started =>
+        [.. Verdicts.Where(verdict => verdict.Action == OneShotAction.Run).Select(run => run.Service.Spec.Name)];
 
     /// <summary>The one-shots that use the volume, and that an unchanged deployment would run.</summary>
     /// <param name="state">the view of the volume's namespace</param>

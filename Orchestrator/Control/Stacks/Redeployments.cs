@@ -39,6 +39,7 @@ internal static class Redeployments
         {
             HasFailed = false, Deployment = deployment, BuiltImages = incoming.BuiltImages,
             TagBaselines = incoming.TagBaselines,
+            StartedOneShots = [.. newest.StartedOneShots.Union(incoming.StartedOneShots)],
             Services = incoming.Services.RemoveAll(item => !keptNames.Contains(item.Spec.Name)),
         };
     }

@@ -14,6 +14,7 @@ internal static class RevisionRetention
         [
             earlier.FindLast(revision => revision.HasSucceeded)?.Number,
             earlier.FindLast(targets.IsSafe)?.Number,
+            new RollbackTargets(revisions).Default(), // it may skip a rotation, or a repeated one-shot
             revisions is [.., { HasSucceeded: false } newest] ? newest.RollbackTo : null, // it may be retried
         ];
         var expired = revisions.Where(revision => !revision.IsUnfinished).SkipLast(MaxKept)

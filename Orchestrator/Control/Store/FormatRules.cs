@@ -153,6 +153,7 @@ public static class FormatRules
     internal static int OfStackRevision(StackRevision revision) => revision switch
     {
         { TagBaselines.IsEmpty: false } or { Commit: not null } or { ClientLogin.Length: > 0 } => V19,
+        { StartedOneShots.IsEmpty: false } => V19,
         { Deployment: { UploadServices.IsEmpty: false } or { Hint.Length: > 0 } } => V19,
         { Deployment: not null } or { BuiltImages.IsEmpty: false } => V18,
         _ when revision.Services.Any(service => service.RolledBackImage is not null) => V18,

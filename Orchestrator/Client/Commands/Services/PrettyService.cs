@@ -61,9 +61,11 @@ internal static class PrettyService
     private static void WriteOneShot(PrettyText text, OneShotDto? oneShot, DateTimeOffset now)
     {
         text.Line("One-Shot", oneShot?.State);
-        text.List("One-Shot Runs", oneShot?.Runs.Select(run =>
-            $"{run.Outcome}{(run.Abandoned ? " (abandoned)" : "")}, {TextFormat.Image(run.Image, inFull: false)}, "
-            + $"requested {Ages.Ago(run.RequestedAt, now)}{(run.Reason is { } reason ? $": {reason}" : "")}"));
+        foreach (var run in oneShot?.Runs ?? [])
+            text.Line(
+                $"Revision {Numbers.Text(run.Revision)}",
+                $"{run.Outcome}{(run.Abandoned ? " (abandoned)" : "")}, requested {Ages.Ago(run.RequestedAt, now)}"
+                + (run.Reason is { } reason ? $": {reason}" : ""), 1);
     }
 
     private static void WriteUpdate(PrettyText text, UpdateStatusDto? update, DateTimeOffset now)

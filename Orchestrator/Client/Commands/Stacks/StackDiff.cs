@@ -45,7 +45,8 @@ internal static class StackDiff
                 output.WriteLine($"    {line}");
         }
         OneShotLines.Write(cli, output, changes.OneShots, isPreview: true);
-        output.WriteLine(Summary(changes));
+        var runs = changes.OneShots.Count(verdict => verdict.Action == OneShotVerdictDto.Run);
+        output.WriteLine(Summary(changes) + (runs > 0 ? $" One-shots: {runs} to run." : ""));
     }
 
     private static bool IsSkipped(OneShotVerdictDto verdict, ServiceChange change) =>

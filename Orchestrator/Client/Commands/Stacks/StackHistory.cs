@@ -40,7 +40,8 @@ internal static class StackHistory
         var table = new TextTable("REVISION", "MADE", "STATUS", "CHANGE");
         foreach (var revision in revisions.Reverse())
         {
-            var lines = revision.Changes.SelectMany(Lines).DefaultIfEmpty("none").ToList();
+            var runs = (revision.OneShots ?? []).Select(name => $"run of one-shot {name}");
+            var lines = revision.Changes.SelectMany(Lines).Concat(runs).DefaultIfEmpty("none").ToList();
             if (revision.RollbackTo is { } target)
                 lines.Insert(0, $"rollback to revision {Numbers.Text(target)}");
             if (revision.MadeBy is { } author)
@@ -49,6 +50,8 @@ internal static class StackHistory
                 lines.Add($"login {SanitizedText.Of(login)} (stated by the client)");
             if (revision.Commit is { } commit)
                 lines.Add(LineOf(commit));
+            if (revision.ImageCommit is { } built)
+                lines.Add($"images built from {LineOf(built)}");
             table.Add(
                 Numbers.Text(revision.Number) + (revision.Current ? " *" : ""),
                 Ages.Ago(revision.CreatedAt, cli.Now), revision.Status, lines[0]);

@@ -57,6 +57,9 @@ public sealed record StackRevision : StoreObject, INamespaced
     /// </summary>
     [Key(19)] public string ClientLogin { get; init; } = "";
 
+    /// <summary>The names of the one-shots whose runs it has started.</summary>
+    [Key(20)] public ImmutableArray<string> StartedOneShots { get; init; } = [];
+
     public bool HasSucceeded => Deployment?.WasReady ?? !(IsUnfinished || HasFailed);
 
     public override string Key => $"{PrefixOf(Namespace, Stack)}{Number:x16}";

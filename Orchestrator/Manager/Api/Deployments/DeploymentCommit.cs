@@ -77,7 +77,7 @@ internal sealed class DeploymentCommit
                 Services = [.. services[ns]], Removals = [.. removals[ns]],
             };
             if (RecordsRevisionIn(ns))
-                await RecordAsync(ns, revision with { Deployment = deployment }, oneShots.ChangesRuns, ct);
+                await RecordAsync(ns, revision with { Deployment = deployment }, oneShots, ct);
         }
         var transaction = DryRun.Writes;
         return transaction.Changes.All(change => change.Kind == ChangeKind.Precondition)
@@ -151,7 +151,7 @@ internal sealed class DeploymentCommit
             + "their own volumes. To update them together, add swarmnet.group: none to their deploy.labels"));
     }
 
-    private async Task RecordAsync(string ns, StackRevision revision, bool changesRuns, CancellationToken ct)
+    private async Task RecordAsync(string ns, StackRevision revision, OneShotPlan oneShots, CancellationToken ct)
     {
         var context = DryRun.ContextIn(ns);
         revision = revision with
@@ -160,6 +160,7 @@ internal sealed class DeploymentCommit
             Meta = ObjectMeta.New(context.Now),
             Author = context.State.Access is null ? "" : _manager.Caller.Name,
             OtherNamespaces = [.. _namespaces.Except([ns]).Select(Namespaces.FromStored)],
+            StartedOneShots = oneShots.Started,
             Deployment = revision.Deployment! with
             {
                 StartedAt = context.Now, UploadServices = RequiredUploads.ToStore(context.State, revision),
@@ -167,7 +168,7 @@ internal sealed class DeploymentCommit
         };
         if (Tags is not null)
             revision = revision with { TagBaselines = await Tags.NewBaselinesAsync(context.State, revision, ct) };
-        var (number, changes) = DeploymentLifecycle.Start(context, revision, changesRuns);
+        var (number, changes) = DeploymentLifecycle.Start(context, revision, oneShots.ChangesRuns);
         // The transaction fails if the namespace changes or is removed concurrently.
         var namespaceRow = context.State.All(StoredKinds.Namespaces).GetValueOrDefault(ns);
         DryRun.Apply(namespaceRow is null ? changes : changes.Add(Change.Precondition(namespaceRow)));

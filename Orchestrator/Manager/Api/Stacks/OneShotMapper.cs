@@ -22,7 +22,7 @@ internal static class OneShotMapper
                 {
                     RequestedAt = run.RequestedAt, EndedAt = run.EndedAt, Outcome = ApiEnums.Of(run.Outcome),
                     Image = history.SpecOf(run)?.Template.Container.Image, Reason = Wire.OrNull(run.Reason),
-                    Abandoned = run.IsAbandoned,
+                    Revision = run.Revision, Abandoned = run.IsAbandoned,
                 }),
             ],
         };
@@ -59,7 +59,7 @@ internal static class OneShotMapper
     {
         [.., { Outcome: JobOutcome.Active } run] => history.HasStarted(run) ? "running" : "waiting",
         [.., { Outcome: JobOutcome.Complete, IsAbandoned: false }] => "completed",
-        [_, ..] when !service.IsHeld => history.Runs[^1].Outcome == JobOutcome.Complete ? "completed" : "failed",
+        [.., var last] when !service.IsHeld => last.Outcome == JobOutcome.Complete ? "completed" : OneShotDto.Failed,
         _ => OneShotDto.Skipped,
     };
 }

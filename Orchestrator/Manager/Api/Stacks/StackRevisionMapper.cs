@@ -21,6 +21,8 @@ internal static class StackRevisionMapper
             MadeBy = Wire.OrNull(revision.Author),
             ClientLogin = Wire.OrNull(revision.ClientLogin),
             Commit = RevisionOrigin.ToDto(revision.Commit),
+            ImageCommit = RevisionOrigin.ToDto(ImageCommitOf(history, revision)),
+            OneShots = Wire.OrNull(revision.StartedOneShots),
             RollbackTo = revision.RollbackTo,
             // An unfinished revision has recorded no objects yet, so the stack's current objects stand in for them.
             Changes = Between(
@@ -28,6 +30,13 @@ internal static class StackRevisionMapper
                 revision.IsUnfinished ? new StackObjects(state, revision.Stack).RecordIn(revision) : revision),
         }),
     ];
+
+    /// <summary>A deployment without a build has its own commit's files, but the images of an earlier one.</summary>
+    private static GitCommit? ImageCommitOf(StackRevisions history, StackRevision revision)
+    {
+        var first = history.All.First(other => !revision.BuiltImages.Except(other.BuiltImages).Any());
+        return revision.BuiltImages.IsEmpty || first.Commit?.Id == revision.Commit?.Id ? null : first.Commit;
+    }
 
     private static string StatusOf(StackRevisions history, StackRevision revision) => revision switch
     {

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
 using static Orchestrator.Tests.Unit.Simulation.Cluster.Deployments.StackVersion;

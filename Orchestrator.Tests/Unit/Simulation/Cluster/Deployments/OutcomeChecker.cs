@@ -112,9 +112,6 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
         // The managers see a failed service only while its deployment is in the history.
         if (current?.RollbackTo == target || candidates.Find(one => one == target || !HoldsFailedService(_revisions[one])) is not (> 0 and var expected))
             return;
-        // Of the older revisions, the history keeps only the last successful one, which may be the irreversible one.
-        if (since < number - 1 && before.All(StoredKinds.StackRevisions).Values.All(one => one.Number != expected))
-            return;
         effects.Add("rolled back");
         SafetyViolation.Unless(target == expected, History, () => $"rollback {number} goes to {target}, not to {expected}");
     }

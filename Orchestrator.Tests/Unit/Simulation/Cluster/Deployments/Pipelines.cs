@@ -2,7 +2,6 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api;
-using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.Secrets;
