@@ -1,4 +1,5 @@
 using Orchestrator.Client.CommandLine;
+using Orchestrator.Control;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
@@ -347,6 +348,21 @@ public sealed class OneShotRunTests(string mode)
     }
 
     [Test]
+    public async Task A_run_does_not_join_the_revision_of_another_command()
+    {
+        await DeployAsync(1, labels: "swarmnet.run: every-release");
+        _rig.Slow.Add("2");
+        await _rig.SucceedAsync("service update -d --no-resolve-image --image app:2 shop_migrate");
+        await _rig.SucceedAsync("service update -d --no-resolve-image --image app:2 shop_web");
+        var context = new ReconcileContext(_rig.State, _rig.Plane.Now, _rig.Plane.Ids);
+        _rig.Plane.Apply([.. StackHistorySync.Sync(context, "shop")]);
+        var newest = new StackRevisions(_rig.State, "shop").Newest!;
+        var incoming = new StackRevision { Stack = "shop", Deployment = new() { Services = ["shop_migrate"] } };
+        Assert.That((newest.IsExternal, newest.HasSucceeded), Is.EqualTo((true, false)));
+        Assert.That(DeploymentLifecycle.Start(context with { State = _rig.State }, incoming, changesRuns: true).Number, Is.EqualTo(newest.Number + 1));
+    }
+
+    [Test]
     public async Task The_end_of_a_run_wakes_a_service_that_awaits_it_through_another()
     {
         _rig.Slow.Add("1");
@@ -423,6 +439,17 @@ public sealed class OneShotRunTests(string mode)
         return verdict.Action == OneShotAction.Run ? verdict.Reason : null;
 
         OneShotPlan PlanWith(ProjectFiles files) => new(_rig.State, _rig.State, new(ReleaseKind.Deployment) { Services = ["shop_migrate"], Files = [files] });
+    }
+
+    [Test]
+    public async Task A_rotation_keeps_the_digests_of_the_waiting_run_that_it_replaces()
+    {
+        await _rig.DeployAsync(File(1).Replace("volumes: []", "volumes: ['/srv/sql:/sql:ro']", StringComparison.Ordinal)
+            .Replace("db: {image: db,", "db: {image: db, deploy: {replicas: 0},", StringComparison.Ordinal));
+        var waiting = _rig.Migration.OneShot!.Runs.Single() with { Files = StringMap.Empty.Add("/srv/sql", "git:a") };
+        _rig.Plane.Apply(Change.Update(_rig.Migration with { OneShot = new() { Runs = [waiting] } }));
+        await _rig.SucceedAsync(Rotate, "two");
+        Assert.That(_rig.Migration.OneShot!.Runs.Single().Files, Is.EqualTo(waiting.Files));
     }
 
     private async Task StartAsync(int format)

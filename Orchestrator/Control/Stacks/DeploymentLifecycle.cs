@@ -28,20 +28,29 @@ public static class DeploymentLifecycle
         if (history.Newest is not { } newest || !Redeployments.IsRedeployment(newest, snapshot, context.State))
             return Append(history.All, snapshot);
         // A new run has an outcome of its own, and so has the rollback that abandons it.
-        if (changesRuns && (newest.HasSucceeded || incoming.RollbackTo is not null))
+        if (changesRuns && (newest.HasSucceeded || newest.IsExternal || incoming.RollbackTo is not null))
             return Append(history.All, snapshot);
         // Deploying the same objects again replaces the newest revision instead of adding one.
         var redeployed = Redeployments.MergeIntoNewest(newest, snapshot);
         if (Redeployments.ChangesNothing(context, newest, redeployed))
             return (newest.Number, []);
-        return Append(history.All.SkipLast(1), redeployed);
+        var (number, changes) = Append(history.All.SkipLast(1), redeployed);
+        // A concurrent deployment has not seen this one, and writes no revision that has ended. It writes a service.
+        var services = newest.Deployment is { IsActive: true }
+            ? []
+            : new StackObjects(context.State, incoming.Stack).Services;
+        return (number, changes.AddRange(services.Select(Change.Precondition)));
 
         (ulong, ImmutableArray<Change>) Append(IEnumerable<StackRevision> earlier, StackRevision added)
         {
             if (added.Deployment!.Services.IsEmpty) // no service to wait for
                 added = ApplyStatus(added, RolloutStatus.Ready);
             var kept = earlier.Select(old => ConflictsWith(old, incoming) ? Superseded(old, added.Number) : old);
-            return (added.Number, [.. history.ChangesToStore([.. kept, added])]);
+            ImmutableArray<Change> writes = [.. history.ChangesToStore([.. kept, added])];
+            // A concurrent redeployment may make the newest revision active again, which must then be superseded.
+            if (history.Newest is { } last && !writes.Any(change => change.Key == last.Key))
+                writes = writes.Add(Change.Precondition(last));
+            return (added.Number, writes);
         }
     }
 

@@ -70,7 +70,7 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
         var run = new OneShotRun
         {
             Revision = next.TemplateRevision, JobRun = next.Job?.LastRun ?? 0, RequestedAt = now,
-            Reason = verdict.Reason, Files = InputsOf(service).DigestsAfter(earlier.LastOrDefault()),
+            Reason = verdict.Reason, Files = InputsOf(service).DigestsAfter(HistoryOf(service)?.Runs.LastOrDefault()),
         };
         next = next with { OneShot = new() { Runs = OneShotHistory.Trimmed(earlier.Add(run)) } };
         return [Change.Update(OneShotWaits.AfterOwnRun(before, next)), .. forced.Skip(1), .. UnstartedTasks(service)];
@@ -112,10 +112,9 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
         var service = verdict.Service;
         if (verdict.Action != OneShotAction.Skip || OneShotHistory.HasNoReplicas(after, service))
             return false;
-        if (before.Service(service.Id) is not { IsHeld: false } old || verdict.AbandonsLastRun)
+        if (before.Service(service.Id) is not { IsHeld: false } || verdict.AbandonsLastRun)
             return true;
-        return WritesStartRun(service)
-            || new OneShotHistory(before, old).Runs is not [.., { Outcome: JobOutcome.Complete }];
+        return WritesStartRun(service) || HistoryOf(service)!.Runs is not [.., { Outcome: JobOutcome.Complete }];
     }
 
     /// <summary>Whether the release's own writes make the reconciler start new tasks.</summary>
@@ -129,8 +128,10 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
             && !after.ActiveTasksOf(service.Id).Any(new UpToDate(after, service).Includes);
     }
 
-    private ImmutableArray<OneShotRun> StartedRunsOf(Service service) =>
-        before.Service(service.Id) is { } old ? new OneShotHistory(before, old).Started : [];
+    private OneShotHistory? HistoryOf(Service service) =>
+        before.Service(service.Id) is { } old ? new(before, old) : null;
+
+    private ImmutableArray<OneShotRun> StartedRunsOf(Service service) => HistoryOf(service)?.Started ?? [];
 
     /// <summary>The record of a waiting run is dropped, so the transaction must fail if that run starts.</summary>
     private IEnumerable<Change> UnstartedTasks(Service service) => before.TasksOf(service.Id).Values

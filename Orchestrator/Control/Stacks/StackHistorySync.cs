@@ -54,12 +54,14 @@ public static class StackHistorySync
         var last = earlier.LastOrDefault();
         var added = history.ExternalSnapshot(context.Now);
         added = added with { Author = AuthorOf(context.State, last, added) };
+        var startedAt = context.Now;
         if (last is { IsExternal: true, Deployment.State: DeploymentState.Running } && KeepsTaskTemplates(added, last))
         {
             earlier = earlier[..^1];
             added = added with { Number = last.Number, Meta = last.Meta };
+            startedAt = last.Deployment.StartedAt; // the crashes since then still count
         }
-        return [.. earlier, DeploymentLifecycle.WithDeployment(added, earlier, context.Now)];
+        return [.. earlier, DeploymentLifecycle.WithDeployment(added, earlier, startedAt)];
     }
 
     /// <summary>Every service that the last deployment waits for still has the same task template.</summary>

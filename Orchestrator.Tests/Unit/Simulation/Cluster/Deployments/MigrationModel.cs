@@ -94,7 +94,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
                 Deploy(change, deploy, Inputs.Of(deploy.Migration) with { Secret = secret });
                 break;
             // It changes no service and has not seen the last request of a run, so it counts as the earlier command.
-            case Command.RollBack when entry.DecidedAt < _runs.Permit?.Index && !StateChanges.Written(before.Services, after.Services).Any():
+            case Command.RollBack or Command.Rotate when entry.DecidedAt < _runs.Permit?.Index && !StateChanges.Written(before.Services, after.Services).Any():
                 break;
             case Command.RollBack rollback:
                 var restored = rollback.Target.Services.Single(service => service.Spec.Name == Migration).Spec;
@@ -120,8 +120,11 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
                 effects.Add("reset");
                 break;
         }
-        foreach (var site in SitesIn(after).Where(site => change.HasNewImage(site.Spec.Name)))
-            _rolledBack[site.Spec.Name] = If(entry.Command is Command.RollBack);
+        foreach (var site in SitesIn(after).Where(site => site.Revision != before.Service(site.Id)?.Revision))
+            if (change.HasNewImage(site.Spec.Name))
+                _rolledBack[site.Spec.Name] = If(entry.Command is Command.RollBack);
+            else if (entry.Command is Command.RollBack || _rolledBack.GetValueOrDefault(site.Spec.Name) == Answer.Yes)
+                _rolledBack[site.Spec.Name] = Answer.Open; // the change may or may not have been an update
     }
 
     private void Deploy(Transition change, Command.Deploy command, Inputs inputs)
@@ -141,6 +144,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         else if (isOlder && waiting is null)
         {
             var isUndone = _runs.IsUndoneSinceRunOf(inputs.Image);
+            if (isUndone == Answer.Yes && _runs.Starting.Any()) // a newer run may have reached the data since
+                isUndone = Answer.Open;
             _isHeld = Answer.Yes;
             Decide(change, "deployment", (isUndone, isUndone == Answer.No ? "older image" : "older image undone"));
         }
@@ -172,14 +177,17 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
     /// <param name="hasSucceeded">of the target; if none has, a rollback returns to a superseded revision</param>
     private void RollBack(Transition change, Inputs restored, bool hasSucceeded)
     {
-        var isUnchanged = restored == _inputs && SitesIn(change.After)
+        var keepsInputs = restored == _inputs;
+        var isUnchanged = keepsInputs && SitesIn(change.After)
             .All(site => !change.HasNewImage(site.Spec.Name) || _siteImages.Contains(VersionOf(site)!.Image));
         (_inputs, _isAbandonedBySite) = (restored, false);
         var isLast = _runs.Last is { HasCompleted: true } last && last.Permit.Inputs.IsSameVersion(restored);
         var isUnfinished = _runs.Permit is { Run: null or { EndedAt: null } } || _runs.Starting.Any();
         _isHeld = _runs.Last?.Permit.Inputs.IsSameVersion(restored) != true ? Answer.Yes
             : isLast && isUnchanged && !isUnfinished && _isHeld == Answer.No ? Answer.No : Answer.Open;
-        var mayRun = !hasSucceeded && !_runs.All.Any(run => run.HasCompleted && run.Permit.Inputs.IsSameVersion(restored));
+        // The target's own run may still be waiting, and then continues.
+        var mayRun = !hasSucceeded && ((keepsInputs && isUnfinished)
+            || !_runs.All.Any(run => run.HasCompleted && run.Permit.Inputs.IsSameVersion(restored)));
         _runs.Permit = mayRun ? new(change.After.Index, restored, _files, "rollback to an unsuccessful revision") : null;
         if (mayRun)
             _isHeld = Answer.Open;

@@ -97,7 +97,8 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
             && tasks.Except(own).All(task => task.Status.State != TaskState.Running || state.Node(task.NodeId!.Value)!.IsDown);
         // Such an image never recovers.
         var hasCrashed = !isSkipped && Images.Is(ImageOf(spec), Images.Fails)
-            && own.Exists(task => task.Status.State == TaskState.Failed && Inputs.Of(state.SpecOf(task)) == Inputs.Of(spec));
+            && own.Exists(task => task.Status.State == TaskState.Failed && Inputs.Of(state.SpecOf(task)) == Inputs.Of(spec)
+                && task.Meta.UpdatedAt > revision.Deployment!.StartedAt); // not in an earlier attempt
         SafetyViolation.Unless(isReady && !hasCrashed, Success, () => $"revision {revision.Number} with {spec.Name} {ImageOf(spec)}");
     }
 
