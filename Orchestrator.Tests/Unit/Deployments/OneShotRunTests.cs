@@ -240,6 +240,57 @@ public sealed class OneShotRunTests(string mode)
     }
 
     [Test]
+    public async Task A_run_that_is_stuck_before_its_start_does_not_start_after_the_next_one()
+    {
+        _rig.Slow.Add("1");
+        await DeployAsync(1);
+        await DeployAsync(2);
+        var task = _rig.Plane.Running(_rig.Migration.Id).Single();
+        _rig.Plane.Apply(Change.Update(task with { Status = new() { State = TaskState.Preparing, Error = "the pull is retried" }, RunningSince = null }));
+        _rig.Plane.Advance(OneShots.PollInterval);
+        _rig.Plane.Settle();
+        Assert.That(_rig.State.Task(task.Id)!.Desired, Is.GreaterThanOrEqualTo(TaskState.Shutdown));
+    }
+
+    [Test]
+    public async Task A_rollback_waits_for_an_abandoned_task_although_the_clocks_differ()
+    {
+        await DeployAsync(1);
+        _rig.Slow.Add("2");
+        await DeployAsync(2);
+        var task = _rig.Plane.Running(_rig.Migration.Id).Single();
+        _rig.Plane.Apply(Change.Update(task with { Meta = task.Meta with { CreatedAt = _rig.Plane.Now.AddSeconds(2) } }));
+        await _rig.SucceedAsync(RollBack);
+        Assert.That(_rig.Outcomes, Does.EndWith("Running"));
+    }
+
+    [Test]
+    public async Task A_paused_rollback_of_the_dependent_abandons_a_failed_run_too()
+    {
+        await DeployAsync(1);
+        _rig.Failing.Add("2");
+        await DeployAsync(2);
+        await _rig.SucceedAsync("service rollback -d shop_web");
+        var site = _rig.State.ServiceNamed("shop_web")!;
+        _rig.Plane.Apply(Change.Update(site with { UpdateStatus = site.UpdateStatus! with { State = UpdateState.RollbackPaused } }));
+        await _rig.SucceedAsync(Rotate, "two");
+        Assert.That(_rig.Runs, Is.EqualTo("1 2"));
+    }
+
+    [Test]
+    public async Task A_rotation_does_not_run_a_held_version_whose_successor_has_lost_its_mark()
+    {
+        await DeployAsync(1);
+        await DeployAsync(2);
+        await _rig.SucceedAsync(RollBack);
+        var status = _rig.Migration.OneShot!;
+        var unmarked = status with { Runs = [.. status.Runs.Select(run => run with { IsAbandoned = false })] };
+        _rig.Plane.Apply(Change.Update(_rig.Migration with { OneShot = unmarked }));
+        await _rig.SucceedAsync(Rotate, "two");
+        Assert.That(_rig.Runs, Is.EqualTo("1 2"));
+    }
+
+    [Test]
     public async Task A_restore_to_before_the_last_run_makes_the_next_deployment_repeat_it([Values] bool isOlder)
     {
         await DeployAsync(1);

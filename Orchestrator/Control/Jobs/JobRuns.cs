@@ -94,8 +94,10 @@ internal static class JobRuns
         if (service.IsHeld && !tasks.Any(task => OneShots.MayBeRunning(plan.State, task)))
             return Ended(failures == 0 ? JobOutcome.Stopped : JobOutcome.Failed, "its release was abandoned");
         var newestRun = service.Job!.LastRun;
+        var hasYielded = StalledRuns.IsOvertaken(plan, service, run)
+            && !tasks.Any(task => OneShots.MayBeRunning(plan.State, task));
         // An older run has stalled if its tasks only wait or retry. It is ended, so that runs do not pile up.
-        if (run.Number == newestRun || !StalledRuns.IsStalled(plan, run))
+        if (run.Number == newestRun || !(hasYielded || StalledRuns.IsStalled(plan, run)))
             return run;
         return failures == 0
             ? Ended(JobOutcome.Stopped, $"replaced by run {newestRun}")

@@ -15,7 +15,9 @@ internal static class JobTasks
                 plan.TryStop(task, StopCause.RunEnded, TaskState.Remove);
         Scaling.StopDuplicates(plan, progress);
         foreach (var run in job.Runs.Where(run => NeedsTasks(service, run)))
-            if (service.Spec.Mode.Kind == ModeKind.GlobalJob)
+            if (StalledRuns.IsOvertaken(plan, service, run))
+                StopUnstarted(plan, run);
+            else if (service.Spec.Mode.Kind == ModeKind.GlobalJob)
                 GlobalTasks.Apply(plan, service.Id, run.Number, run.Revision);
             else
                 FillFreeSlots(plan, service.Spec.Mode, run);
@@ -47,6 +49,13 @@ internal static class JobTasks
         else if (service.Spec.Mode.Kind == ModeKind.ReplicatedJob
             && (ulong)task.Slot > service.Spec.Mode.TotalCompletions)
             plan.TryEvict(task, StopCause.RunEnded, "the job was scaled down");
+    }
+
+    /// <summary>The run ends only afterwards, because a stop may lose against the task's start.</summary>
+    private static void StopUnstarted(TaskPlan plan, JobRun run)
+    {
+        foreach (var task in plan.Active.Where(task => task.Run == run.Number && !task.Status.State.IsTerminal()))
+            plan.TryStop(task, StopCause.RunEnded);
     }
 
     private static void FillFreeSlots(TaskPlan plan, ServiceMode mode, JobRun run)

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Stacks;
 
 namespace Orchestrator.Control.Jobs;
 
@@ -18,6 +19,17 @@ internal static class StalledRuns
     /// <summary>Whether all unfinished tasks of the run are blocked, so that a new run would not overlap it.</summary>
     public static bool IsIdle(TaskPlan plan, JobRun run) =>
         Unfinished(plan, run) is { Count: > 0 } tasks && tasks.TrueForAll(task => IsBlocked(plan, task));
+
+    /// <summary>The newest run has waited for this one, and waits no longer because its task is stuck, as on a failed
+    /// pull. That task must not start later, beside the newest run or after it.</summary>
+    public static bool IsOvertaken(TaskPlan plan, Service service, JobRun run)
+    {
+        if (service.AwaitedTasks.IsEmpty || !run.IsActive || run.Number == service.Job!.LastRun)
+            return false;
+        var tasks = plan.Tasks.Where(task => task.Run == run.Number).ToList();
+        return tasks.Exists(task => service.AwaitedTasks.Contains(task.Id) && task.Status.State != TaskState.Complete)
+            && !tasks.Exists(task => OneShots.IsInProgress(plan.State, task));
+    }
 
     private static List<ServiceTask> Unfinished(TaskPlan plan, JobRun run) =>
         [.. plan.Active.Where(task => task.Run == run.Number && !Restarts.IsFinal(plan.State, task))];

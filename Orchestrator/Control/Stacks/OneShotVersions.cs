@@ -11,7 +11,8 @@ internal sealed class OneShotVersions(StateSnapshot before, Service oneShot, One
     private bool WasHeld => before.Service(oneShot.Id) is { IsHeld: true };
 
     public static bool IsRolledBack(Service service) =>
-        service.UpdateStatus?.State is UpdateState.RollbackStarted or UpdateState.RollbackCompleted;
+        service.UpdateStatus?.State
+            is UpdateState.RollbackStarted or UpdateState.RollbackPaused or UpdateState.RollbackCompleted;
 
     /// <summary>Whether the image is merely carried over from the last successful revision, as without a build, and
     /// another image has run since. The files name an older image with its digest, or with another tag.</summary>
@@ -40,8 +41,11 @@ internal sealed class OneShotVersions(StateSnapshot before, Service oneShot, One
     {
         if (history?.Runs is not [.., var newest])
             return WasHeld;
-        if (newest.IsAbandoned || WasHeld)
-            return newest.IsAbandoned;
+        if (newest.IsAbandoned)
+            return true;
+        // The run that got the mark may have been cancelled before it started.
+        if (before.Service(oneShot.Id) is { IsHeld: true } held)
+            return new OneShotInputs(before, held, projectFiles: []).VersionChangeSince(newest) is not null;
         // The rollback of a single service, by a user or after a failure, leaves no mark on the one-shot.
         var dependents = OneShots.DependentsOf(before, oneShot).ToList();
         return dependents.Count > 0 && dependents.TrueForAll(IsRolledBack) && dependents.TrueForAll(HasLeft);
@@ -53,7 +57,8 @@ internal sealed class OneShotVersions(StateSnapshot before, Service oneShot, One
     /// <summary>The records of a removed service are gone, but the stack's history has its later images.</summary>
     private ServiceSpec? LastSpecThatRan(StackRevisions revisions) => history?.Started is [.., var last]
         ? history.SpecOf(last)
-        : revisions.All.Select(revision => RecordedIn(revision)?.Spec).OfType<ServiceSpec>()
+        : revisions.All.Where(revision => revision.Meta.CreatedAt < oneShot.Meta.CreatedAt)
+            .Select(revision => RecordedIn(revision)?.Spec).OfType<ServiceSpec>()
             .SkipWhile(HasOtherImage).LastOrDefault(HasOtherImage);
 
     private bool HasLeftImageOf(OneShotRun run, Service dependent) =>

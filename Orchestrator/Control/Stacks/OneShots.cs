@@ -113,6 +113,12 @@ public static class OneShots
 
     /// <summary>A migration that began before the deployment, and may still change the database.</summary>
     public static ServiceTask? EarlierMigration(StateSnapshot state, StackRevision revision) =>
-        RunningIn(state, revision.Stack).Find(task => task.Meta.CreatedAt < revision.Deployment!.StartedAt
-            && IsMigration(state, state.Service(task.ServiceId)!));
+        RunningIn(state, revision.Stack).Find(task =>
+        {
+            var service = state.Service(task.ServiceId)!;
+            // The two times may come from the clocks of different managers, so the service's marks count too.
+            var isEarlier = service.IsHeld || service.AwaitedTasks.Contains(task.Id)
+                || task.Meta.CreatedAt < revision.Deployment!.StartedAt;
+            return isEarlier && IsMigration(state, service);
+        });
 }

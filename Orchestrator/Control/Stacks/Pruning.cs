@@ -16,7 +16,7 @@ public static class Pruning
     /// <param name="services">the names of the services that the deployment describes</param>
     public static bool MustWaitFor(
         StateSnapshot before, StateSnapshot after, string stack, IEnumerable<string> services) =>
-        new StackRevisions(before, stack).Newest is { HasSucceeded: false, IsExternal: false }
+        new StackRevisions(before, stack).All.LastOrDefault(revision => !revision.IsExternal) is { HasSucceeded: false }
         || OneShots.RunningIn(before, stack).Count > 0
         || services.Select(after.ServiceNamed).OfType<Service>().Any(service =>
             HasChanged(before, service) || service.UpdateStatus is { IsInProgress: true } or { IsPaused: true });

@@ -17,14 +17,16 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
 
     private readonly MigrationRuns _runs = new(cluster, effects);
 
-    /// <summary>By stack revision.</summary>
-    private readonly Dictionary<ulong, RunPermit> _awaitedByDeployment = [];
+    /// <summary>By stack revision. A later command may make an open permit due, but not for this revision.</summary>
+    private readonly Dictionary<ulong, (RunPermit Permit, bool IsDue)> _awaitedByDeployment = [];
 
     /// <summary>The versions of sites that must not start before the due run has completed.</summary>
     private readonly List<(ServiceId Service, ulong Revision, Inputs Version)> _awaiting = [];
 
     /// <summary>By the site's name: whether a user's rollback has given it its image.</summary>
     private readonly Dictionary<string, Answer> _rolledBack = [];
+
+    private readonly HashSet<string> _olderImages = [];
 
     private RunPermit? _due;
     private Inputs? _inputs;
@@ -44,6 +46,10 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
     public CommandLog Commands { get; } = new();
 
     public bool IsRunning => _runs.Last is { EndedAt: null };
+
+    /// <summary>A site that was rolled back does not wait for a failed run, whichever came first.</summary>
+    private bool MayBeAbandoned => _isHeld != Answer.No
+        || (_runs.Last is { EndedAt: not null, HasCompleted: false } && _rolledBack.Values.Any(answer => answer != Answer.No));
 
     /// <summary>Whether a revision may succeed without a completed task of this image.</summary>
     public bool NeedsNoTask(string image) =>
@@ -90,11 +96,12 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         var secret = after.SecretNamed(Password)!.Id;
         switch (entry.Command)
         {
+            // It changes neither the migration nor a site, and has not seen the last request of a run, so it counts as the earlier command.
+            case Command.Deploy or Command.RollBack or Command.Rotate when entry.DecidedAt < _runs.Permit?.Index
+                && !StateChanges.Written(before.Services, after.Services).Any(one => one.Spec.Name == Migration || Sites.Contains(one.Spec.Name)):
+                break;
             case Command.Deploy deploy:
                 Deploy(change, deploy, Inputs.Of(deploy.Migration) with { Secret = secret });
-                break;
-            // It changes no service and has not seen the last request of a run, so it counts as the earlier command.
-            case Command.RollBack or Command.Rotate when entry.DecidedAt < _runs.Permit?.Index && !StateChanges.Written(before.Services, after.Services).Any():
                 break;
             case Command.RollBack rollback:
                 var restored = rollback.Target.Services.Single(service => service.Spec.Name == Migration).Spec;
@@ -102,7 +109,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
                 break;
             case Command.Rotate when _inputs is not null:
                 _inputs = _inputs with { Secret = secret };
-                Decide(change, "rotation", _isHeld == Answer.Yes ? (Answer.No, "abandoned") : (_isHeld == Answer.No ? Answer.Yes : Answer.Open, "secret"));
+                Decide(change, "rotation", _isHeld == Answer.Yes ? (Answer.No, "abandoned") : (MayBeAbandoned ? Answer.Open : Answer.Yes, "secret"));
                 break;
             case Command.Webhook webhook:
                 CallWebhook(change, webhook.Site);
@@ -133,7 +140,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         var isOlder = command.KeepsImages && _runs.Last is { } last && last.Permit.Inputs.Image != inputs.Image;
         (_inputs, _files) = (inputs, command.Files);
         // Whether the image is the older one may depend on a run that has not started yet.
-        var isNew = waiting is { IsDue: true } && _runs.All.All(run => run.Permit.Inputs.Image != inputs.Image);
+        var isNew = waiting is { IsDue: true } && !_olderImages.Contains(inputs.Image)
+            && _runs.All.All(run => run.Permit.Inputs.Image != inputs.Image);
         if (command.KeepsImages && !isNew && (isOlder
             ? waiting is not null || _runs.Starting.Any(permit => permit.Inputs.Image == inputs.Image)
             : _runs.Starting.Any(permit => permit.Inputs.Image != inputs.Image)))
@@ -147,6 +155,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
             if (isUndone == Answer.Yes && _runs.Starting.Any()) // a newer run may have reached the data since
                 isUndone = Answer.Open;
             _isHeld = Answer.Yes;
+            _olderImages.Add(inputs.Image);
             Decide(change, "deployment", (isUndone, isUndone == Answer.No ? "older image" : "older image undone"));
         }
         else
@@ -157,18 +166,18 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         var number = NewestRevision(change.After).Number;
         _awaitedByDeployment.Remove(number);
         if (_runs.Permit is { } permit && !_runs.HasCompleted(permit))
-            _awaitedByDeployment.Add(number, permit);
+            _awaitedByDeployment.Add(number, (permit, permit.IsDue));
     }
 
     private void CallWebhook(Transition change, string site)
     {
         var (old, image) = (VersionOf(change.Before.ServiceNamed(site))!.Image, VersionOf(change.After.ServiceNamed(site))!.Image);
         var follows = _inputs!.Image == old;
-        if (follows)
-            _inputs = _inputs with { Image = image };
+        if (follows) // the webhook names the version, also if that needs no new run
+            (_inputs, _isHeld) = (_inputs with { Image = image }, _isHeld == Answer.No ? Answer.No : Answer.Open);
         if (!follows && _isHeld == Answer.Yes)
             Decide(change, "webhook", (Answer.No, "abandoned"));
-        else if (!follows && _isHeld == Answer.Open)
+        else if (!follows && MayBeAbandoned)
             Decide(change, "webhook", (Answer.Open, "perhaps abandoned"));
         else
             Decide(change, "webhook", [.. Triggers()]);
@@ -183,8 +192,10 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         (_inputs, _isAbandonedBySite) = (restored, false);
         var isLast = _runs.Last is { HasCompleted: true } last && last.Permit.Inputs.IsSameVersion(restored);
         var isUnfinished = _runs.Permit is { Run: null or { EndedAt: null } } || _runs.Starting.Any();
-        _isHeld = _runs.Last?.Permit.Inputs.IsSameVersion(restored) != true ? Answer.Yes
-            : isLast && isUnchanged && !isUnfinished && _isHeld == Answer.No ? Answer.No : Answer.Open;
+        var mayBeLast = _runs.Starting.Append(_runs.Last?.Permit).Any(permit => permit?.Inputs.IsSameVersion(restored) == true);
+        var hasSameFiles = _runs.All.All(run => run.Permit.Files == _files); // the target's files are not in its specs
+        _isHeld = !mayBeLast ? Answer.Yes
+            : isLast && isUnchanged && hasSameFiles && !isUnfinished && _isHeld == Answer.No ? Answer.No : Answer.Open;
         // The target's own run may still be waiting, and then continues.
         var mayRun = !hasSucceeded && ((keepsInputs && isUnfinished)
             || !_runs.All.Any(run => run.HasCompleted && run.Permit.Inputs.IsSameVersion(restored)));
@@ -303,11 +314,12 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
 
     private void NoteSuccess(StackRevision revision)
     {
-        if (!_awaitedByDeployment.Remove(revision.Number, out var permit))
+        if (!_awaitedByDeployment.Remove(revision.Number, out var awaited))
             return;
-        if (permit.IsDue)
+        var permit = awaited.Permit;
+        if (awaited.IsDue)
             SafetyViolation.Unless(_runs.HasCompleted(permit), Rule, () => $"revision {revision.Number} succeeds without {permit}");
-        else if (permit.Run is null && _runs.Permit == permit) // the managers have decided to skip it
+        else if (permit is { Run: null, IsDue: false } && _runs.Permit == permit) // the managers have decided to skip it
             _runs.Permit = null;
     }
 

@@ -44,6 +44,9 @@ internal sealed class RunPermit(ulong index, Inputs inputs, int files, string re
     /// <summary>A command was decided before the run's task existed, and committed afterwards.</summary>
     public bool WasOverlooked { get; set; }
 
+    /// <summary>The data was reset or restored when the run's task was about to start.</summary>
+    public bool RacesWithRewind { get; set; }
+
     public override string ToString() => $"{inputs} ({reason})";
 }
 
@@ -116,6 +119,8 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
     public void Rewind(long? backupTime, ulong index)
     {
         ChangedAt = index;
+        foreach (var permit in Starting)
+            permit.RacesWithRewind = true;
         foreach (var run in _all)
             if (backupTime - Skew > run.EndedAt) // the backup may bring back a run that was undone
                 run.IsUndone = run.IsUndone == Answer.No ? Answer.No : Answer.Open;
@@ -162,6 +167,8 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
         if (Permit == permit)
             Permit = permit.Repetition ?? permit;
         _all.Add(permit.Run = _started[task.Id] = new MigrationRun(permit, cluster.Time.Now));
+        if (permit.RacesWithRewind)
+            permit.Run.IsUndone = Answer.Open;
         return permit.Run;
     }
 }

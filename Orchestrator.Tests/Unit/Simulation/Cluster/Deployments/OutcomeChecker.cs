@@ -14,6 +14,9 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
     /// <summary>For a leader to record a direct update.</summary>
     private static readonly TimeSpan RecordingTime = TimeSpan.FromMinutes(1);
 
+    /// <summary>For a failing image to exit, and for a healthy cluster to record that.</summary>
+    private static readonly TimeSpan ReportingTime = TimeSpan.FromSeconds(10);
+
     private readonly SortedSet<ulong> _succeeded = [];
 
     /// <summary>By row and version: the last state on which a change of the revision was decided.</summary>
@@ -95,8 +98,10 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
         var isSkipped = spec.Name == StackVersion.Migration && model.NeedsNoTask(ImageOf(spec));
         var isReady = (isSkipped || own.Count(task => task.Status.State == goal) >= (int)replicas)
             && tasks.Except(own).All(task => task.Status.State != TaskState.Running || state.Node(task.NodeId!.Value)!.IsDown);
-        // Such an image never recovers.
-        var hasCrashed = !isSkipped && Images.Is(ImageOf(spec), Images.Fails)
+        // Such an image never recovers, but seems to if no manager hears of its exit.
+        var isUnreported = own.Exists(task => task.Status.State == TaskState.Running
+            && cluster.Hosts[0].Clock.Steady - task.RunningSince > ReportingTime);
+        var hasCrashed = !isSkipped && !isUnreported && Images.Is(ImageOf(spec), Images.Fails)
             && own.Exists(task => task.Status.State == TaskState.Failed && Inputs.Of(state.SpecOf(task)) == Inputs.Of(spec)
                 && task.Meta.UpdatedAt > revision.Deployment!.StartedAt); // not in an earlier attempt
         SafetyViolation.Unless(isReady && !hasCrashed, Success, () => $"revision {revision.Number} with {spec.Name} {ImageOf(spec)}");
@@ -109,7 +114,8 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
         var since = number - 1;
         while (since > 1 && IsIrreversible(_revisions[since - 1], _revisions[since]))
             since--;
-        var candidates = _succeeded.Where(one => one < since).Reverse().ToList();
+        var retained = before.All(StoredKinds.StackRevisions).Values.Select(one => one.Number);
+        var candidates = _succeeded.Where(one => one < since).Intersect(retained).Reverse().ToList();
         // The managers see a failed service only while its deployment is in the history.
         if (current?.RollbackTo == target || candidates.Find(one => one == target || !HoldsFailedService(_revisions[one])) is not (> 0 and var expected))
             return;
