@@ -53,7 +53,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
 
     /// <summary>Whether a revision may succeed without a completed task of this image.</summary>
     public bool NeedsNoTask(string image) =>
-        _isHeld != Answer.No || _runs.All.Any(run => run.HasCompleted && run.Permit.Inputs.Image == image);
+        MayBeAbandoned || _runs.All.Any(run => run.HasCompleted && run.Permit.Inputs.Image == image);
 
     public void Committed(StateSnapshot before, StateSnapshot after)
     {
@@ -128,7 +128,9 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
                 break;
         }
         foreach (var site in SitesIn(after).Where(site => site.Revision != before.Service(site.Id)?.Revision))
-            if (change.HasNewImage(site.Spec.Name))
+            if (entry.Command is Command.RollBack && before.Service(site.Id) is null)
+                _rolledBack[site.Spec.Name] = Answer.Open; // it was created again, not updated
+            else if (change.HasNewImage(site.Spec.Name))
                 _rolledBack[site.Spec.Name] = If(entry.Command is Command.RollBack);
             else if (entry.Command is Command.RollBack || _rolledBack.GetValueOrDefault(site.Spec.Name) == Answer.Yes)
                 _rolledBack[site.Spec.Name] = Answer.Open; // the change may or may not have been an update
@@ -236,6 +238,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
             (If(ran.Inputs.Secret != _inputs.Secret), "secret"), (If(ran.Files != _files), "files"),
             (If(last is { EndedAt: not null, HasCompleted: false }), "failed"), (last.IsUndone, "undone"),
             (last.EndedAt is null && ran != _runs.Permit ? Answer.Open : Answer.No, "abandoned before its end"),
+            (ran.HasUnreportedFiles ? Answer.Open : Answer.No, "unreported files"),
             (Unless(last, If(stack.RunsInEveryRelease)), "every release"),
         ];
     }
@@ -268,7 +271,10 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         if (isShared && (earlier!.Run is null || answer == Answer.No))
             (answer, reason) = (earlier.IsDue || answer == Answer.Yes ? Answer.Yes : Answer.Open, "shared");
         else
-            _runs.Permit = answer == Answer.No ? null : new(change.After.Index, inputs, _files, reason);
+            _runs.Permit = answer == Answer.No ? null : new(change.After.Index, inputs, _files, reason)
+            {
+                HasUnreportedFiles = kind != "deployment" && _runs.Last?.Permit is { } ran && (ran.Files != _files || ran.HasUnreportedFiles),
+            };
         var mayRepeat = stack.RunsInEveryRelease || Sites.Any(change.HasNewImage);
         if (isShared && mayRepeat && (change.IsRace || _runs.Starting.Contains(earlier)))
             earlier!.Repetition = new(change.After.Index, inputs, _files, "repetition");

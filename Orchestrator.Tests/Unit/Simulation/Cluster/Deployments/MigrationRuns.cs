@@ -44,6 +44,9 @@ internal sealed class RunPermit(ulong index, Inputs inputs, int files, string re
     /// <summary>A command was decided before the run's task existed, and committed afterwards.</summary>
     public bool WasOverlooked { get; set; }
 
+    /// <summary>No deployment has told the managers which files the run sees, so the next one may repeat it.</summary>
+    public bool HasUnreportedFiles { get; init; }
+
     /// <summary>The data was reset or restored when the run's task was about to start.</summary>
     public bool RacesWithRewind { get; set; }
 
@@ -113,6 +116,10 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
         foreach (var task in StateChanges.Written(before.Tasks, after.Tasks))
             if (after.Service(task.ServiceId)?.Spec.Name == StackVersion.Migration)
                 Observe(after, task);
+        // A job's run ends a moment after its task.
+        if (StateChanges.Updated(before.Services, after.Services).Any(pair => pair.Item1.Job?.Newest is { IsActive: true } run
+            && pair.Item2.Job!.Newest is { Outcome: JobOutcome.Complete or JobOutcome.Failed } ended && ended.Number == run.Number))
+            ChangedAt = after.Index;
     }
 
     /// <param name="backupTime">null for a reset</param>
