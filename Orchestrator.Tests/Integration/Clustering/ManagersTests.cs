@@ -62,6 +62,15 @@ internal sealed class ManagersTests
     }
 
     [Test]
+    public async Task A_leader_that_is_stopped_hands_its_leadership_over()
+    {
+        var leader = await LeaderAsync(_managers[0]);
+        await leader.WaitReachableAsync(3);
+        await leader.TerminateAsync();
+        Assert.That(leader.ReadLog(), Does.Contain("another manager has started an election"));
+    }
+
+    [Test]
     public async Task An_update_continues_under_the_next_leader()
     {
         var web = ServiceSpecs.Web("web", 6);
@@ -129,6 +138,16 @@ internal sealed class ManagersTests
         await _managers[2].WaitReachableAsync(3);
         var after = await _managers[2].Api.WaitRunningAsync("web", 3);
         Assert.That(after.Select(task => task.Pid), Is.EquivalentTo(before.Select(task => task.Pid)));
+    }
+
+    [Test]
+    public async Task A_dead_manager_can_be_removed_right_after_its_demotion()
+    {
+        await _managers[2].Kill9Async();
+        await Eventually.Get("m3 is down", () => _managers[0].SwarmnetAsync("node", "inspect", "--format", "{{.Status.State}}", "m3"),
+            result => result.All.Contains("down", StringComparison.Ordinal));
+        (await _managers[0].SwarmnetAsync("node", "demote", "m3")).Succeeded();
+        (await _managers[0].SwarmnetAsync("node", "rm", "m3")).Succeeded();
     }
 
     [Test]

@@ -23,6 +23,8 @@ namespace Orchestrator.Executable.Composition;
 /// <summary>This host's Raft member and its replica of the state. Runs the leader's loops while it leads.</summary>
 internal sealed partial class ManagerReplica : IAsyncDisposable
 {
+    private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(1);
+
     private readonly HostContext _context;
     private readonly ILogger _logger;
 
@@ -169,6 +171,19 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     /// <summary>Whether a node with a manager's certificate is still a manager, according to this replica.</summary>
     public bool IsManager(PeerIdentity peer) => ManagerRecognition.IsManager(Node.Status, Store.Current, peer.NodeId);
+
+    /// <summary>Before a stop, so that the other managers need not wait until they notice it.</summary>
+    public async Task HandOverLeadershipAsync()
+    {
+        var status = Node.Status;
+        var hasSuccessor = status.Peers.Any(peer => peer is { Member.IsVoter: true, IsReachable: true });
+        if (status.Role != RaftRole.Leader || !hasSuccessor)
+            return;
+        using var deadline = new Deadline(HandOverTimeout, _context.Time, CancellationToken.None);
+        // If it fails, as when all managers stop at once, an election follows.
+        await new MembershipChanges(Node).TransferLeadershipAsync(MemberId.None, deadline.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     public async ValueTask DisposeAsync()
     {

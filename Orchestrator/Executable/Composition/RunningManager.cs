@@ -124,6 +124,8 @@ internal sealed class RunningManager : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        if (_replica is not null)
+            await _replica.HandOverLeadershipAsync(); // while the peers can still reach this manager
         await _stopping.CancelAsync();
         await _server.DisposeAsync();
         _dialBacks.Dispose();

@@ -13,6 +13,9 @@ internal static class NodeWrites
     /// <summary>A fence takes 15 s plus the stop grace period.</summary>
     private static readonly TimeSpan MaxFenceWait = TimeSpan.FromMinutes(10);
 
+    private static readonly TimeSpan DemotionWait = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DemotionPoll = TimeSpan.FromMilliseconds(50);
+
     /// <summary>A role change sets the desired role. Raft membership follows, one member at a time.</summary>
     /// <param name="force">a manager is demoted even if that costs the quorum or the gateway's last node</param>
     public static Task UpdateAsync(
@@ -52,8 +55,10 @@ internal static class NodeWrites
 
     /// <param name="force">removes a worker even if it is up; removes a manager only if it is down, but then even
     /// at the cost of the quorum</param>
-    public static Task RemoveAsync(ManagerContext manager, string name, bool force, CancellationToken ct) =>
-        manager.CommitAsync(state =>
+    public static async Task RemoveAsync(ManagerContext manager, string name, bool force, CancellationToken ct)
+    {
+        await AwaitDemotionAsync(manager, name, force, ct);
+        await manager.CommitAsync(state =>
         {
             var node = Lookups.Node(state, name);
             var removal = NodeDeletion.Changes(state, node, manager.Time.GetUtcNow());
@@ -67,6 +72,7 @@ internal static class NodeWrites
                 throw ApiException.Bad(problem);
             return removal;
         }, ct);
+    }
 
     /// <summary>Waits for the fence of the node's exclusive tasks, because the host may only be cut off.</summary>
     public static async Task RemoveDeadAsync(ManagerContext manager, NodeId id, CancellationToken ct)
@@ -85,6 +91,18 @@ internal static class NodeWrites
                 ? removal
                 : ManagerLoss.Preconditions(state, group, node, force: false).Concat(removal);
         }, ct);
+    }
+
+    /// <summary>A script removes a manager right after its demotion, which the Raft membership has yet to follow.
+    /// </summary>
+    private static async Task AwaitDemotionAsync(ManagerContext manager, string name, bool force, CancellationToken ct)
+    {
+        var node = Lookups.Node(manager.Store.Current, name);
+        if (node.Spec.Role != NodeRole.Worker || (force && node.IsDown))
+            return;
+        var start = manager.Time.GetTimestamp();
+        while (manager.Group.Status.MemberOf(node.Id) is not null && manager.Time.GetElapsedTime(start) < DemotionWait)
+            await Task.Delay(DemotionPoll, manager.Time, ct);
     }
 
     private static void RequireRemovable(Node node, GroupStatus group, bool force)
