@@ -25,7 +25,7 @@
 # gateway: the proxy beside nginx, Caddy and Traefik, on loopback. Traefik comes from conda-forge and needs micromamba.
 # With SWARMNET_BENCH_BASELINE, the absolute path of another native binary, it runs beside that one instead.
 #
-# micro: single components (API, Raft node and core, serializer). The results are text on stderr.
+# micro: single components (API, Raft node, serializer). The results are text on stderr.
 #
 # scheduler: in memory, without daemons, but for raft_placements_per_s: three managers, two of them processes of their
 # own, and a session of each of 1000 simulated agents; it wants an idle machine. The largest cluster runs in a process
@@ -33,10 +33,9 @@
 #
 # raft: three managers as three processes. Its commits are proposed in the leader's process, without the API; etcd's
 # beside it come over gRPC from another process (a Debian package, installed when this runs as root; else its figures
-# are left out), and those of three members of the package DotNext.Net.Cluster, as ours, from its leader's process. What
-# clients of our API get is raft.api_creates_per_s: HTTP, JSON, validation, two objects a create. raft.etcd_puts_per_s
-# is its counterpart: client against client. `creates` runs only these two.
-# SWARMNET_BENCH_PEERS=0 leaves out etcd and DotNext.
+# are left out). What clients of our API get is raft.api_creates_per_s: HTTP, JSON, validation, two objects a create.
+# raft.etcd_puts_per_s is its counterpart: client against client. `creates` runs only these two.
+# SWARMNET_BENCH_PEERS=0 leaves out etcd. SWARMNET_BENCH_BASELINE adds creates and idle managers of that binary.
 #
 # fleet: three managers as three processes, and simulated nodes in another one. First 1000 nodes with 50,000 tasks that are
 # only kept going, and a large update; then 6100 nodes that get a million tasks. It tells on stderr how far it is, and
@@ -100,7 +99,7 @@ measure() {
 for name in "${names[@]}"; do
   case $name in
     micro)
-      for fixture in ApiBenchmarks RaftNodeBenchmark CoreSpeed SpeedTests; do
+      for fixture in ApiBenchmarks RaftNodeBenchmark SpeedTests; do
         project=$(scripts/testing/find-tests.sh ".$fixture." Unit Benchmarks | cut -d/ -f2)
         [ "$project" = Benchmarks ] || scripts/testing/build.sh "Orchestrator.Tests/$project" >&2
         run_tests "$project" "$fixture."

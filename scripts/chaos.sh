@@ -18,42 +18,40 @@
 #
 # The last line has the figures; exit code 0 when all was as it has to be.
 #
-#   scripts/chaos.sh --peer dotnext|swarmnet [--minutes N] [--seed S] [kill|freeze...]
+#   scripts/chaos.sh --rounds N [--managers 3|5] [--seed S] [kill|freeze...]
 #
-# Rounds with three members of the package DotNext.Net.Cluster instead, or, to compare, with three managers in the very
-# same rounds. Each fault strikes for N minutes, once a round; then every acknowledged write must be on all members, and
-# their states must be the same. Needs no root, strace or nftables.
-#   kill            kill -9 of all three at once while clients write; they are started again
+# Each fault strikes N times, once a round; then every acknowledged write must be on all managers, and their states must
+# be the same. Needs no root, strace or nftables.
+#   kill            kill -9 of all managers at once while clients write; they are started again
 #   freeze          the leader is stopped until another one leads, then goes on
 #
 # One line a fault says how many rounds there were, and how many of them went wrong in which way; the last line has the
-# verdict. Exit code 0 when the peer came out clean, 1 when it did not, 2 for wrong use, 3 when there is no verdict.
+# verdict. Exit code 0 when all were clean, 1 when one was not, 2 for wrong use, 3 when there is no verdict.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 
 die() { echo "chaos.sh: $*" >&2; exit 2; }
 known='kill freeze disk-error disk-delay disk-full deaf-leader mute-leader deaf-follower'
-minutes=10 seed= faults=() peer=
+minutes=10 seed= faults=() rounds= managers=
 while [ $# -gt 0 ]; do
   case $1 in
     --minutes) minutes=${2:-}; shift 2 || die "--minutes needs a number" ;;
     --seed) seed=${2:-}; shift 2 || die "--seed needs a number" ;;
-    --peer) peer=${2:-}; shift 2 || die "--peer needs a name: dotnext or swarmnet" ;;
+    --rounds) rounds=${2:-}; shift 2 || die "--rounds needs a number" ;;
+    --managers) managers=${2:-}; shift 2 || die "--managers needs a number" ;;
     *) faults+=("$1"); shift ;;
   esac
 done
-case $peer in
-  '') ;;
-  dotnext | swarmnet) known='kill freeze' ;;
-  *) die "there is no peer '$peer'; there are: dotnext swarmnet" ;;
-esac
+[[ $rounds =~ ^([1-9][0-9]{0,5})?$ ]] || die "--rounds '$rounds' must be a whole number from 1"
+[[ -z $managers || ($managers == [35] && -n $rounds) ]] || die "--managers must be 3 or 5, and needs --rounds"
+[ -z "$rounds" ] || known='kill freeze'
 for fault in "${faults[@]}"; do
   [[ " $known " == *" $fault "* ]] || die "there is no fault '$fault'; there are: $known"
 done
 [[ $minutes =~ ^[0-9]+(\.[0-9]+)?$ ]] || die "--minutes '$minutes' must be a number like 10 or 0.5"
 [[ $seed =~ ^[0-9]{0,9}$ ]] || die "--seed '$seed' must be a whole number of at most 9 digits"
-if [ -z "$peer" ]; then
+if [ -z "$rounds" ]; then
   [ "$(id -u)" = 0 ] || die "needs root, for signals, mounts and networks"
   for tool in /usr/bin/strace /usr/sbin/nft; do [ -x $tool ] || die "needs $tool"; done
 fi
@@ -63,7 +61,7 @@ work=$(mktemp -d "$PWD/artifacts/chaos.XXXXXX")
 [[ $(stat -f -c %T "$work") != tmpfs ]] || { rmdir "$work"; die "$work is in memory: the managers need a real disk"; }
 export LAB_LIST=$work/labs
 export SWARMNET_CHAOS_OUT=$work/out SWARMNET_CHAOS_MINUTES=$minutes SWARMNET_CHAOS_SEED=$seed
-export SWARMNET_CHAOS_FAULTS="${faults[*]:-}" SWARMNET_CHAOS_PEER=$peer
+export SWARMNET_CHAOS_FAULTS="${faults[*]:-}" SWARMNET_CHAOS_ROUNDS=$rounds SWARMNET_CHAOS_MANAGERS=$managers
 touch "$SWARMNET_CHAOS_OUT" "$LAB_LIST"
 
 running= showing=
@@ -87,12 +85,12 @@ clear_up() { # whatever ended it: only what this very run started and made
 trap clear_up EXIT
 trap 'exit 130' INT TERM
 
-if [ -z "${SWARMNET_BINARY:-}" ] && [ "$peer" != dotnext ]; then
+if [ -z "${SWARMNET_BINARY:-}" ]; then
   scripts/publish.sh >&2 || exit 3
   export SWARMNET_BINARY=$PWD/artifacts/swarmnet/swarmnet
 fi
 run=.ChaosLongRun project=Orchestrator.Tests/Integration
-[ -z "$peer" ] || run=.PeerLongRun project=Orchestrator.Tests/Benchmarks
+[ -z "$rounds" ] || run=.RoundsLongRun
 scripts/testing/build.sh $project >&2 || exit 3
 
 tail -n +1 -f "$SWARMNET_CHAOS_OUT" &
@@ -105,11 +103,11 @@ wait "$running" || status=$?
 [ "$status" = 0 ] || { cat "$work/log" >&2; echo "chaos.sh: failed with seed $(sed -n 's/^seed //p' "$SWARMNET_CHAOS_OUT")" >&2; }
 kill "$showing"; wait "$showing" 2>/dev/null || true
 showing=
-if [ -n "$peer" ]; then
+if [ -n "$rounds" ]; then
   [ "$status" = 0 ] || exit 3
   case $(tail -1 "$SWARMNET_CHAOS_OUT") in
-    "verdict: $peer came out clean") exit 0 ;;
-    "verdict: $peer did not come out clean") exit 1 ;;
+    "verdict: clean") exit 0 ;;
+    "verdict: not clean") exit 1 ;;
     *) echo "chaos.sh: there is no verdict" >&2; exit 3 ;;
   esac
 fi

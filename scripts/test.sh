@@ -235,7 +235,7 @@ run_native_part() {
     soak) run_integration "$1" "$quiet&FullyQualifiedName~.Soak." ;;
     chaos)
       script_test chaos scripts/chaos.sh
-      script_test chaos-rounds scripts/chaos.sh --peer swarmnet --minutes 1 ;;
+      script_test chaos-rounds scripts/chaos.sh --rounds 15 --managers 5 ;;
     benchmarks) script_test "$1" scripts/bench.sh --smoke ;;
     installation)
       script_test package-installation try_package

@@ -27,7 +27,8 @@ internal sealed class LogApplier(
             foreach (var entry in ready.Committed)
                 Apply(entry);
         });
-        context.Core.Applied(Index);
+        lock (context.Shared.Lock)
+            context.Core.Applied(Index);
         TakeSnapshotIfDue();
         return ready.Committed.Sum(entry => (long)entry.Payload.Length);
     }

@@ -1,12 +1,13 @@
 using Orchestrator.Core.Primitives;
 using Orchestrator.Raft.Algorithm;
+using Orchestrator.Raft.Library;
 using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// A member's event loop. It feeds ticks, disk completions, messages and requests into the core, then writes, sends
-/// and applies the core's output. It never waits for the disk or a peer.
+/// A member's event loop. It feeds ticks, disk completions, messages and requests into the core and the library, then
+/// writes and applies the core's output. It never waits for the disk or a peer.
 /// </summary>
 /// <remarks>Group commit without added delay: proposals that arrive during a flush share the next one.</remarks>
 internal sealed class NodeLoop
@@ -18,6 +19,7 @@ internal sealed class NodeLoop
     private readonly NodeLoopContext _context;
     private readonly RaftNodeOptions _options;
     private readonly RaftCore _core;
+    private readonly SharedCore _shared;
     private readonly NodeDisk _disk;
     private readonly LeadershipTracker _leadership = new();
     private readonly OutstandingProposals _proposals;
@@ -27,14 +29,13 @@ internal sealed class NodeLoop
     private readonly LeaderlessTimer _leaderless;
     private readonly StatusPublisher _status;
     private readonly Predicate<MemberId> _isHostUp;
-    private (Membership? Now, Membership? Before) _connectedMemberships;
     private (MemberId Id, ulong Term) _leader;
     private long _now;
 
     public NodeLoop(NodeLoopContext context)
     {
         (_context, _options) = (context, context.Options);
-        (_core, _disk) = (context.Core, context.Disk);
+        (_core, _shared, _disk) = (context.Core, context.Shared, context.Disk);
         _proposals = new OutstandingProposals(_options, context.Ids.NextNumber(), context.Start.Position.Index);
         _reads = new OutstandingReads(_options, (ulong)context.Ids.NextNumber());
         _changes = new OutstandingChanges(_options);
@@ -48,12 +49,13 @@ internal sealed class NodeLoop
     /// <exception cref="LogException">the disk failed or an entry cannot be applied: end the process</exception>
     public async Task RunAsync(CancellationToken ct)
     {
+        await using var library = await LibraryCluster.StartAsync(_shared, _options.Directory);
         using var clock = new TickClock(_context.Time, _options.Tick, _context.Wake.Set);
         try
         {
             while (true)
             {
-                RunIteration(clock);
+                await RunIterationAsync(library, clock);
                 await _context.Wake.WaitAsync(ct);
             }
         }
@@ -72,21 +74,34 @@ internal sealed class NodeLoop
         await _leadership.EndedAsync();
     }
 
-    private void RunIteration(TickClock clock)
+    private async ValueTask RunIterationAsync(LibraryCluster library, TickClock clock)
     {
-        Tick(clock.Take(_options.ElectionTicks));
-        _disk.RunCallbacks();
-        TakeMessages();
-        CheckLeader(); // first, so that new requests go to the current leader
-        TakeRequests();
-        TakeProposals();
+        lock (_shared.Lock)
+        {
+            Tick(clock.Take(_options.ElectionTicks));
+            _disk.RunCallbacks();
+            while (_context.Inbox.TryTake(out MemberId lost))
+                _core.PeerLost(lost);
+        }
+        await TakeMessagesAsync(library);
+        lock (_shared.Lock)
+        {
+            CheckLeader(); // first, so that new requests go to the current leader
+            TakeRequests();
+            TakeProposals();
+        }
+        await library.FollowCoreAsync();
         if (ProcessReady())
             _context.Wake.Set();
         _applier.TakeSnapshotIfDue();
-        // A single manager sends no heartbeats, and wakeups are most of its CPU time when idle.
-        var isOnlyMember = _core.Role == RaftRole.Leader && _core.Membership.Members is [_];
-        clock.WakeEvery(isOnlyMember ? _options.Election / 2 : _options.Tick);
-        _status.Publish(_applier.Index, _leadership.Current);
+        lock (_shared.Lock)
+        {
+            // A single manager sends no heartbeats, and wakeups are most of its CPU time when idle.
+            var isOnlyMember = _core.Role == RaftRole.Leader && _core.Membership.Members is [_];
+            clock.WakeEvery(isOnlyMember ? _options.Election / 2 : _options.Tick);
+            _leadership.EndIfSteppedDown(_core);
+            _status.Publish(_applier.Index, _leadership.Current);
+        }
         _reads.Complete(_applier.Index); // last, so that readers also see the membership at that index
     }
 
@@ -103,9 +118,20 @@ internal sealed class NodeLoop
                 + $"write within {_options.StopGrace.TotalSeconds:0.#} s. The manager stops without waiting "
                 + "for the write.", e);
         }
-        _disk.RunCallbacks();
+        lock (_shared.Lock)
+            _disk.RunCallbacks();
+        await AwaitCommitAsync();
         while (ProcessReady()) { } // the apply limit is unnecessary during shutdown
         _reads.Complete(_applier.Index);
+    }
+
+    /// <summary>The library's round for a durable entry may still be queued. It runs on the system's clock.</summary>
+    private async Task AwaitCommitAsync()
+    {
+        using var deadline = new CancellationTokenSource(_options.Heartbeat + _options.Election);
+        while (!deadline.IsCancellationRequested
+            && _shared.Read(static core => core.Role == RaftRole.Leader && core.Library.IsAwaited))
+            await _context.Wake.WaitAsync(deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private void Tick(int ticks)
@@ -139,15 +165,17 @@ internal sealed class NodeLoop
             _core.Tick();
     }
 
-    private void TakeMessages()
+    private async ValueTask TakeMessagesAsync(LibraryCluster library)
     {
-        while (_context.Inbox.TryTake(out MemberId lost))
-            _core.PeerLost(lost);
         for (var i = 0; i < MessagesPerIteration; i++)
         {
             if (!_context.Inbox.TryTake(out Message message))
                 return;
-            _core.Step(message);
+            Message? request;
+            lock (_shared.Lock)
+                request = _core.Step(message);
+            if (request is not null)
+                await library.DecideAsync(request);
         }
         _context.Wake.Set();
     }
@@ -192,13 +220,11 @@ internal sealed class NodeLoop
     {
         for (var applied = 0L; applied < AppliedBytesPerIteration;)
         {
-            var ready = _core.TakeReady();
-            CheckLeader();
-            UpdatePeers();
+            var ready = _shared.TakeReady();
+            lock (_shared.Lock)
+                CheckLeader();
             if (ready.IsEmpty)
                 return false;
-            foreach (var message in ready.Messages)
-                _context.Transport.Send(message);
             if (ready.Flush is { } flush)
                 _disk.Save(flush, installed => Flushed(flush, installed));
             foreach (var rejected in ready.Rejected)
@@ -223,15 +249,6 @@ internal sealed class NodeLoop
         _proposals.RequeueAll();
         _proposals.SendRequeued(_core, _now);
         _reads.Request(_core, _now);
-    }
-
-    /// <summary>A removed member stays connected until its removal commits, which may need its vote.</summary>
-    private void UpdatePeers()
-    {
-        var (now, before) = (_core.Membership, _core.PreviousMembership);
-        if (!ReferenceEquals(_connectedMemberships.Now, now) || !ReferenceEquals(_connectedMemberships.Before, before))
-            _context.Transport.SetPeers(now.Union(before));
-        _connectedMemberships = (now, before);
     }
 
     private void Flushed(Flush flush, InstalledSnapshot? installed)

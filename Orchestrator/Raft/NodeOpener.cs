@@ -1,5 +1,6 @@
 using Orchestrator.Core.Primitives;
 using Orchestrator.Raft.Algorithm;
+using Orchestrator.Raft.Library;
 using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Raft;
@@ -59,6 +60,7 @@ internal static class NodeOpener
             Options = options,
             Self = self,
             Core = core,
+            Shared = new SharedCore(core, self, context.Transport, wake.Set),
             Disk = new NodeDisk(opened.Storage, state.ReadSnapshot, wake.Set, context.Logger),
             State = state,
             Start = new AppliedState(start.Snapshot, start.Membership),

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Primitives;
 using Orchestrator.Core.Security;
 using Orchestrator.Raft.Algorithm;
+using Orchestrator.Raft.Library;
 using Orchestrator.Raft.Log;
 using Orchestrator.Raft.Transport;
 
@@ -34,6 +35,9 @@ internal sealed class NodeLoopContext
     public required MemberId Self { get; init; }
 
     public required RaftCore Core { get; init; }
+
+    /// <summary>Its lock guards <see cref="Core"/>.</summary>
+    public required SharedCore Shared { get; init; }
 
     public required NodeDisk Disk { get; init; }
 

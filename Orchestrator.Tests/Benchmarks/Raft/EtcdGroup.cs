@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
-using Orchestrator.Tests.Benchmarks.Peers;
 using Orchestrator.Tests.Integration.Peers;
 
 namespace Orchestrator.Tests.Benchmarks.Raft;

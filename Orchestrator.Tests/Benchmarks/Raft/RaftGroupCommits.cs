@@ -1,14 +1,11 @@
-using Orchestrator.Raft;
 using Orchestrator.Raft.Log;
-using Orchestrator.Tests.Benchmarks.Peers;
 
 namespace Orchestrator.Tests.Benchmarks.Raft;
 
 /// <summary>
-/// Measures commits of three managers (three processes, one disk), alternating with three-member groups of etcd and
-/// DotNext.Net.Cluster. The swarmnet and DotNext clients propose directly in the leader's process. The etcd clients run
-/// in this process and use gRPC without TLS. A client continues only after the leader has applied its commit and a
-/// majority has flushed it, assuming that the peers keep their guarantees.
+/// Measures commits of three managers (three processes, one disk), alternating with three members of etcd. The swarmnet
+/// clients propose directly in the leader's process. The etcd clients run in this process and use gRPC without TLS. A
+/// client continues only after the leader has applied its commit and a majority has flushed it.
 /// </summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class RaftGroupCommits
@@ -25,38 +22,27 @@ internal sealed class RaftGroupCommits
     internal static readonly bool WithPeers = Environment.GetEnvironmentVariable("SWARMNET_BENCH_PEERS") != "0";
 
     [Test]
-    public async Task Rates_beside_etcd_and_DotNext()
+    public async Task Rates_beside_etcd()
     {
         await using var group = await RaftGroupHost.StartAsync(daemons: 2);
-        await using var dotNext = await StartDotNextAsync();
         await using var etcd = WithPeers && EtcdGroup.IsInstalled ? await EtcdGroup.StartAsync() : null;
         var writers = await RaftGroupWriters.CreateAsync(group, Clients);
         var ours = new List<double>();
         var theirs = new List<double>();
-        var dotNexts = new List<double>();
         for (var round = -1; round < Rounds; round++)
         {
             var time = round < 0 ? LongWarmup : Turn;
             var load = await RaftGroupLoad.RunAsync(Clients, time, writers.WriteAsync);
             var other = etcd is null ? null : await RaftGroupLoad.RunAsync(
                 Clients, time, client => etcd.PutAsync(client, RaftGroupWriters.CommandBytes));
-            var (perSecond, _) = dotNext is null
-                ? default
-                : await dotNext.LoadAsync(Clients, time, RaftGroupWriters.CommandBytes);
             Assert.That(group.Leads, "another manager took over: the machine is too busy to measure");
             if (round < 0)
                 continue; // all are warm now
             ours.Add(load.PerSecond);
             theirs.Add(other?.PerSecond ?? 0);
-            dotNexts.Add(perSecond);
-            await TestContext.Out.WriteLineAsync(
-                $"{load.PerSecond:0} commits/s, DotNext {perSecond:0}, etcd {other?.PerSecond:0}");
+            await TestContext.Out.WriteLineAsync($"{load.PerSecond:0} commits/s, etcd {other?.PerSecond:0}");
         }
         Figures.Report("raft.commits_per_s", Figures.Median(ours), "1/s");
-        if (dotNext is null)
-            return;
-        Figures.Report("raft.dotnext_commits_per_s", Figures.Median(dotNexts), "1/s");
-        Figures.Report("raft.vs_dotnext.ratio", Ratio(ours, dotNexts), "");
         if (etcd is null)
         {
             await Console.Error.WriteLineAsync("etcd is not installed: nothing to compare with");
@@ -66,47 +52,31 @@ internal sealed class RaftGroupCommits
         Figures.Report("raft.vs_etcd.ratio", Ratio(ours, theirs), "");
     }
 
-    /// <summary>Compares one client's latency with DotNext and with the minimum: a flush and two round trips.</summary>
+    /// <summary>Compares one client's latency with the minimum: a flush and two round trips.</summary>
     [Test]
     public async Task Latency()
     {
         await using var group = await RaftGroupHost.StartAsync(daemons: 2);
-        await using var dotNext = await StartDotNextAsync();
         var writers = await RaftGroupWriters.CreateAsync(group, Clients);
-        if (dotNext is not null)
-        {
-            await dotNext.LoadAsync(Clients, Warmup, RaftGroupWriters.CommandBytes);
-            await dotNext.LoadAsync(1, LongWarmup, RaftGroupWriters.CommandBytes);
-        }
         await RaftGroupLoad.RunAsync(Clients, Warmup, writers.WriteAsync);
         await RaftGroupLoad.RunAsync(1, LongWarmup, writers.WriteAsync);
         var other = group.Manager.Group.Status.Members.First(member => member.Node != group.Self);
         var commits = new List<double>();
         var floors = new List<double>();
-        var dotNexts = new List<double>();
         for (var round = 0; round < Rounds; round++)
         {
             var load = await RaftGroupLoad.RunAsync(1, Turn, writers.WriteAsync);
             Assert.That(group.Leads, "another manager took over: the machine is too busy to measure");
             var flush = FlushSpeed.Measure(new PosixDisk(), group.Scratch, TimeProvider.System) / 1000;
             var trip = await RaftGroupPing.MeasureAsync(group, other);
-            var (_, median) = dotNext is null
-                ? default
-                : await dotNext.LoadAsync(1, Turn, RaftGroupWriters.CommandBytes);
             commits.Add(load.Median);
             floors.Add(flush + (2 * trip));
-            dotNexts.Add(median);
             await TestContext.Out.WriteLineAsync(
-                $"commit {load.Median:0.000} ms, flush {flush:0.000} ms, trip {trip:0.000} ms, DotNext {median:0.000} ms");
+                $"commit {load.Median:0.000} ms, flush {flush:0.000} ms, trip {trip:0.000} ms");
         }
         Figures.Report("raft.commit_p50_ms", Figures.Median(commits), "ms");
         Figures.Report("raft.commit_p50_floor_ms", Figures.Median(floors), "ms");
-        if (dotNext is not null)
-            Figures.Report("raft.dotnext_commit_p50_ms", Figures.Median(dotNexts), "ms");
     }
-
-    private static async Task<DotNextGroup?> StartDotNextAsync() =>
-        WithPeers ? await DotNextGroup.StartAsync(RaftNodeOptions.DefaultSnapshotEntries) : null;
 
     private static double Ratio(List<double> ours, List<double> theirs) =>
         Figures.Median(ours.Zip(theirs, (our, their) => our / their));

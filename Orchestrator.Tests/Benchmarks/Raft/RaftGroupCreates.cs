@@ -16,25 +16,34 @@ internal sealed class RaftGroupCreates
     public async Task Creates_of_many_clients()
     {
         var withEtcd = RaftGroupCommits.WithPeers && EtcdGroup.IsInstalled;
-        List<Turn> creates = [], puts = [];
+        List<Turn> creates = [], puts = [], baseline = [];
         for (var round = 0; round < Rounds; round++)
         {
             if (withEtcd && round % 2 == 1)
                 puts.Add(await PutAsync());
-            creates.Add(await CreateAsync());
+            if (ThreeManagers.Baseline is not null && round % 2 == 1)
+                baseline.Add(await CreateAsync(ThreeManagers.Baseline));
+            creates.Add(await CreateAsync(program: null));
+            if (ThreeManagers.Baseline is not null && round % 2 == 0)
+                baseline.Add(await CreateAsync(ThreeManagers.Baseline));
             if (withEtcd && round % 2 == 0)
                 puts.Add(await PutAsync());
         }
         Report("raft.api_creates", creates);
+        if (baseline.Count > 0)
+        {
+            Report("raft.baseline_creates", baseline);
+            ReportWithRange("raft.api_vs_baseline.ratio", [.. creates.Zip(baseline, (ours, other) => ours.Rate / other.Rate)], "");
+        }
         if (!withEtcd)
             return;
         Report("raft.etcd_puts", puts);
         ReportWithRange("raft.api_vs_etcd.ratio", [.. creates.Zip(puts, (ours, etcd) => ours.Rate / etcd.Rate)], "");
     }
 
-    private static async Task<Turn> CreateAsync()
+    private static async Task<Turn> CreateAsync(string? program)
     {
-        await using var managers = new ThreeManagers();
+        await using var managers = new ThreeManagers(program);
         await managers.StartAsync();
         var leader = await managers.LeaderAsync();
         var apis = Enumerable.Range(0, Clients).Select(_ => new ApiSocket(leader.Socket)).ToArray();

@@ -9,8 +9,8 @@ internal sealed class RaftGroupLeaderLoss
 {
     private static readonly int Kills = BenchmarkSize.Of(20, smoke: 1);
 
-    [Test]
-    public async Task Kill_to_the_next_accepted_write()
+    [TestCase("KILL", "loss"), TestCase("TERM", "stop")]
+    public async Task Signal_to_the_next_accepted_write(string signal, string name)
     {
         await using var managers = new ThreeManagers();
         await managers.StartAsync();
@@ -20,25 +20,27 @@ internal sealed class RaftGroupLeaderLoss
             var leader = await managers.LeaderAsync();
             var others = managers.All.Where(manager => manager != leader).ToArray();
             var start = Stopwatch.GetTimestamp();
-            Programs.Kill(leader.Pid);
-            await Task.WhenAny(others.Select((manager, at) => WriteAsync(manager, $"s{kill}-{at}")));
+            Programs.Kill(leader.Pid, signal);
+            await WriteUnderNewLeaderAsync(others[kill % 2], leader.Hostname, $"s{kill}");
             seconds.Add(Stopwatch.GetElapsedTime(start).TotalSeconds);
             await leader.ExitCodeAsync();
             await leader.StartAgainAsync();
             await managers.WaitCompleteAsync();
         }
         await TestContext.Out.WriteLineAsync(string.Join(' ', seconds.Select(each => $"{each:0.00}")));
-        Figures.Report("raft.leader_loss_to_write_s.median", Figures.Median(seconds), "s");
-        Figures.Report("raft.leader_loss_to_write_s.max", seconds.Max(), "s");
+        Figures.Report($"raft.leader_{name}_to_write_s.median", Figures.Median(seconds), "s");
+        Figures.Report($"raft.leader_{name}_to_write_s.max", seconds.Max(), "s");
     }
 
-    /// <summary>Retries until the write is accepted.</summary>
-    private static async Task WriteAsync(DaemonProcess manager, string name)
+    /// <summary>A stopping leader still accepts writes until it has transferred its leadership.</summary>
+    private static async Task WriteUnderNewLeaderAsync(DaemonProcess manager, string oldLeader, string name)
     {
         using var pause = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
         for (var attempt = 0; ; attempt++)
         {
-            if ((await manager.Api.PostAsync("/services/create", Service($"{name}-{attempt}"))).Status == 201)
+            var leader = GroupReadings.Leader(await manager.Api.ReadAsync("/nodes?consistency=stale"));
+            if (leader is not null && leader != oldLeader
+                && (await manager.Api.PostAsync("/services/create", Service($"{name}-{attempt}"))).Status == 201)
                 return;
             await pause.WaitForNextTickAsync();
         }

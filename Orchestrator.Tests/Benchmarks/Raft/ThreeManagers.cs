@@ -2,17 +2,21 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Benchmarks.Raft;
 
-/// <summary>Three daemons of the binary under test, with the defaults for heartbeat and election.</summary>
-internal sealed class ThreeManagers : IAsyncDisposable
+/// <summary>Three daemons, with the defaults for heartbeat and election.</summary>
+/// <param name="program">null for the binary under test</param>
+internal sealed class ThreeManagers(string? program = null) : IAsyncDisposable
 {
     private readonly List<DaemonProcess> _managers = [];
+
+    /// <summary>Another binary to compare with, or null.</summary>
+    public static string? Baseline => Environment.GetEnvironmentVariable("SWARMNET_BENCH_BASELINE") is { Length: > 0 } path ? path : null;
 
     public IReadOnlyList<DaemonProcess> All => _managers;
 
     public async Task StartAsync()
     {
         for (var host = 1; host <= 3; host++)
-            _managers.Add(await DaemonProcess.StartAsync(new DaemonSetup { Hostname = $"m{host}" }));
+            _managers.Add(await DaemonProcess.StartAsync(new DaemonSetup { Hostname = $"m{host}", Program = program ?? Programs.Swarmnet }));
         var address = await _managers[0].InitAsync();
         var token = (await _managers[0].SwarmnetAsync("join-token", "-q", "manager")).Succeeded();
         foreach (var manager in _managers.Skip(1))

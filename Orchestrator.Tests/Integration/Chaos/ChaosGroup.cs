@@ -9,15 +9,15 @@ namespace Orchestrator.Tests.Integration.Chaos;
 /// <param name="SmallDisk">the last manager's data directory is on a small disk</param>
 internal readonly record struct Surroundings(bool Hosts = false, bool SmallDisk = false);
 
-/// <summary>Three managers, each a real daemon process.</summary>
+/// <summary>A group of managers, each a real daemon process.</summary>
 internal sealed partial class ChaosGroup : IAsyncDisposable
 {
-    private const int Size = 3;
-
     private readonly List<DaemonProcess> _managers = [];
     private readonly List<string> _nodes = [];
 
-    private ChaosGroup(int snapshotEntries) => SnapshotEntries = snapshotEntries;
+    private ChaosGroup(int snapshotEntries, int size) => (SnapshotEntries, Size) = (snapshotEntries, size);
+
+    public int Size { get; }
 
     /// <summary>Log entries between snapshots.</summary>
     public int SnapshotEntries { get; }
@@ -36,16 +36,17 @@ internal sealed partial class ChaosGroup : IAsyncDisposable
     public int Leaderships => _managers.Sum(manager => LeadsNow().Count(manager.ReadLog()));
 
     /// <summary>Skips the test if the environment is unavailable.</summary>
-    public static async Task<ChaosGroup> StartAsync(Surroundings surroundings, int snapshotEntries)
+    public static async Task<ChaosGroup> StartAsync(
+        Surroundings surroundings, int snapshotEntries, int size = 3, string? program = null)
     {
-        var group = new ChaosGroup(snapshotEntries);
+        var group = new ChaosGroup(snapshotEntries, size);
         try
         {
             if (surroundings.Hosts)
-                group.Lab = await Lab.HostsAsync(Size);
+                group.Lab = await Lab.HostsAsync(size);
             if (surroundings.SmallDisk)
                 group.Disk = await SmallDisk.MountAsync(96);
-            await group.AssembleAsync();
+            await group.AssembleAsync(program ?? Programs.Swarmnet);
             return group;
         }
         catch
@@ -108,10 +109,10 @@ internal sealed partial class ChaosGroup : IAsyncDisposable
             await Lab.DisposeAsync();
     }
 
-    private async Task AssembleAsync()
+    private async Task AssembleAsync(string program)
     {
         for (var at = 0; at < Size; at++)
-            _managers.Add(DaemonProcess.Prepare(SetupOf(at)));
+            _managers.Add(DaemonProcess.Prepare(SetupOf(at) with { Program = program }));
         await StartAgainAsync();
         var address = await _managers[0].InitAsync(Lab?.Address(1) ?? "127.0.0.1");
         var token = (string)(await _managers[0].Api.ReadAsync("/swarm"))["JoinTokens"]!["Manager"]!;
@@ -135,8 +136,8 @@ internal sealed partial class ChaosGroup : IAsyncDisposable
 
     private string NameOf(DaemonProcess manager) => $"m{_managers.IndexOf(manager) + 1}";
 
-    /// <summary>Returns the leader named by itself and at least one other manager, or null.</summary>
-    private static string? AgreedBy(IReadOnlyCollection<KeyValuePair<string, string?>> reports) => reports
+    /// <summary>Returns the leader named by itself and by a majority, or null.</summary>
+    private string? AgreedBy(IReadOnlyCollection<KeyValuePair<string, string?>> reports) => reports
         .Where(report => report.Key == report.Value)
         .Select(report => report.Key)
         .FirstOrDefault(leader => reports.Count(report => report.Value == leader) > Size / 2);

@@ -13,8 +13,9 @@ internal static class ChaosScript
     public static ImmutableArray<string> Faults =>
         [.. (Setting("FAULTS") ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries)];
 
-    /// <summary>The implementation to test; null for swarmnet in all its fault environments.</summary>
-    public static string? Peer => Setting("PEER");
+    public static int Rounds => int.Parse(Setting("ROUNDS") ?? "1", CultureInfo.InvariantCulture);
+
+    public static int Managers => int.Parse(Setting("MANAGERS") ?? "3", CultureInfo.InvariantCulture);
 
     /// <summary>Prints and returns the configured seed, or a random one.</summary>
     public static int Seed()

@@ -2,10 +2,10 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Support.Raft;
 
-/// <summary>The real disk with hooks before each change, and with a count of the flushes.</summary>
-internal sealed class FaultyDisk : ILogDisk
+/// <summary>The real disk, or another, with hooks before each change, and with a count of the flushes.</summary>
+internal sealed class FaultyDisk(ILogDisk? inner = null) : ILogDisk
 {
-    private readonly PosixDisk _disk = new();
+    private readonly ILogDisk _disk = inner ?? new PosixDisk();
     private int _flushes;
 
     public int Flushes => Volatile.Read(ref _flushes);

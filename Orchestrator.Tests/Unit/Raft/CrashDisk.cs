@@ -99,6 +99,13 @@ internal sealed class CrashDisk : ILogDisk
         _lastOperation = lastOperation;
     }
 
+    /// <summary>Makes all further operations fail.</summary>
+    public void Fail()
+    {
+        lock (_gate)
+            _lastOperation = Math.Min(_lastOperation, _operations);
+    }
+
     /// <summary>Simulates power loss and writes the surviving files to another directory.</summary>
     /// <param name="survives">By file name, whether an unflushed directory change is kept. Null: random.</param>
     public void Crash(string target, Func<string, bool>? survives = null)

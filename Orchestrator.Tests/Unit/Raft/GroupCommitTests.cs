@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Orchestrator.Raft;
 using Orchestrator.Raft.Algorithm;
 using Orchestrator.Raft.Log;
@@ -49,16 +50,17 @@ public sealed class GroupCommitTests
         await using var group = await NodeGroup.StartAsync(3);
         var leader = await group.LeaderAsync();
         await group.ProposeAsync(leader, "the first makes the segment");
-        var (follower, appends) = (group.Followers(leader).First().Id, new List<int>());
+        var (follower, appends) = (group.Followers(leader).First().Id, new ConcurrentQueue<int>());
         group.Network.Copies = message =>
         {
             if (message is Message.Append { Entries.IsEmpty: false } append && message.To == follower)
-                appends.Add(append.Entries.Length);
+                appends.Enqueue(append.Entries.Length);
             return 1;
         };
         using var hold = new HeldFlush(group.Disks[leader.Id]);
         List<Task> proposals = [leader.ProposeAsync("held")];
         await hold.Reached;
+        await Eventually.True("the first append", () => !appends.IsEmpty);
         for (var i = 0; i < 10; i++)
         {
             proposals.Add(leader.ProposeAsync($"{i}"));
@@ -66,6 +68,7 @@ public sealed class GroupCommitTests
         }
         hold.Release();
         await Task.WhenAll(proposals).WaitAsync(Timeout);
+        await Eventually.True("all appends", () => appends.Sum() >= proposals.Count);
         Assert.That(appends, Is.EqualTo(new[] { 1, 10 }));
     }
 

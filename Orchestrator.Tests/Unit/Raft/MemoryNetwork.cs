@@ -39,6 +39,11 @@ internal sealed class MemoryNetwork : IAsyncDisposable
             (_cut[new Link(member, other)], _cut[new Link(other, member)]) = (isCut, isCut);
     }
 
+    /// <summary>Cuts one direction of a link.</summary>
+    public void Cut(MemberId from, MemberId to) => _cut[new Link(from, to)] = true;
+
+    public void Heal() => _cut.Clear();
+
     /// <summary>Delays new messages to the member until the network is released.</summary>
     public void HoldTo(MemberId member, IEnumerable<MemberId> others)
     {

@@ -9,8 +9,8 @@ using Orchestrator.Tests.Support.Raft;
 namespace Orchestrator.Tests.Unit.Raft;
 
 /// <summary>
-/// Raft members with real disks, an in-memory network and a fake clock. The clock advances only when all members are
-/// idle, so a slow machine does not affect the result.
+/// Raft members with real disks, an in-memory network and a fake clock. The clock advances only when all members and
+/// their libraries are idle, so a slow machine does not affect the result.
 /// </summary>
 internal sealed class NodeGroup : IAsyncDisposable
 {
@@ -107,7 +107,7 @@ internal sealed class NodeGroup : IAsyncDisposable
     /// <summary>Waits until all members and the network are idle.</summary>
     public async Task SettleAsync()
     {
-        for (var quiet = 0; quiet < 2;)
+        for (var quiet = 0; quiet < 3;)
         {
             var before = Network.Sent;
             foreach (var member in _members.Where(member => member.IsRunning))
@@ -115,7 +115,9 @@ internal sealed class NodeGroup : IAsyncDisposable
             var isQuiet = Network.IsIdle && Network.Sent == before
                 && _members.All(member => !member.IsRunning || member.HasNoPendingWork);
             quiet = isQuiet ? quiet + 1 : 0;
-            if (!isQuiet)
+            if (_members.Exists(member => member is { IsRunning: true, IsCampaigning: true }))
+                await Task.Delay(TimeSpan.FromMilliseconds(2)); // the library's timer runs on the system's clock
+            else if (!isQuiet)
                 await Task.Yield();
         }
     }
@@ -156,6 +158,7 @@ internal sealed class GroupMember(
 {
     private CancellationTokenSource _stop = new();
     private Task _loop = Task.CompletedTask;
+    private volatile bool _awaitsLibrary;
 
     public MemberId Id => self.Id;
 
@@ -171,7 +174,9 @@ internal sealed class GroupMember(
 
     public MemberStatus Status => Node.Status;
 
-    public bool HasNoPendingWork => Status is { IsWriting: false } status && status.AppliedIndex == status.CommitIndex;
+    public bool HasNoPendingWork => !_awaitsLibrary && Status is { IsWriting: false } status && status.AppliedIndex == status.CommitIndex;
+
+    public bool IsCampaigning => _awaitsLibrary && Status.Role != RaftRole.Leader;
 
     /// <summary>Null while this member is not the leader.</summary>
     public Leadership? Leadership
@@ -226,5 +231,5 @@ internal sealed class GroupMember(
         Node.ProposeAsync(Encoding.UTF8.GetBytes(command), ct).AsTask();
 
     /// <summary>Completes after one iteration of the node's loop.</summary>
-    public Task TurnAsync() => Node.CallAsync(_ => { }, default);
+    public Task TurnAsync() => Node.CallAsync(core => _awaitsLibrary = core.Library.IsAwaited, default);
 }

@@ -65,7 +65,8 @@ public sealed class TidyTests
     public void No_regions_events_or_async_void()
     {
         var offences = SourceTree.Product.SelectMany(file => file.Root.DescendantNodes(descendIntoTrivia: true)
-            .Where(node => node is RegionDirectiveTriviaSyntax or EventFieldDeclarationSyntax or EventDeclarationSyntax
+            .Where(node => node is RegionDirectiveTriviaSyntax or EventFieldDeclarationSyntax
+                    or EventDeclarationSyntax { ExplicitInterfaceSpecifier: null } // a package's interface may require one
                 || node is MethodDeclarationSyntax { ReturnType: PredefinedTypeSyntax { Keyword.RawKind: (int)SyntaxKind.VoidKeyword } } method
                     && method.Modifiers.Any(SyntaxKind.AsyncKeyword))
             .Select(node => $"{file.Path}: {node.ToString().Split('\n')[0]}"));

@@ -1,6 +1,7 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Leader election with pre-vote: requests and grants votes.</summary>
+/// <summary>Decides when the library may campaign, and carries its requests for votes to the peers. The library's own
+/// timer cannot be shortened for a lost leader or a transfer, nor extended for a busy leader.</summary>
 /// <remarks>A leader is "busy" if its heartbeat is late but its host still acknowledges TCP data. Followers give
 /// it a grace period before they campaign, and meanwhile probe it with ReadIndex requests.</remarks>
 internal sealed class Election(RaftState state)
@@ -8,7 +9,8 @@ internal sealed class Election(RaftState state)
     /// <summary>The ID of a ReadIndex request that only probes a late leader. Every version responds to it.</summary>
     public const ulong ProbeRequestId = 0;
 
-    private readonly HashSet<MemberId> _granted = [];
+    /// <summary>The term for which the leader has asked this member to campaign.</summary>
+    private ulong _transferTerm;
 
     /// <summary>A member does not campaign while its disk is stalled or a snapshot is replacing its log.</summary>
     private bool CanCampaign => IsEligible && !state.DiskIsStalled && !state.Disk.IsInstalling;
@@ -39,7 +41,7 @@ internal sealed class Election(RaftState state)
         if (!state.Timer.IsExpired && !IsSoleVoter)
             return;
         if (CanCampaign)
-            StartPreVote();
+            state.BecomePreCandidate();
         else
             state.ForgetLeader();
     }
@@ -51,94 +53,102 @@ internal sealed class Election(RaftState state)
             state.Timer.EndGrace();
     }
 
-    /// <summary>Leadership transfer: campaigns immediately, without a pre-vote.</summary>
+    /// <summary>Leadership transfer: campaigns without a pre-vote.</summary>
     public void OnTimeoutNow(Message.TimeoutNow message)
     {
-        if (state.Role == RaftRole.Follower && state.Leader == message.From && CanCampaign)
-            Campaign(isTransfer: true);
+        if (state.Role != RaftRole.Follower || state.Leader != message.From || !CanCampaign)
+            return;
+        state.BecomeCandidate();
+        _transferTerm = state.Term;
     }
 
     /// <summary>A vote request that would disrupt an active leader is ignored, and does not raise the term.</summary>
     public bool Ignores(Message message) => message is Message.Vote { IsTransfer: false } && HasLeader;
 
-    public void OnPreVote(Message.PreVote request)
+    public bool MayVoteFor(MemberId candidate) =>
+        state.Disk.Current.Vote == candidate || (state.Disk.Current.Vote.IsNone && state.Leader.IsNone);
+
+    /// <summary>Whether the library is asked to compare the logs. Otherwise the request is refused.</summary>
+    public bool Considers(Message.PreVote request) =>
+        !HasLeader && (request.Term > state.Term || MayVoteFor(request.From));
+
+    public void Reply(Message.PreVote request, bool granted) => state.Outbox.SendImmediately(
+        new Message.PreVoteReply(state.Self, request.From, granted ? request.Term : state.Term, granted));
+
+    public void Reply(Message.Vote request, bool granted) => state.Outbox.Send(
+        new Message.VoteReply(state.Self, request.From, state.Term, granted && request.Term == state.Term));
+
+    /// <summary>A candidate needs no other pre-vote. The library gives up a vote sooner than a slow disk or network
+    /// completes it, and then continues the same election from here.</summary>
+    public void RequestPreVote(MemberId member, LogPosition last, Action<bool> answer)
     {
-        var granted = !HasLeader && IsUpToDate(request.Last) && (request.Term > state.Term || MayVoteFor(request.From));
-        var term = granted ? request.Term : state.Term;
-        state.Outbox.SendImmediately(new Message.PreVoteReply(state.Self, request.From, term, granted));
+        if (state.Role == RaftRole.Candidate)
+        {
+            answer(true);
+            return;
+        }
+        state.Ballot.Await(member, answer);
+        if (state.Role != RaftRole.PreCandidate || state.Ballot.IsOpen)
+            return;
+        state.Ballot.IsOpen = true;
+        foreach (var voter in OtherVoters())
+            state.Outbox.SendImmediately(new Message.PreVote(state.Self, voter, state.Term + 1, last));
+        Count(state.Self);
     }
 
-    public void OnVote(Message.Vote request)
+    public void BecomeCandidateIfPreVoteWon()
     {
-        var granted = MayVoteFor(request.From) && IsUpToDate(request.Last);
-        if (granted)
-            state.VoteFor(request.From);
-        state.Outbox.Send(new Message.VoteReply(state.Self, request.From, state.Term, granted));
+        if (state.Role == RaftRole.PreCandidate && state.Ballot.IsWon)
+            state.BecomeCandidate();
+    }
+
+    public void RequestVote(MemberId member, ulong term, LogPosition last, Action<bool> answer)
+    {
+        if (state.Role != RaftRole.Candidate || term != state.Term)
+        {
+            answer(false);
+            return;
+        }
+        state.Ballot.Await(member, answer);
+        if (state.Ballot.IsOpen)
+            return;
+        state.Ballot.IsOpen = true;
+        foreach (var voter in OtherVoters())
+            state.Outbox.Send(new Message.Vote(state.Self, voter, term, last, IsTransfer: term == _transferTerm));
+    }
+
+    public void BecomeLeaderIfWon(ulong term)
+    {
+        if (state.Role == RaftRole.Candidate && term == state.Term && state.Ballot.IsWon)
+            state.BecomeLeader();
     }
 
     public void OnPreVoteReply(Message.PreVoteReply reply)
     {
         if (reply.Granted && state.Role == RaftRole.PreCandidate && reply.Term == state.Term + 1)
-            CountVote(reply.From);
+            Count(reply.From);
     }
 
     public void OnVoteReply(Message.VoteReply reply)
     {
         if (reply.Granted && state.Role == RaftRole.Candidate)
-            CountVote(reply.From);
+            Count(reply.From);
     }
 
     /// <summary>Called once the term and vote are on disk. Only then may a candidate count its own vote.</summary>
     public void OnHardStateDurable()
     {
         if (state.Role == RaftRole.Candidate)
-            CountVote(state.Self);
+            Count(state.Self);
     }
 
-    private void StartPreVote()
+    private void Count(MemberId voter)
     {
-        state.BecomePreCandidate();
-        _granted.Clear();
-        SendToVoters(to => new Message.PreVote(state.Self, to, state.Term + 1, state.Log.Last));
-        CountVote(state.Self);
+        state.Ballot.Grant(voter);
+        if (state.Role == RaftRole.PreCandidate || state.Disk.IsTermDurable)
+            state.Ballot.DecideIfQuorum(state.Members.Effective);
     }
 
-    private void Campaign(bool isTransfer)
-    {
-        state.BecomeCandidate();
-        _granted.Clear();
-        SendToVoters(to => new Message.Vote(state.Self, to, state.Term, state.Log.Last, isTransfer));
-    }
-
-    private void CountVote(MemberId voter)
-    {
-        _granted.Add(voter);
-        var votes = state.Members.Effective.Members.Count(member => member.IsVoter && _granted.Contains(member.Id));
-        if (votes < state.Members.Effective.Quorum())
-            return;
-        if (state.Role == RaftRole.PreCandidate)
-            Campaign(isTransfer: false);
-        else if (state.Disk.IsTermDurable)
-            state.BecomeLeader();
-    }
-
-    private void SendToVoters(Func<MemberId, Message> request)
-    {
-        foreach (var member in state.Members.Effective.Members)
-        {
-            if (!member.IsVoter || member.Id == state.Self)
-                continue;
-            var message = request(member.Id);
-            if (message is Message.PreVote)
-                state.Outbox.SendImmediately(message);
-            else
-                state.Outbox.Send(message);
-        }
-    }
-
-    private bool MayVoteFor(MemberId candidate) =>
-        state.Disk.Current.Vote == candidate || (state.Disk.Current.Vote.IsNone && state.Leader.IsNone);
-
-    private bool IsUpToDate(LogPosition last) =>
-        last.Term > state.Log.Last.Term || (last.Term == state.Log.Last.Term && last.Index >= state.Log.Last.Index);
+    private IEnumerable<MemberId> OtherVoters() => state.Members.Effective.Members
+        .Where(member => member.IsVoter && member.Id != state.Self).Select(member => member.Id);
 }

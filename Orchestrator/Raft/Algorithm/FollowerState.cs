@@ -2,7 +2,8 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>The follower's side of replication: appends the leader's entries and acknowledges durable ones.</summary>
+/// <summary>The follower's side of replication. Stores the entries that the library accepts, and acknowledges them once
+/// they are durable.</summary>
 internal sealed class FollowerState(RaftState state)
 {
     private ulong _term;
@@ -19,19 +20,56 @@ internal sealed class FollowerState(RaftState state)
     /// <summary>The log matches the leader's up to here. Committed entries always do: every leader has them.</summary>
     private ulong KnownMatch => Math.Max(_matched, state.Commit);
 
-    public void OnAppend(Message.Append append)
+    /// <returns>the append for the library to check, without what a snapshot covers; null if it is settled</returns>
+    public Message.Append? OnAppend(Message.Append append)
     {
         if (!IsWellFormed(append) || DetectDataLoss(append))
-            return;
+            return null;
         ResetOnNewTerm();
         state.BecomeFollower(append.From);
         _round = Math.Max(_round, append.ReadRound);
         if (state.Disk.IsInstalling) // a snapshot is about to replace the log, so the entries are ignored
+        {
             Accept();
-        else if (append.Previous.Index > state.Commit && !state.Log.Contains(append.Previous))
+            return null;
+        }
+        var start = state.Log.Base;
+        return append.Previous.Index >= start.Index
+            ? append
+            : append with { Previous = start, Entries = append.Entries.RemoveAll(entry => entry.Index <= start.Index) };
+    }
+
+    /// <summary>Stores entries that follow a matching one. Conflicting uncommitted entries are truncated.</summary>
+    public void Store(ulong previous, IEnumerable<LogEntry> entries)
+    {
+        var end = previous;
+        foreach (var entry in entries)
+        {
+            end = entry.Index;
+            if (!state.Log.Contains(entry.Position))
+                Append(entry);
+        }
+        _matched = Math.Max(_matched, end);
+    }
+
+    /// <summary>The index may be a late one from this member's own leadership, so it is capped.</summary>
+    public void CommitTo(ulong index)
+    {
+        ResetOnNewTerm();
+        state.CommitTo(Math.Min(index, KnownMatch));
+    }
+
+    public void Reply(Message.Append append, bool accepted)
+    {
+        if (!accepted)
+        {
             Reject(append.Previous);
-        else
-            AppendEntries(append);
+            return;
+        }
+        _isAckPending |= append.Entries.Length > 0 && state.Log.Durable < KnownMatch;
+        // A heartbeat is acknowledged at once. Entries wait for their flush, after which OnDurable acknowledges them.
+        if (append.Entries.IsEmpty || !_isAckPending)
+            Accept();
     }
 
     public void OnDurable()
@@ -42,45 +80,18 @@ internal sealed class FollowerState(RaftState state)
         _isAckPending = state.Log.Durable < KnownMatch;
     }
 
-    private void AppendEntries(Message.Append append)
+    private void Append(LogEntry entry)
     {
-        if (append.Previous.Index >= state.Log.Base.Index && !state.Log.Contains(append.Previous))
-            throw Conflict(append, append.Previous.Index);
-        // Skips the entries that the log already has, or that a snapshot covers (up to Base).
-        var first = 0;
-        while (first < append.Entries.Length && (append.Entries[first].Index <= state.Log.Base.Index
-            || state.Log.Contains(append.Entries[first].Position)))
-            first++;
-        AppendFrom(append, first);
-        var end = append.Previous.Index + (ulong)append.Entries.Length;
-        _matched = Math.Max(_matched, Math.Min(end, state.Log.Last.Index));
-        state.CommitTo(Math.Min(append.Commit, KnownMatch));
-        _isAckPending |= append.Entries.Length > 0 && state.Log.Durable < KnownMatch;
-        // A heartbeat is acknowledged at once. Entries wait for their flush, after which OnDurable acknowledges them.
-        if (append.Entries.IsEmpty || !_isAckPending)
-            Accept();
-    }
-
-    /// <summary>Appends from <paramref name="first"/> on, truncating conflicting uncommitted entries.</summary>
-    private void AppendFrom(Message.Append append, int first)
-    {
-        if (first == append.Entries.Length)
-            return;
-        var index = append.Entries[first].Index;
-        if (index <= state.Log.Last.Index)
+        if (entry.Index <= state.Log.Last.Index)
         {
-            if (index <= KnownMatch)
-                throw Conflict(append, index);
-            state.Log.Truncate(index);
-            state.Members.Truncate(index);
+            if (entry.Index <= KnownMatch)
+                throw Conflict(entry.Index);
+            state.Log.Truncate(entry.Index);
+            state.Members.Truncate(entry.Index);
         }
-        for (var i = first; i < append.Entries.Length; i++)
-        {
-            var entry = append.Entries[i];
-            state.Log.Append(entry);
-            if (entry.Kind == EntryKind.Membership)
-                state.Members.Append(entry.Index, MembershipCodec.Decode(entry.Payload.Span));
-        }
+        state.Log.Append(entry);
+        if (entry.Kind == EntryKind.Membership)
+            state.Members.Append(entry.Index, MembershipCodec.Decode(entry.Payload.Span));
     }
 
     /// <summary>Until the term is durable, acknowledgements are deferred and merged into one.</summary>
@@ -90,16 +101,18 @@ internal sealed class FollowerState(RaftState state)
         if (!state.Disk.IsTermDurable)
             return;
         var match = Math.Min(KnownMatch, state.Log.Durable);
-        Reply(accepted: true, state.Log.PositionAt(match), rejected: 0);
+        Send(accepted: true, state.Log.PositionAt(match), rejected: 0);
     }
 
     private void Reject(LogPosition previous)
     {
+        if (previous.Index <= state.Commit)
+            throw Conflict(previous.Index);
         var hint = Math.Max(state.Commit, state.Log.FindConflict(previous with { Index = previous.Index - 1 }));
-        Reply(accepted: false, state.Log.PositionAt(hint), previous.Index);
+        Send(accepted: false, state.Log.PositionAt(hint), previous.Index);
     }
 
-    private void Reply(bool accepted, LogPosition match, ulong rejected) => state.Outbox.Send(
+    private void Send(bool accepted, LogPosition match, ulong rejected) => state.Outbox.Send(
         new Message.AppendReply(state.Self, state.Leader, state.Term, accepted, match, _round) { Rejected = rejected });
 
     private void ResetOnNewTerm()
@@ -122,8 +135,8 @@ internal sealed class FollowerState(RaftState state)
         return true;
     }
 
-    private static InvariantException Conflict(Message.Append append, ulong index) => new(
-        $"leader {append.From} of term {append.Term} contradicts entry {index}, which is committed or its own");
+    private InvariantException Conflict(ulong index) => new(
+        $"leader {state.Leader} of term {state.Term} contradicts entry {index}, which is committed or its own");
 
     private static bool IsWellFormed(Message.Append append)
     {
@@ -135,6 +148,6 @@ internal sealed class FollowerState(RaftState state)
                 return false;
             last = entry.Position;
         }
-        return last.Term <= append.Term;
+        return last.Term <= append.Term && append.Previous.Index < long.MaxValue; // the library's indexes are signed
     }
 }

@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>The leader's state for one term: accepts proposals, replicates, commits and serves reads.</summary>
+/// <summary>The leader's state for one term: accepts proposals, commits and serves reads.</summary>
 internal sealed class LeaderState
 {
     private readonly RaftState _state;
@@ -16,9 +16,8 @@ internal sealed class LeaderState
 
     private long _uncommittedBytes;
 
-    /// <summary>The latest round number. Followers echo it, which proves contact after the round began. A round
-    /// begins to confirm reads (ReadIndex), or to confirm that a removed member has seen its removal commit.</summary>
-    private ulong _round;
+    /// <summary>The highest index that the library has committed.</summary>
+    private ulong _libraryCommit;
 
     private int _ticksSinceHeartbeat;
     private bool _hasReplacedSnapshot;
@@ -38,6 +37,17 @@ internal sealed class LeaderState
 
     public IReadOnlyList<ReplicationProgress> Members => _table.Members;
 
+    public Replication Replication => _replication;
+
+    /// <summary>Whether the library has yet to commit entries that a quorum has made durable.</summary>
+    public bool AwaitsCommit => IsNewAndOfThisTerm(DurableOnQuorum);
+
+    private ulong DurableOnQuorum => _table.QuorumValue(_state.Log.Durable, static progress => progress.Match);
+
+    /// <summary>The latest round number. Followers echo it, which proves contact after the round began. A round
+    /// begins to confirm reads (ReadIndex), or to confirm that a removed member has seen its removal commit.</summary>
+    private ulong Round => _replication.ReadRound;
+
     private bool HasCommittedInTerm => _state.Commit >= _termNoOpIndex;
 
     private int ElectionTicks => _state.Options.ElectionTicks;
@@ -51,20 +61,34 @@ internal sealed class LeaderState
         _termNoOpIndex = _state.Log.Last.Index;
     }
 
-    public void End() => _reads.RejectAll();
+    public void End()
+    {
+        _reads.RejectAll();
+        foreach (var progress in _table.Members)
+            progress.InFlight?.TryAnswer(Replication.Unreachable);
+    }
+
+    public ReplicationProgress? Find(MemberId id) => _table.Find(id);
+
+    public void OnLibraryCommit(ulong index)
+    {
+        _libraryCommit = Math.Max(_libraryCommit, index);
+        Commit();
+    }
 
     public void Tick(Predicate<MemberId> isHostUp)
     {
         var heartbeat = ++_ticksSinceHeartbeat >= _state.Options.HeartbeatTicks;
         if (heartbeat)
             _ticksSinceHeartbeat = 0;
-        _replication.Tick(heartbeat);
+        _replication.Tick(heartbeat, isHostUp);
         _transfer.Tick();
         _removals.Tick();
         // The disk lags only if followers have written first. If all disks are slow, another leader would be no faster.
         if (_state.Commit > _state.Log.Durable)
             _diskLagTicks++;
-        if (!_table.HasActiveQuorum(isHostUp))
+        // The library checks the quorum, but counts a leader that is removing itself as a voter.
+        if (!_state.IsVoter && _table.QuorumValue(0, static peer => peer.IsSilent ? 0UL : 1) == 0)
             _state.StepDown(StepDownCause.NoQuorum);
         else if (_diskLagTicks >= ElectionTicks + _state.Options.GraceTicks)
             TransferAndStepDown(StepDownCause.SlowDisk);
@@ -74,8 +98,8 @@ internal sealed class LeaderState
     public void Send()
     {
         if (_reads.IsRoundDue && HasCommittedInTerm)
-            _reads.BeginRound(++_round);
-        _replication.SendAll(_round);
+            _reads.BeginRound(++_replication.ReadRound);
+        _replication.SendAll();
         ConfirmReads();
     }
 
@@ -130,7 +154,7 @@ internal sealed class LeaderState
     {
         if (_table.Find(reply.From) is not { } progress)
             return;
-        progress.OnReply(Math.Min(reply.ReadRound, _round));
+        progress.OnReply(Math.Min(reply.ReadRound, Round));
         var hasAdvanced = _replication.OnReply(progress, reply);
         _transfer.Advance();
         _removals.OnReply(progress);
@@ -144,7 +168,7 @@ internal sealed class LeaderState
         if (_table.Find(reply.From) is not { } progress)
             return;
         progress.OnReply(0);
-        _replication.Snapshots.OnReply(progress, reply);
+        _replication.OnReply(progress, reply);
     }
 
     public void OnDurable()
@@ -179,32 +203,30 @@ internal sealed class LeaderState
         _hasReplacedSnapshot = true;
     }
 
-    /// <summary>The connection broke and in-flight appends are lost, so replication returns to probing.</summary>
-    public void OnPeerLost(MemberId peer)
-    {
-        if (_table.Find(peer) is { State: ProgressState.Replicating } progress)
-            progress.Probe(progress.Match + 1);
-    }
-
     private void Append(EntryKind kind, ReadOnlyMemory<byte> payload)
     {
         _state.Log.Append(new LogEntry(_state.Log.Last.Index + 1, _state.Term, kind, payload));
         _uncommittedBytes += RaftLog.SizeOf(payload.Length);
+        _replication.IsRoundDue = true;
     }
 
     /// <summary>Only entries of the current term are committed by counting replicas: an older entry on a quorum can
     /// still be overwritten until an entry of this term is committed after it.</summary>
+    private bool IsNewAndOfThisTerm(ulong index) => index > _state.Commit && _state.Log.TermAt(index) == _state.Term;
+
+    /// <summary>The library's index is capped. It is the median of the members that have replied, which in a group of
+    /// five can be an index that only two have. It also counts the leader before its write is durable.</summary>
     private void Commit()
     {
-        var quorumIndex = _table.QuorumValue(_state.Log.Durable, static progress => progress.Match);
-        if (quorumIndex <= _state.Commit || _state.Log.TermAt(quorumIndex) != _state.Term)
+        var quorumIndex = Math.Min(_libraryCommit, DurableOnQuorum);
+        if (!IsNewAndOfThisTerm(quorumIndex))
             return;
         _uncommittedBytes -= _state.Log.SizeBetween(_state.Commit, quorumIndex);
         Invariant.Require(_uncommittedBytes >= 0, "what is committed was counted when it came"); // counted by Append
         _state.CommitTo(quorumIndex);
         // A removed member that echoes a later round has learned that its removal is committed.
         if (_removals.IsAnyCommittedBy(quorumIndex))
-            _removals.OnCommitted(++_round);
+            _removals.OnCommitted(++_replication.ReadRound);
         if (!_state.Members.HasUncommitted && !_state.IsVoter)
             TransferAndStepDown(StepDownCause.NoLongerVoter);
     }
@@ -221,7 +243,7 @@ internal sealed class LeaderState
     private void ConfirmReads()
     {
         if (_reads.IsConfirming)
-            _reads.Confirm(_table.QuorumValue(_round, static progress => progress.AckedRound));
+            _reads.Confirm(_table.QuorumValue(Round, static progress => progress.AckedRound));
     }
 
     /// <summary>A lagging voter would delay commits, so a learner may be at most one append batch behind.</summary>
@@ -231,7 +253,7 @@ internal sealed class LeaderState
 
     private bool IsCaughtUp(MemberId id)
     {
-        if (_table.Find(id) is not { State: ProgressState.Replicating } progress
+        if (_table.Find(id) is not { NeedsSnapshot: false, Match: > 0 } progress
             || progress.TicksSinceReply >= ElectionTicks)
             return false;
         var last = _state.Log.Last.Index;

@@ -53,6 +53,8 @@ internal sealed class Outbox
 
     public void RejectForward(RejectedForward forward) => _rejected.Add(forward);
 
+    public ImmutableArray<Message> TakeMessages() => Take(_messages);
+
     public Ready Drain(Flush? flush, ImmutableArray<LogEntry> committed) => new()
     {
         Messages = Take(_messages),

@@ -36,7 +36,11 @@ internal sealed class ProgressTable(RaftState state)
     }
 
     /// <summary>Stops replicating to a removed member that has seen its removal or is unreachable.</summary>
-    public void Drop(ReplicationProgress progress) => _members.Remove(progress);
+    public void Drop(ReplicationProgress progress)
+    {
+        progress.InFlight?.TryAnswer(Replication.Unreachable);
+        _members.Remove(progress);
+    }
 
     /// <summary>The highest value, such as a match index, that a quorum of voters has reached.</summary>
     /// <param name="own">this member's value</param>
@@ -51,22 +55,9 @@ internal sealed class ProgressTable(RaftState state)
         return Quorum.MajorityValue(reached);
     }
 
-    /// <summary>Raft's CheckQuorum: whether a quorum has responded within the election timeout. A peer whose host is up
-    /// may only be busy, so it gets an additional grace period.</summary>
-    public bool HasActiveQuorum(Predicate<MemberId> isHostUp)
-    {
-        var (timeout, grace) = (state.Options.ElectionTicks, state.Options.GraceTicks);
-        // The host check costs a system call, so the common case skips it.
-        return IsQuorum(peer => peer.TicksSinceReply < timeout)
-            || IsQuorum(peer =>
-                peer.TicksSinceReply < timeout || (peer.TicksSinceReply < timeout + grace && isHostUp(peer.Id)));
-    }
-
     /// <summary>The most up-to-date of the recently active voters.</summary>
     public ReplicationProgress? BestVoter(int ticks) =>
         _voters.Where(progress => progress.TicksSinceReply < ticks).MaxBy(progress => progress.Match);
 
     public ReplicationProgress? FindVoter(MemberId id) => _voters.FirstOrDefault(progress => progress.Id == id);
-
-    private bool IsQuorum(Predicate<ReplicationProgress> counts) => QuorumValue(1, peer => counts(peer) ? 1UL : 0) == 1;
 }

@@ -2,8 +2,10 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>One Raft member as a deterministic state machine, called from a single loop. Its state changes only in
-/// these calls, and <see cref="TakeReady"/> returns the I/O to perform.</summary>
+/// <summary>One Raft member's log, membership and peer protocol, as a deterministic state machine. Its state changes
+/// only in these calls and in those of <see cref="Library"/>. <see cref="TakeReady"/> returns the I/O to perform.
+/// </summary>
+/// <remarks>It wins no election, accepts no entry and commits nothing without the consensus library.</remarks>
 internal sealed class RaftCore
 {
     /// <summary>The most that one message can raise the term, so that it cannot exhaust all terms. No real group is
@@ -23,7 +25,10 @@ internal sealed class RaftCore
         _senders = new SenderCheck(_state, _election);
         _follower = new FollowerState(_state);
         _snapshots = new SnapshotReceiver(_state, start.Received);
+        Library = new LibraryPort(_state, _election, _follower);
     }
+
+    public LibraryPort Library { get; }
 
     public RaftRole Role => _state.Role;
 
@@ -53,7 +58,7 @@ internal sealed class RaftCore
         :
         [
             .. leader.Members.Select(member => new MemberProgress(
-                member.Id, member.Match, member.State, member.TicksSinceReply < _state.Options.ElectionTicks)),
+                member.Id, member.Match, member.TicksSinceReply < _state.Options.ElectionTicks)),
         ];
 
     public StepDownCause LastStepDown => _state.LastStepDown;
@@ -78,21 +83,24 @@ internal sealed class RaftCore
     }
 
     /// <summary>Handles a message. Stale, duplicate or unexpected messages have no effect.</summary>
-    public void Step(Message message)
+    /// <returns>a request for the library to decide before any other input, see <see cref="LibraryPort.Reply"/>
+    /// </returns>
+    public Message? Step(Message message)
     {
         if (_state.LostData is not null || !_senders.Accepts(message))
-            return;
+            return null;
         if (message.Term < _state.Term)
             RejectStaleTerm(message);
         else if (message.Term == _state.Term || KeepsTerm(message))
-            Dispatch(message);
+            return Dispatch(message);
         else if (message.Term - _state.Term > MaxTermJump)
             _state.EnterTerm(_state.Term + MaxTermJump);
         else if (!_election.Ignores(message))
         {
             _state.EnterTerm(message.Term);
-            Dispatch(message);
+            return Dispatch(message);
         }
+        return null;
     }
 
     /// <summary>Appends to the leader's log. The outcome appears in <see cref="Ready.Committed"/>.</summary>
@@ -140,6 +148,9 @@ internal sealed class RaftCore
         return _state.Outbox.Drain(_state.Disk.Take(mayInstall: _state.IsAllApplied), committed);
     }
 
+    /// <summary>The messages alone, for those that a call of the library has produced.</summary>
+    public ImmutableArray<Message> TakeMessages() => _state.Outbox.TakeMessages();
+
     /// <summary>Reports that the write is durable, and that any snapshot in it is installed and restored.</summary>
     public void Flushed(Flush flush)
     {
@@ -181,7 +192,6 @@ internal sealed class RaftCore
     /// <summary>The connection to a peer broke: a hint that it may be gone, never a proof.</summary>
     public void PeerLost(MemberId peer)
     {
-        _state.Leading?.OnPeerLost(peer);
         if (_state.Role == RaftRole.Follower && _state.Leader == peer)
             _state.Timer.Shorten();
     }
@@ -208,16 +218,18 @@ internal sealed class RaftCore
             _state.Outbox.Send(rejection);
     }
 
-    private void Dispatch(Message message)
+    private Message? Dispatch(Message message)
     {
         switch (message)
         {
-            case Message.PreVote req: _election.OnPreVote(req); break;
+            case Message.PreVote req when _election.Considers(req): return req;
+            case Message.PreVote req: _election.Reply(req, granted: false); break;
             case Message.PreVoteReply reply: _election.OnPreVoteReply(reply); break;
-            case Message.Vote req: _election.OnVote(req); break;
+            case Message.Vote req when _state.Role != RaftRole.Leader: return req;
+            case Message.Vote req: _election.Reply(req, granted: false); break;
             case Message.VoteReply reply: _election.OnVoteReply(reply); break;
             case Message.TimeoutNow now: _election.OnTimeoutNow(now); break;
-            case Message.Append append when MayLead(append.From): _follower.OnAppend(append); break;
+            case Message.Append append when MayLead(append.From): return _follower.OnAppend(append);
             case Message.SnapshotChunk chunk when MayLead(chunk.From): _snapshots.OnChunk(chunk); break;
             case Message.AppendReply reply: _state.Leading?.OnAppendReply(reply); break;
             case Message.SnapshotReply reply: _state.Leading?.OnSnapshotReply(reply); break;
@@ -231,6 +243,7 @@ internal sealed class RaftCore
                 _state.Outbox.RejectForward(new RejectedForward(rejected.RequestId, rejected.Reason));
                 break;
         }
+        return null;
     }
 
     /// <summary>A term has one leader, so leader messages from any other member are ignored.</summary>
@@ -256,4 +269,4 @@ internal sealed class RaftCore
 }
 
 /// <param name="Match">the highest index that is durable on the peer</param>
-internal readonly record struct MemberProgress(MemberId Id, ulong Match, ProgressState State, bool IsActive);
+internal readonly record struct MemberProgress(MemberId Id, ulong Match, bool IsActive);

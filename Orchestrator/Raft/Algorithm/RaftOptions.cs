@@ -26,12 +26,6 @@ internal sealed record RaftOptions
 
     public int MaxAppendEntries { get; init; } = 4096;
 
-    /// <summary>Unacknowledged appends per peer.</summary>
-    public int MaxInflightAppends { get; init; } = 64;
-
-    /// <summary>Unacknowledged bytes per peer.</summary>
-    public long MaxInflightBytes { get; init; } = 16 * 1024 * 1024;
-
     public long MaxUncommittedBytes { get; init; } = 64 * 1024 * 1024;
 
     public int SnapshotChunkBytes { get; init; } = 1024 * 1024;
@@ -46,8 +40,6 @@ internal sealed record RaftOptions
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxEntryBytes);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxAppendBytes);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxAppendEntries);
-        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxInflightAppends);
-        ArgumentOutOfRangeException.ThrowIfLessThan(MaxInflightBytes, MaxAppendBytes);
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxUncommittedBytes, MaxEntryBytes);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(SnapshotChunkBytes);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxPendingReads);

@@ -23,6 +23,7 @@ internal sealed class RaftState
                 Members.Append(entry.Index, MembershipCodec.Decode(entry.Payload.Span));
         }
         Timer = new ElectionTimer(options);
+        Ballot = new Ballot(Self);
         ForwardedReads = new FollowerReads(this);
     }
 
@@ -37,6 +38,8 @@ internal sealed class RaftState
 
     public RaftRole Role { get; private set; }
     public MemberId Leader { get; private set; }
+
+    public Ballot Ballot { get; private set; }
 
     /// <summary>Leader-only state; null in other roles.</summary>
     public LeaderState? Leading { get; private set; }
@@ -74,7 +77,7 @@ internal sealed class RaftState
     public void BecomePreCandidate()
     {
         SetLeader(MemberId.None);
-        Role = RaftRole.PreCandidate;
+        SetRole(RaftRole.PreCandidate);
         Timer.Restart();
     }
 
@@ -82,7 +85,7 @@ internal sealed class RaftState
     {
         Invariant.Require(
             Role == RaftRole.Candidate && Disk.IsTermDurable, "only votes that are durable make a leader");
-        Role = RaftRole.Leader;
+        SetRole(RaftRole.Leader);
         SetLeader(Self);
         Leading = new LeaderState(this);
         Leading.Begin();
@@ -91,7 +94,7 @@ internal sealed class RaftState
     /// <summary>Called on each message from this term's leader.</summary>
     public void BecomeFollower(MemberId leader)
     {
-        Role = RaftRole.Follower;
+        SetRole(RaftRole.Follower);
         SetLeader(leader);
         Timer.Restart();
     }
@@ -99,7 +102,7 @@ internal sealed class RaftState
     /// <summary>Becomes a follower in the same term.</summary>
     public void StepDown(StepDownCause cause)
     {
-        Role = RaftRole.Follower;
+        SetRole(RaftRole.Follower);
         SetLeader(MemberId.None);
         EndLeadership(cause);
     }
@@ -134,6 +137,10 @@ internal sealed class RaftState
         _delivered = entries[^1].Index;
         return entries;
     }
+
+    /// <summary>The entries of one append.</summary>
+    public ImmutableArray<LogEntry> NextBatch(ulong from) =>
+        Log.Slice(from, Log.Last.Index, Options.MaxAppendBytes, Options.MaxAppendEntries);
 
     public bool IsAllApplied => Applied == _delivered;
 
@@ -179,9 +186,18 @@ internal sealed class RaftState
         Invariant.Require(term > Term, "terms only grow");
         Disk.Current = new HardState(term, vote);
         Outbox.StartTerm();
-        Role = role;
+        SetRole(role);
         SetLeader(MemberId.None);
         EndLeadership(StepDownCause.HigherTerm);
+    }
+
+    private void SetRole(RaftRole role)
+    {
+        if (role == RaftRole.Follower && Role == role)
+            return;
+        Role = role;
+        Ballot.Answer();
+        Ballot = new Ballot(Self);
     }
 
     private void EndLeadership(StepDownCause cause)

@@ -1,25 +1,79 @@
 namespace Orchestrator.Raft.Algorithm;
 
+/// <summary>Carries the library's requests to the voters as peer messages, and answers them from the replies.</summary>
+/// <remarks>The library replicates in rounds, each of which waits for disks. Heartbeats, reads and the commit index
+/// must not, so they are sent from here. So are the entries for learners, which the library does not know.</remarks>
 internal sealed class Replication(RaftState state, ProgressTable table)
 {
+    private static readonly AppendOutcome Replicated = new(AppendResult.Replicated);
+    private static readonly AppendOutcome Pending = new(AppendResult.Pending);
+
+    public static AppendOutcome Unreachable { get; } = new(AppendResult.Unreachable);
+
     public SnapshotSender Snapshots { get; } = new(state, table);
 
-    public void Tick(bool heartbeat)
+    /// <summary>The library has something to send, or to learn, in another round.</summary>
+    public bool IsRoundDue { get; set; }
+
+    /// <summary>The number of the latest read round, which every append carries.</summary>
+    public ulong ReadRound { get; set; }
+
+    public void Tick(bool heartbeat, Predicate<MemberId> isHostUp)
     {
+        var (timeout, grace) = (state.Options.ElectionTicks, state.Options.GraceTicks);
         foreach (var progress in table.Members)
         {
-            progress.TicksSinceReply++;
+            var (silence, wasSilent) = (++progress.TicksSinceReply, progress.IsSilent);
+            // The host check costs a system call, so the common case skips it.
+            progress.IsSilent = silence >= timeout && (silence >= timeout + grace || !isHostUp(progress.Id));
             progress.IsHeartbeatDue |= heartbeat;
             progress.IsCommitUpdateDue = true;
             Snapshots.Tick(progress);
+            // A round that waits for this peer holds back the next entries for the others.
+            if (progress.InFlight is { } append && (++append.Age >= state.Options.HeartbeatTicks || progress.IsSilent))
+                append.TryAnswer(progress.IsSilent ? Unreachable : Pending);
+            IsRoundDue |= progress.IsSilent && (heartbeat || !wasSilent);
+        }
+        IsRoundDue |= heartbeat && state.Commit < state.Log.Last.Index;
+    }
+
+    /// <summary>Sends what is not part of the library's rounds.</summary>
+    public void SendAll()
+    {
+        foreach (var progress in table.Members)
+        {
+            if (IsReadyForEntries(progress) && !state.Members.Effective.IsVoter(progress.Id))
+                SendToLearner(progress);
+            if (progress.IsHeartbeatDue || progress.SentRound < ReadRound || NeedsCommitUpdate(progress))
+                Send(progress, LastSent(progress), []);
+            if (progress.NeedsSnapshot)
+                Snapshots.RequestNextChunk(progress);
         }
     }
 
-    /// <summary>Sends missing entries, the commit index and the heartbeat round that confirms a ReadIndex.</summary>
-    public void SendAll(ulong round)
+    public void RequestAppend(
+        ReplicationProgress progress, LogPosition previous, ImmutableArray<LogEntry> entries,
+        Action<AppendOutcome> answer)
     {
-        foreach (var progress in table.Members)
-            Send(progress, round);
+        var outcome = TrySend(progress, previous, entries);
+        IsRoundDue |= outcome is not null && IsReadyForEntries(progress);
+        if (progress.IsSilent)
+            answer(Unreachable);
+        else if (outcome is { } known)
+            answer(known);
+        else
+            progress.InFlight!.Await(answer);
+    }
+
+    /// <summary>A transfer takes many round trips, so the library repeats this request until it has ended.</summary>
+    public AppendOutcome RequestSnapshot(ReplicationProgress progress)
+    {
+        var hasSnapshot = progress.Next > state.Log.Base.Index;
+        progress.NeedsSnapshot |= !hasSnapshot && progress.InFlight is null;
+        IsRoundDue |= IsReadyForEntries(progress);
+        if (progress.IsSilent)
+            return Unreachable;
+        return hasSnapshot ? Replicated : Pending;
     }
 
     /// <returns>whether the peer's match index advanced</returns>
@@ -33,28 +87,60 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         if (!state.Log.Contains(reply.Match) && reply.Match.Index >= state.Log.Base.Index)
             return false; // the acknowledged entry is neither in this log nor compacted
         var hasAdvanced = progress.Acknowledge(reply.Match.Index);
-        var canPipeline = progress.State == ProgressState.Snapshot
-            ? progress.Match >= state.Log.Base.Index
-            : progress.State == ProgressState.Probing;
-        if (canPipeline)
-            progress.Replicate();
+        var awaited = progress.NeedsSnapshot ? state.Log.Base.Index : progress.InFlight?.End.Index;
+        if (progress.Match >= awaited)
+            Continue(progress, progress.Match + 1, Replicated);
         return hasAdvanced;
     }
 
-    private void Send(ReplicationProgress progress, ulong round)
+    public void OnReply(ReplicationProgress progress, Message.SnapshotReply reply)
     {
-        // The entries that the peer needs were compacted, so no append can be checked against its log.
-        if (progress.State != ProgressState.Snapshot && state.Log.TermAt(progress.Next - 1) is null)
-            progress.NeedSnapshot();
-        if (progress.State == ProgressState.Probing && !progress.ProbeSent)
-            SendEntries(progress, round);
-        while (progress.State == ProgressState.Replicating && progress.Next <= state.Log.Last.Index
-            && progress.HasCapacity(state.Options))
-            SendEntries(progress, round);
-        if (progress.IsHeartbeatDue || progress.SentRound < round || NeedsCommitUpdate(progress))
-            SendAppend(progress, [], round);
-        if (progress.State == ProgressState.Snapshot)
-            Snapshots.RequestNextChunk(progress);
+        if (progress.NeedsSnapshot && reply.Installed)
+            Continue(progress, Math.Min(reply.Position.Index, state.Log.Last.Index) + 1, Pending);
+        else
+            SnapshotSender.OnChunkStored(progress, reply);
+    }
+
+    private bool IsReadyForEntries(ReplicationProgress progress) =>
+        progress is { InFlight: null, NeedsSnapshot: false } && progress.Next <= state.Log.Last.Index;
+
+    /// <returns>null if the entries were sent, so that the peer's reply decides</returns>
+    private AppendOutcome? TrySend(ReplicationProgress progress, LogPosition previous, ImmutableArray<LogEntry> entries)
+    {
+        if (previous.Index + (ulong)entries.Length <= progress.Match)
+            return Replicated;
+        if (progress.InFlight is not null || progress.NeedsSnapshot)
+            return Pending;
+        if (previous.Index >= progress.Next)
+            return new(AppendResult.Rejected, progress.Next - 1);
+        if (previous.Index < progress.Match) // the acknowledgement came after the library had stopped waiting
+        {
+            var known = (int)(progress.Match - previous.Index);
+            (previous, entries) = (entries[known - 1].Position, entries[known..]);
+        }
+        SendEntries(progress, previous, entries);
+        return null;
+    }
+
+    private void SendToLearner(ReplicationProgress progress)
+    {
+        progress.NeedsSnapshot = progress.Next <= state.Log.Base.Index;
+        if (!progress.NeedsSnapshot)
+            SendEntries(progress, state.Log.PositionAt(progress.Next - 1), state.NextBatch(progress.Next));
+    }
+
+    private void SendEntries(ReplicationProgress progress, LogPosition previous, ImmutableArray<LogEntry> entries)
+    {
+        progress.InFlight = new SentAppend(previous.Index, entries.IsEmpty ? previous : entries[^1].Position);
+        Send(progress, previous, entries);
+    }
+
+    /// <summary>A heartbeat follows this position, so that the peer rejects it if an append was lost.</summary>
+    private LogPosition LastSent(ReplicationProgress progress)
+    {
+        if (progress.InFlight is { } append)
+            return append.End;
+        return progress.Next > state.Log.Base.Index ? state.Log.PositionAt(progress.Next - 1) : default;
     }
 
     /// <summary>
@@ -62,42 +148,38 @@ internal sealed class Replication(RaftState state, ProgressTable table)
     /// sent immediately only to a peer with a waiting caller, and to the others once per tick.
     /// </summary>
     private bool NeedsCommitUpdate(ReplicationProgress progress) =>
-        progress.SentCommit < state.Commit && progress.State == ProgressState.Replicating
-        && (progress.IsCommitUpdateDue || progress.SentCommit < progress.AwaitedIndex)
-        && progress.HasCapacity(state.Options);
+        progress.SentCommit < Math.Min(state.Commit, LastSent(progress).Index)
+        && (progress.IsCommitUpdateDue || progress.SentCommit < progress.AwaitedIndex);
 
-    private void SendEntries(ReplicationProgress progress, ulong round)
+    private void Send(ReplicationProgress progress, LogPosition previous, ImmutableArray<LogEntry> entries)
     {
-        var entries = state.Log.Slice(
-            progress.Next, state.Log.Last.Index, state.Options.MaxAppendBytes, state.Options.MaxAppendEntries);
-        SendAppend(progress, entries, round);
-        if (progress.State == ProgressState.Replicating)
-            progress.AddInflight(entries[^1].Index, state.Log.SizeBetween(entries[0].Index - 1, entries[^1].Index));
-    }
-
-    private void SendAppend(ReplicationProgress progress, ImmutableArray<LogEntry> entries, ulong round)
-    {
-        var previous = progress.State == ProgressState.Snapshot
-            ? default
-            : state.Log.PositionAt(progress.Next - 1);
         state.Outbox.Send(new Message.Append(
-            state.Self, progress.Id, state.Term, previous, entries, state.Commit, round)
+            state.Self, progress.Id, state.Term, previous, entries, state.Commit, ReadRound)
         {
             Acknowledged = progress.Match,
         });
-        progress.OnAppendSent(state.Commit, round);
+        // The peer commits only entries that this message shows it to have.
+        progress.OnAppendSent(Math.Min(state.Commit, previous.Index + (ulong)entries.Length), ReadRound);
     }
 
-    /// <summary>Ignores stale rejections. Otherwise probes backwards for the last entry that both logs share.</summary>
+    /// <summary>Ignores stale rejections. Otherwise finds the last entry that both logs may share.</summary>
     private void OnRejection(ReplicationProgress progress, Message.AppendReply reply)
     {
-        if (reply.Rejected <= progress.Match)
-            return;
-        if (progress.State == ProgressState.Replicating && reply.Rejected < progress.Next)
-            progress.Probe(progress.Match + 1);
-        if (progress.State != ProgressState.Probing || reply.Rejected != progress.Next - 1)
+        var previous = progress.InFlight?.Previous ?? progress.Next - 1;
+        var isCurrent = reply.Rejected == previous || reply.Rejected == progress.InFlight?.End.Index;
+        if (!isCurrent || reply.Rejected <= progress.Match || progress.NeedsSnapshot)
             return;
         var hint = reply.Match with { Index = Math.Min(reply.Match.Index, reply.Rejected - 1) };
-        progress.Probe(state.Log.FindConflict(hint) + 1);
+        var shared = Math.Max(state.Log.FindConflict(hint), progress.Match);
+        // If the logs match before the append, it was only lost, and the library must not go further back.
+        Continue(progress, shared + 1, shared < previous ? new(AppendResult.Rejected, shared) : Pending);
+    }
+
+    private void Continue(ReplicationProgress progress, ulong next, AppendOutcome outcome)
+    {
+        var isAnswered = progress.InFlight?.TryAnswer(outcome) == true;
+        progress.InFlight = null;
+        progress.ContinueAt(next);
+        IsRoundDue |= state.Members.Effective.IsVoter(progress.Id) && (!isAnswered || IsReadyForEntries(progress));
     }
 }

@@ -1,37 +1,30 @@
-using Orchestrator.Core.Primitives;
-
 namespace Orchestrator.Raft.Algorithm;
-
-internal enum ProgressState
-{
-    /// <summary>The match index is unknown: one append is sent at a time.</summary>
-    Probing,
-
-    /// <summary>The logs match: appends are pipelined, up to a limit.</summary>
-    Replicating,
-
-    /// <summary>The peer's next entry has been compacted: it receives a snapshot.</summary>
-    Snapshot,
-}
 
 /// <summary>The leader's view of one peer. Invariant: match &lt; next.</summary>
 /// <param name="next">the initial guess for the next index</param>
 internal sealed class ReplicationProgress(MemberId id, ulong next)
 {
-    private readonly Queue<(ulong Last, long Bytes)> _inflight = [];
-    private long _inflightBytes;
-
     public MemberId Id => id;
-    public ProgressState State { get; private set; } = ProgressState.Probing;
 
     /// <summary>The highest index that is durable on the peer and matches the leader's log. Never decreases.</summary>
     public ulong Match { get; private set; }
 
+    /// <summary>The first entry that the peer lacks, judging by its replies.</summary>
     public ulong Next { get; private set; } = next;
 
-    public bool ProbeSent { get; private set; }
+    /// <summary>The one append whose entries are not acknowledged yet.</summary>
+    public SentAppend? InFlight { get; set; }
+
+    /// <summary>The peer's next entry has been compacted.</summary>
+    public bool NeedsSnapshot { get; set; }
+
+    /// <summary>The progress of the snapshot transfer; null if none has begun.</summary>
+    public SnapshotCursor? Cursor { get; set; }
 
     public int TicksSinceReply { get; set; }
+
+    /// <summary>The peer has not replied for an election timeout, nor in the grace period of a busy host.</summary>
+    public bool IsSilent { get; set; }
 
     /// <summary>The latest heartbeat round that the peer acknowledged, which confirms reads (ReadIndex).</summary>
     public ulong AckedRound { get; private set; }
@@ -44,19 +37,13 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     /// <summary>The last index whose commit a caller on the peer may be waiting for.</summary>
     public ulong AwaitedIndex { get; set; }
 
-    /// <summary>The progress of the snapshot transfer; null if none has begun.</summary>
-    public SnapshotCursor? Cursor { get; set; }
-
     public ulong SentCommit { get; private set; }
 
     public ulong SentRound { get; private set; }
 
-    public bool HasCapacity(RaftOptions options) =>
-        _inflight.Count < options.MaxInflightAppends && _inflightBytes < options.MaxInflightBytes;
-
     public void OnReply(ulong round)
     {
-        TicksSinceReply = 0;
+        (TicksSinceReply, IsSilent) = (0, false);
         AckedRound = Math.Max(AckedRound, round);
     }
 
@@ -66,21 +53,11 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
         SentRound = round;
         IsHeartbeatDue = false;
         IsCommitUpdateDue = false;
-        ProbeSent = true;
-    }
-
-    public void AddInflight(ulong last, long bytes)
-    {
-        _inflight.Enqueue((last, bytes));
-        _inflightBytes += bytes;
-        Next = last + 1;
     }
 
     /// <returns>whether the match index advanced</returns>
     public bool Acknowledge(ulong index)
     {
-        while (_inflight.TryPeek(out var oldest) && oldest.Last <= index)
-            _inflightBytes -= _inflight.Dequeue().Bytes;
         if (index <= Match)
             return false;
         Match = index;
@@ -88,20 +65,47 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
         return true;
     }
 
-    public void Replicate() => Enter(ProgressState.Replicating, Match + 1);
+    /// <summary>Continues with appends, at an index that the next one checks against the peer's log.</summary>
+    public void ContinueAt(ulong index) => (Next, NeedsSnapshot, Cursor) = (Math.Max(index, Match + 1), false, null);
+}
 
-    public void Probe(ulong next) => Enter(ProgressState.Probing, Math.Max(next, Match + 1));
+/// <param name="previous">the index before its entries</param>
+/// <param name="end">its last entry</param>
+internal sealed class SentAppend(ulong previous, LogPosition end)
+{
+    private Action<AppendOutcome>? _answer;
 
-    public void NeedSnapshot() => Enter(ProgressState.Snapshot, Next);
+    public ulong Previous => previous;
 
-    private void Enter(ProgressState state, ulong next)
+    public LogPosition End => end;
+
+    public int Age { get; set; }
+
+    public void Await(Action<AppendOutcome> answer) => _answer = answer;
+
+    /// <returns>false if the library does not wait for this append</returns>
+    public bool TryAnswer(AppendOutcome outcome)
     {
-        Invariant.Require(next > Match, "what is acknowledged is not sent again");
-        State = state;
-        Next = next;
-        ProbeSent = false;
-        Cursor = null;
-        _inflight.Clear();
-        _inflightBytes = 0;
+        var answer = _answer;
+        _answer = null;
+        answer?.Invoke(outcome);
+        return answer is not null;
     }
+}
+
+/// <summary>What the library learns about one request to a peer.</summary>
+/// <param name="LastIndex">after a rejection, the last entry that both logs may share</param>
+internal readonly record struct AppendOutcome(AppendResult Result, ulong LastIndex = 0);
+
+internal enum AppendResult
+{
+    Replicated,
+
+    Rejected,
+
+    /// <summary>The peer is alive, but has not acknowledged the entries yet.</summary>
+    Pending,
+
+    /// <summary>The library steps down if a majority is unreachable.</summary>
+    Unreachable,
 }

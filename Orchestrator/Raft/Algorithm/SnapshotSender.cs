@@ -63,24 +63,16 @@ internal sealed class SnapshotSender(RaftState state, ProgressTable table)
         return read.Position != state.Snapshot;
     }
 
-    public void OnReply(ReplicationProgress progress, Message.SnapshotReply reply)
+    public static void OnChunkStored(ReplicationProgress progress, Message.SnapshotReply reply)
     {
-        if (progress.State != ProgressState.Snapshot)
-            return;
-        if (reply.Installed)
-            progress.Probe(Math.Min(reply.Position.Index, state.Log.Last.Index) + 1);
-        else if (progress.Cursor is { Awaits: SnapshotAwaits.Reply } cursor && reply.Position == cursor.Position
+        if (progress.Cursor is { Awaits: SnapshotAwaits.Reply } cursor && reply.Position == cursor.Position
             && reply.Next != cursor.Offset && reply.Next >= 0)
             progress.Cursor = new SnapshotCursor(cursor.Position, reply.Next, SnapshotAwaits.Nothing);
     }
 
     /// <summary>The last index that the peer has or will have; null if its snapshot is not chosen yet.</summary>
-    private static ulong? LastIndexOf(ReplicationProgress progress) => progress.State switch
-    {
-        ProgressState.Snapshot => progress.Cursor?.Position.Index,
-        ProgressState.Probing => progress.Next - 1,
-        ProgressState.Replicating => progress.Match,
-    };
+    private static ulong? LastIndexOf(ReplicationProgress progress) =>
+        progress.NeedsSnapshot ? progress.Cursor?.Position.Index : progress.Next - 1;
 
     private ReplicationProgress? PeerAwaiting(SnapshotRead read) =>
         table.Find(read.To) is { Cursor: { Awaits: SnapshotAwaits.Read } cursor } progress

@@ -12,6 +12,7 @@ internal static class DataFiles
     public const string Lock = "lock";
     public const string HardState = "hardstate";
     public const string Keys = "keys";
+    public const string LibraryScratch = "library.tmp";
     public const string SegmentSuffix = ".log";
     public const string SnapshotSuffix = ".snap";
     public const string ReceiveSuffix = ".receive";

@@ -119,7 +119,7 @@ internal sealed class CoreGroup
         foreach (var message in due)
         {
             if (_members.ContainsKey(message.To.Value))
-                Do(message.To.Value, core => core.Step(message));
+                Do(message.To.Value, _ => _members[message.To.Value].Library.Step(message));
         }
     }
 

@@ -16,10 +16,12 @@ internal sealed class CoreMember
         _trace = trace;
         Disk.Start(membership);
         Core = new RaftCore(options, Disk.Recovered);
+        Library = new LibraryModel(Core);
     }
 
     public ulong Id => _options.Self.Value;
     public RaftCore Core { get; private set; }
+    public LibraryModel Library { get; private set; }
     public CoreDisk Disk { get; } = new();
     public List<string> State { get; private set; } = [];
     public List<LogEntry> Applied { get; } = [];
@@ -35,7 +37,7 @@ internal sealed class CoreMember
     public List<Message> Work()
     {
         var messages = new List<Message>();
-        for (var ready = Core.TakeReady(); !ready.IsEmpty; ready = Core.TakeReady())
+        for (var ready = Library.TakeReady(); !ready.IsEmpty; ready = Library.TakeReady())
         {
             Show();
             messages.AddRange(ready.Messages);
@@ -72,6 +74,7 @@ internal sealed class CoreMember
         Pending = null;
         State = Parse(Disk.Snapshot);
         Core = new RaftCore(_options, Disk.Recovered);
+        Library = new LibraryModel(Core);
         _trace($"{Id} restarts at {CoreTrace.Describe(Core.LastPosition)}, term {Core.Term}");
     }
 

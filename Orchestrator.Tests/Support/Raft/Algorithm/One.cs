@@ -3,12 +3,15 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Support.Raft.Algorithm;
 
-/// <summary>Member 1 of a group of three, in isolation. The test supplies the messages of peers 2 and 3.</summary>
-internal sealed class One
+/// <summary>Member 1 of a group of three, in isolation, with the <see cref="LibraryModel"/>. The test supplies the
+/// messages of peers 2 and 3.</summary>
+internal class One
 {
     public static readonly MemberId Self = new(1);
     public static readonly MemberId Two = new(2);
     public static readonly MemberId Three = new(3);
+
+    private readonly LibraryModel _library;
 
     public One(
         HardState hard = default, IEnumerable<LogEntry>? log = null, Membership? membership = null,
@@ -20,6 +23,7 @@ internal sealed class One
             HardState = hard, Membership = membership ?? Voters(1, 2, 3), Entries = [.. log ?? []],
             Received = received,
         });
+        _library = new LibraryModel(Core);
     }
 
     public RaftCore Core { get; }
@@ -50,21 +54,21 @@ internal sealed class One
     /// <summary>Delivers a message and returns the messages sent before any pending write completes.</summary>
     public Message[] Hears(Message message)
     {
-        Core.Step(message);
+        Step(message);
         return Says();
     }
 
     public Message[] Says()
     {
         var sent = new List<Message>();
-        for (var ready = Core.TakeReady(); !ready.IsEmpty; ready = Core.TakeReady())
+        for (var ready = TakeReady(); !ready.IsEmpty; ready = TakeReady())
         {
             sent.AddRange(ready.Messages);
             Committed.AddRange(ready.Committed);
             Reads.AddRange(ready.Reads);
             Pending = ready.Flush ?? Pending;
             if (!ready.Committed.IsEmpty)
-                Core.Applied(ready.Committed[^1].Index);
+                Change(() => Core.Applied(ready.Committed[^1].Index));
         }
         return [.. sent];
     }
@@ -74,7 +78,7 @@ internal sealed class One
     {
         var flush = Pending!;
         Pending = null;
-        Core.Flushed(flush);
+        Change(() => Core.Flushed(flush));
         return Says();
     }
 
@@ -83,7 +87,7 @@ internal sealed class One
         var sent = new List<Message>();
         for (var i = 0; i < ticks; i++)
         {
-            Core.Tick();
+            Change(Core.Tick);
             sent.AddRange(Says());
         }
         return [.. sent];
@@ -105,6 +109,12 @@ internal sealed class One
     /// <summary>A peer acknowledges everything up to an index.</summary>
     public Message[] Acknowledged(ulong index, MemberId by, ulong round = 0) => Hears(new Message.AppendReply(
         by, Self, Core.Term, Accepted: true, new LogPosition(index, TermOf(index)), round));
+
+    protected virtual void Step(Message message) => _library.Step(message);
+
+    protected virtual Ready TakeReady() => _library.TakeReady();
+
+    protected virtual void Change(Action change) => change();
 
     private ulong TermOf(ulong index) => index == Core.LastPosition.Index ? Core.LastPosition.Term : Core.Term;
 }

@@ -95,6 +95,7 @@ public sealed class LeaderRuleTests
         Assert.That(one.Acknowledged(2, Two), Is.Empty);
         Assert.That(one.Core.CommitIndex, Is.EqualTo(2));
         Assert.That(Commits(one.Ticks(1)), Is.EquivalentTo(new[] { (Two, 2UL), (Three, 2UL) }));
+        one.Acknowledged(2, Three);
         one.Hears(new Message.Forward(Three, Self, one.Core.Term, new byte[] { 2 }));
         one.Flushes();
         Assert.That(Commits(one.Acknowledged(3, Two)), Is.EqualTo(new[] { (Three, 3UL) }));
@@ -104,9 +105,9 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void Appends_to_an_unresponsive_member_stay_within_the_inflight_window()
+    public void An_unresponsive_member_gets_one_append()
     {
-        var one = new One(adjust: options => options with { MaxInflightAppends = 3 }).Leads();
+        var one = new One().Leads();
         one.Acknowledged(1, Two);
         one.Acknowledged(1, Three);
         var sent = 0;
@@ -118,7 +119,7 @@ public sealed class LeaderRuleTests
             sent += one.Acknowledged(index, Two).OfType<Message.Append>().Count(append => append.To == Three);
         }
         Assert.That(one.Core.CommitIndex, Is.EqualTo(49), "the others go on");
-        Assert.That(sent, Is.LessThanOrEqualTo(2 * 3));
+        Assert.That(sent, Is.EqualTo(1));
     }
 
     [Test]
@@ -129,7 +130,7 @@ public sealed class LeaderRuleTests
         one.Core.Propose(new byte[500]);
         one.Core.Propose(new byte[1]);
         one.Core.Propose(new byte[1]);
-        var sizes = one.Says().OfType<Message.Append>().Where(append => append.To == Two)
+        var sizes = one.Says().Concat(one.Acknowledged(2, Two)).OfType<Message.Append>().Where(append => append.To == Two)
             .Select(append => append.Entries.Length);
         Assert.That(sizes, Is.EqualTo(new[] { 1, 2 }));
     }

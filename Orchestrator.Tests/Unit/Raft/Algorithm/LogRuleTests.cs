@@ -45,7 +45,7 @@ public sealed class LogRuleTests
     [Test]
     public void Nothing_of_a_new_term_is_acknowledged_before_the_term_is_durable()
     {
-        var one = new One();
+        var one = new OneOnLibrary();
         Assert.That(one.Hears(Append(3, Start)), Is.Empty);
         Assert.That(one.Flushes().Single().Term, Is.EqualTo(3));
     }
@@ -136,7 +136,7 @@ public sealed class LogRuleTests
     [Test]
     public void A_stale_leader_receives_the_newer_term()
     {
-        var one = new One(new HardState(5, MemberId.None));
+        var one = new OneOnLibrary(new HardState(5, MemberId.None));
         var reply = (Message.AppendReply)one.Hears(Append(4, Start, 0, Entry(1, 4))).Single();
         Assert.That((reply.Term, reply.Accepted, one.Core.LastPosition), Is.EqualTo((5UL, false, Start)));
     }
@@ -168,7 +168,7 @@ public sealed class LogRuleTests
         Assert.That(one.Hears(new Message.Vote(Two, Self, 9, new LogPosition(9, 9), IsTransfer: true)), Is.Empty);
     }
 
-    private static One Follower(ulong term, params LogEntry[] log) => new(new HardState(term, MemberId.None), log);
+    private static OneOnLibrary Follower(ulong term, params LogEntry[] log) => new(new HardState(term, MemberId.None), log);
 
     private static LogPosition Match(Message[] sent)
     {

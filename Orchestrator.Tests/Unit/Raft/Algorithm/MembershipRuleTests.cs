@@ -70,7 +70,7 @@ internal sealed class MembershipRuleTests
     [Test]
     public void A_learner_is_promoted_only_when_it_is_within_one_append()
     {
-        var one = Established(options => options with { MaxAppendBytes = 1000, MaxInflightBytes = 2000 });
+        var one = Established(options => options with { MaxAppendBytes = 1000 });
         one.Core.ChangeMembership(one.Core.Membership.Add(Four, "node-4", "host-4"));
         one.Says();
         one.Flushes();

@@ -30,6 +30,8 @@ public sealed class SnapshotRuleTests
 
     private static readonly LogPosition Place = new(5, 1);
 
+    private static readonly Message.AppendReply LostAppend = new(Three, Self, 1, Accepted: false, new(1, 1), 0) { Rejected = 4 };
+
     [Test]
     public void The_next_chunk_is_requested_when_the_previous_one_is_durable()
     {
@@ -108,8 +110,7 @@ public sealed class SnapshotRuleTests
     public void Entries_that_a_live_member_lacks_are_not_compacted()
     {
         var one = LeaderWithSnapshot(silent: 0);
-        one.Core.PeerLost(Three);
-        var append = (Message.Append)one.Says().Single(message => message.To == Three);
+        var append = (Message.Append)one.Hears(LostAppend).Single(message => message.To == Three);
         Assert.That((append.Previous.Index, append.Entries.Length), Is.EqualTo((1UL, 3)));
     }
 
@@ -117,8 +118,7 @@ public sealed class SnapshotRuleTests
     public void No_entries_are_kept_for_an_unresponsive_member()
     {
         var one = LeaderWithSnapshot(silent: CoreGroup.ElectionTicks);
-        one.Core.PeerLost(Three);
-        Assert.That(one.Says().OfType<Message.Append>().Where(message => message.To == Three && !message.Entries.IsEmpty), Is.Empty);
+        Assert.That(one.Hears(LostAppend).OfType<Message.Append>().Where(message => message.To == Three && !message.Entries.IsEmpty), Is.Empty);
     }
 
     [Test]
@@ -130,7 +130,7 @@ public sealed class SnapshotRuleTests
             {
                 HardState = new HardState(1, MemberId.None), Membership = Voters(1, 2, 3), Entries = [Entry(1, 1)],
             });
-        core.Step(Append(1, new LogPosition(1, 1), 1));
+        new LibraryModel(core).Step(Append(1, new LogPosition(1, 1), 1));
         Assert.That(core.TakeReady().Committed, Has.Length.EqualTo(1));
         core.Step(Chunk(0, 8, total: 8));
         Assert.That(core.TakeReady().Flush, Is.Null);

@@ -186,7 +186,6 @@ internal sealed class SimulatedCluster : IApplication
     {
         MaxEntryBytes = 1 << 20,
         MaxAppendBytes = 1 << 20,
-        MaxInflightBytes = 1 << 22,
         MaxUncommittedBytes = 1 << 22,
         SnapshotChunkBytes = 1 << 16,
     };

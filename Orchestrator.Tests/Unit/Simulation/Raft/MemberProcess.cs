@@ -1,4 +1,5 @@
 using Orchestrator.Raft.Algorithm;
+using Orchestrator.Tests.Support.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
@@ -6,6 +7,7 @@ namespace Orchestrator.Tests.Unit.Simulation.Raft;
 internal sealed class MemberProcess
 {
     private readonly World _world;
+    private readonly LibraryModel _library;
     private readonly FlushQueue _flushes;
     private readonly ApplyQueue _applies;
     private readonly SnapshotKeeper _snapshots;
@@ -19,6 +21,7 @@ internal sealed class MemberProcess
         _world = world;
         Member = member;
         Core = new RaftCore(world.OptionsOf(member.Id), member.Disk.Recover());
+        _library = new LibraryModel(Core);
         _applies = new ApplyQueue(world, this);
         _snapshots = new SnapshotKeeper(world, this);
         _flushes = new FlushQueue(world, this);
@@ -90,7 +93,7 @@ internal sealed class MemberProcess
     {
         Heard[message.From] = Ticks;
         Count(message.From);
-        Core.Step(message);
+        _library.Step(message);
     });
 
     /// <summary>Notifies the core that the connection to the peer broke.</summary>
@@ -157,7 +160,11 @@ internal sealed class MemberProcess
     {
         while (Survives())
         {
-            var ready = Core.TakeReady();
+            var before = Core.LastPosition;
+            var ready = _library.TakeReady();
+            if (Core.LastPosition != before)
+                LogTerm = Core.Term;
+            _world.Checker.Observe(this);
             if (ready.IsEmpty)
                 break;
             _world.Checker.Took(this, ready);

@@ -25,10 +25,7 @@ internal sealed class QueueChecker
         }
     }
 
-    /// <summary>
-    /// Limits non-empty appends to an unresponsive member: the in-flight window, plus one probe each time the leader
-    /// has a reason to restart replication.
-    /// </summary>
+    /// <summary>A member gets further entries only after it has replied.</summary>
     private void RequireWithinWindow(MemberProcess process, Message.Append append)
     {
         if (append.Entries.IsEmpty)
@@ -37,7 +34,7 @@ internal sealed class QueueChecker
         var heard = process.HeardCount(append.To);
         var window = windows.GetValueOrDefault(append.To);
         var unanswered = window.Term == append.Term && window.Heard == heard ? window.Unanswered + 1 : 1;
-        SafetyViolation.Unless(unanswered <= World.MaxInflightAppends + 1, "the window to a silent member closes",
+        SafetyViolation.Unless(unanswered == 1, "the window to a silent member closes",
             () => $"{process.Member.Id} in term {append.Term} sent {unanswered} appends to {append.To}, which says nothing");
         windows[append.To] = new Window(append.Term, heard, unanswered);
     }

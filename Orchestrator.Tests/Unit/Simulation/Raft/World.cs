@@ -7,7 +7,6 @@ internal sealed class World
 {
     public const int ElectionTicks = 10;
     public const int HeartbeatTicks = 2;
-    public const int MaxInflightAppends = 4;
     public const int MaxEntryBytes = 512;
 
     private const ulong Incarnation = 7;
@@ -109,8 +108,6 @@ internal sealed class World
         MaxEntryBytes = MaxEntryBytes,
         MaxAppendBytes = 300,
         MaxAppendEntries = Profile.MaxAppendEntries,
-        MaxInflightAppends = MaxInflightAppends,
-        MaxInflightBytes = 1000,
         MaxUncommittedBytes = 700,
         SnapshotChunkBytes = 24,
         MaxPendingReads = 2,

@@ -2,9 +2,9 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Orchestrator.Tests.Benchmarks.Peers;
+namespace Orchestrator.Tests.Benchmarks.Raft;
 
-/// <summary>One server and client certificate for all members, since swarmnet's managers use mutual TLS too.</summary>
+/// <summary>One server and client certificate for all members of etcd, since managers use mutual TLS too.</summary>
 internal static class PeerCertificates
 {
     public const string Authority = "ca.pem";

@@ -1,26 +1,24 @@
-using Orchestrator.Tests.Integration.Chaos;
-
-namespace Orchestrator.Tests.Integration.Peers;
+namespace Orchestrator.Tests.Integration.Chaos;
 
 /// <summary>A member's state after the last write of a round.</summary>
 /// <param name="Text">the whole response; identical on members that agree</param>
-internal sealed record PeerReading(string Text, ImmutableHashSet<string> Keys);
+internal sealed record ManagerReading(string Text, ImmutableHashSet<string> Keys);
 
 /// <summary>The result of one round.</summary>
 /// <param name="Lost">mismatches with the write outcomes that clients received, by member</param>
 /// <param name="Differs">the members' states differ</param>
 /// <param name="Absence">why no verdict is possible: the group or a member did not recover</param>
-internal sealed record PeerVerdict(ImmutableArray<string> Lost, bool Differs, string? Absence)
+internal sealed record RoundVerdict(ImmutableArray<string> Lost, bool Differs, string? Absence)
 {
     private const int Examples = 3;
 
     public bool IsClean => Lost.IsEmpty && !Differs && Absence is null;
 
     /// <param name="members">null for a member that did not respond</param>
-    public static PeerVerdict Of(History history, IReadOnlyCollection<PeerReading?> members)
+    public static RoundVerdict Of(History history, IReadOnlyCollection<ManagerReading?> members)
     {
-        var shown = members.OfType<PeerReading>().ToArray();
-        return new PeerVerdict(
+        var shown = members.OfType<ManagerReading>().ToArray();
+        return new RoundVerdict(
             [
                 .. members.SelectMany((member, at) =>
                     member is null ? [] : history.Problems(member.Keys).Select(problem => $"m{at}: {problem}")),
@@ -31,7 +29,7 @@ internal sealed record PeerVerdict(ImmutableArray<string> Lost, bool Differs, st
                 : $"{members.Count - shown.Length} of {members.Count} members do not answer");
     }
 
-    public static PeerVerdict Gone(string why) => new([], false, why);
+    public static RoundVerdict Gone(string why) => new([], false, why);
 
     public override string ToString() => IsClean ? "clean" : string.Join("; ", ((string?[])
     [
@@ -42,7 +40,7 @@ internal sealed record PeerVerdict(ImmutableArray<string> Lost, bool Differs, st
 }
 
 /// <summary>All rounds with one fault.</summary>
-internal sealed record PeerTally(string Fault, ImmutableArray<PeerVerdict> Rounds)
+internal sealed record RoundTally(string Fault, ImmutableArray<RoundVerdict> Rounds)
 {
     public bool IsClean => Rounds.All(round => round.IsClean);
 

@@ -1,10 +1,7 @@
-using Orchestrator.Tests.Integration.Chaos;
-using Orchestrator.Tests.Integration.Peers;
-
-namespace Orchestrator.Tests.Benchmarks.Peers;
+namespace Orchestrator.Tests.Integration.Chaos;
 
 /// <summary>Injects one fault while clients write, then checks after recovery that no write was lost.</summary>
-internal sealed class PeerRounds(IPeerGroup group, Random chance)
+internal sealed class FaultRounds(ChaosGroup group, Random chance)
 {
     public const string Kill = "kill";
     public const string Freeze = "freeze";
@@ -12,30 +9,30 @@ internal sealed class PeerRounds(IPeerGroup group, Random chance)
     /// <summary>Time for members to converge after writes stop. They normally need milliseconds.</summary>
     private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly History _history = new("peer");
+    private readonly History _history = new("round");
 
     public static ImmutableArray<string> Faults { get; } = [Kill, Freeze];
 
-    public async Task<PeerVerdict> TellAsync(string fault)
+    public async Task<RoundVerdict> TellAsync(string fault)
     {
         try
         {
-            await using (var load = new PeerLoad(group, _history))
+            await using (var load = new RoundLoad(group, _history))
             {
                 // A random count, so the fault comes before, during or after a snapshot.
                 await _history.ProgressAsync(chance.Next(50, 2000), "no fault has come yet");
                 await (fault == Kill ? KillAsync(load) : FreezeAsync(load));
             }
-            return PeerVerdict.Of(_history, await SettleAsync());
+            return RoundVerdict.Of(_history, await SettleAsync());
         }
         catch (AssertionException missing)
         {
-            return PeerVerdict.Gone(missing.Message);
+            return RoundVerdict.Gone(missing.Message);
         }
     }
 
     /// <summary>Kills all members at once, in the middle of writes.</summary>
-    private async Task KillAsync(PeerLoad load)
+    private async Task KillAsync(RoundLoad load)
     {
         await group.Kill9Async();
         await load.StopAsync();
@@ -43,31 +40,31 @@ internal sealed class PeerRounds(IPeerGroup group, Random chance)
     }
 
     /// <summary>Freezes the leader until another is elected, then resumes it with its stale state.</summary>
-    private async Task FreezeAsync(PeerLoad load)
+    private async Task FreezeAsync(RoundLoad load)
     {
         var leader = await group.LeaderAsync();
-        Programs.Kill(group.Pid(leader), "STOP");
+        Programs.Kill(leader.Pid, "STOP");
         await group.LeaderAsync(but: leader);
         await _history.ProgressAsync(chance.Next(1, 500), "the leader was frozen and there is another one");
         // These requests queue in the frozen leader's socket. It handles them first, still acting as leader.
         var queued = Task.WhenAll(
-            Enumerable.Range(0, 3).Select(_ => PeerLoad.PutAsync(group, leader, _history, SettleTimeout)));
+            Enumerable.Range(0, 3).Select(_ => RoundLoad.PutAsync(leader.Api, _history, SettleTimeout)));
         await _history.ProgressAsync(20, "the leader is frozen");
-        Programs.Kill(group.Pid(leader), "CONT");
+        Programs.Kill(leader.Pid, "CONT");
         await _history.ProgressAsync(chance.Next(1, 500), "the leader came back");
         await load.StopAsync();
         await queued;
     }
 
     /// <summary>Returns each member's state once all agree, or after the timeout.</summary>
-    private async Task<ImmutableArray<PeerReading?>> SettleAsync()
+    private async Task<ImmutableArray<ManagerReading?>> SettleAsync()
     {
         var attempts = 0;
         // This write commits last, so a member that has applied it has applied all others.
         await Eventually.Get("a write after the fault",
-            () => PeerLoad.PutAsync(group, attempts++ % group.Apis.Length, _history),
+            () => RoundLoad.PutAsync(group.Apis[attempts++ % group.Apis.Count], _history),
             outcome => outcome == WriteOutcome.Acknowledged);
-        ImmutableArray<PeerReading?> members = [];
+        ImmutableArray<ManagerReading?> members = [];
         try
         {
             await Eventually.Get("the same state everywhere",
@@ -81,12 +78,12 @@ internal sealed class PeerRounds(IPeerGroup group, Random chance)
         return members;
     }
 
-    private async Task<PeerReading?> ReadAsync(ApiSocket member)
+    private static async Task<ManagerReading?> ReadAsync(ApiSocket member)
     {
         var (outcome, answer) = await WriteOutcomes.SendAsync(
-            member, HttpMethod.Get, group.ReadUrl, null, TimeSpan.FromSeconds(10));
+            member, HttpMethod.Get, "/services", null, TimeSpan.FromSeconds(10));
         return outcome == WriteOutcome.Acknowledged
-            ? new PeerReading(answer!.Body, [.. group.KeysIn(answer.Json)])
+            ? new ManagerReading(answer!.Body, [.. answer.Json.AsArray().Select(service => (string)service!["Spec"]!["Name"]!)])
             : null;
     }
 }

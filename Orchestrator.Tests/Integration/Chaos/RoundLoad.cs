@@ -1,9 +1,7 @@
-using Orchestrator.Tests.Integration.Chaos;
+namespace Orchestrator.Tests.Integration.Chaos;
 
-namespace Orchestrator.Tests.Benchmarks.Peers;
-
-/// <summary>Clients that put unique keys sequentially, at any member that accepts the write.</summary>
-internal sealed class PeerLoad : IAsyncDisposable
+/// <summary>Clients that create services without tasks, at any manager that accepts the write.</summary>
+internal sealed class RoundLoad : IAsyncDisposable
 {
     private const int Clients = 6;
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(5);
@@ -12,25 +10,24 @@ internal sealed class PeerLoad : IAsyncDisposable
     private static int _keys;
 
     private readonly CancellationTokenSource _stop = new();
-    private readonly IPeerGroup _group;
+    private readonly ChaosGroup _group;
     private readonly History _history;
     private readonly Task _running;
 
-    public PeerLoad(IPeerGroup group, History history)
+    public RoundLoad(ChaosGroup group, History history)
     {
         (_group, _history) = (group, history);
         _running = Task.WhenAll(Enumerable.Range(0, Clients).Select(RunAsync));
     }
 
-    /// <summary>Puts a unique key.</summary>
-    public static async Task<WriteOutcome> PutAsync(
-        IPeerGroup group, int member, History history, TimeSpan? limit = null)
+    /// <summary>Creates a service with a unique name.</summary>
+    public static async Task<WriteOutcome> PutAsync(ApiSocket manager, History history, TimeSpan? limit = null)
     {
         var key = $"{history.Story}-{Interlocked.Increment(ref _keys)}";
         history.Services.Try(key);
-        var (url, body) = group.Write(key);
+        var body = ServiceSpecs.Service(key, 0, "sleep", "1");
         var (outcome, _) = await WriteOutcomes.SendAsync(
-            group.Apis[member], HttpMethod.Post, url, body.ToJsonString(), limit ?? Limit);
+            manager, HttpMethod.Post, "/services/create", body.ToJsonString(), limit ?? Limit);
         history.Services.Created(key, outcome);
         history.Add(outcome);
         return outcome;
@@ -57,7 +54,7 @@ internal sealed class PeerLoad : IAsyncDisposable
         while (!_stop.IsCancellationRequested)
         {
             await pace.WaitForNextTickAsync(CancellationToken.None);
-            if (await PutAsync(_group, member % _group.Apis.Length, _history) != WriteOutcome.Acknowledged)
+            if (await PutAsync(_group.Apis[member % _group.Apis.Count], _history) != WriteOutcome.Acknowledged)
                 member++; // another member may be the leader
         }
     }

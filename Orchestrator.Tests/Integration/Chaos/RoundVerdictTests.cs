@@ -1,9 +1,7 @@
-using Orchestrator.Tests.Integration.Chaos;
-
-namespace Orchestrator.Tests.Integration.Peers;
+namespace Orchestrator.Tests.Integration.Chaos;
 
 /// <summary>The consistency checker for other products detects real anomalies and no false ones.</summary>
-internal sealed class PeerVerdictTests
+internal sealed class RoundVerdictTests
 {
     private readonly History _history = new("peer");
 
@@ -55,10 +53,10 @@ internal sealed class PeerVerdictTests
         var verdict = Judge("peer-1 peer-2", "peer-1 peer-2", null);
         Assert.That(verdict.Absence, Is.EqualTo("1 of 3 members do not answer"));
         Assert.That(verdict, Has.Property("Differs").False.And.Property("Lost").Empty.And.Property("IsClean").False);
-        Assert.That($"{new PeerTally("kill", [verdict, Judge("peer-1", "peer-1", "peer-1 peer-2")])}", Is.EqualTo(
+        Assert.That($"{new RoundTally("kill", [verdict, Judge("peer-1", "peer-1", "peer-1 peer-2")])}", Is.EqualTo(
             "kill: 2 rounds, 1 lost acknowledged writes, 1 ended with states that differ, 1 did not come back"));
     }
 
-    private PeerVerdict Judge(params string?[] members) => PeerVerdict.Of(
-        _history, [.. members.Select(keys => keys is null ? null : new PeerReading(keys, [.. keys.Split(' ')]))]);
+    private RoundVerdict Judge(params string?[] members) => RoundVerdict.Of(
+        _history, [.. members.Select(keys => keys is null ? null : new ManagerReading(keys, [.. keys.Split(' ')]))]);
 }
