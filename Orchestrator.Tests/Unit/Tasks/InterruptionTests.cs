@@ -9,6 +9,9 @@ internal sealed class InterruptionTests
 {
     private static readonly TaskId First = Assignments.Id(1);
 
+    /// <summary>The delay of a requested inspection if another one has just begun.</summary>
+    private static readonly TimeSpan Debounce = TimeSpan.FromMilliseconds(100);
+
     [TestCase(false, TaskState.Complete)]
     [TestCase(true, TaskState.Failed)]
     public async Task Exit_code_0_is_no_completion_while_the_host_shuts_down(bool isStopping, TaskState expected)
@@ -17,7 +20,7 @@ internal sealed class InterruptionTests
         rig.IsHostStopping = isStopping;
         rig.Runtime.Exit(First, 0);
         rig.Runners.Find(First)!.RequestInspection();
-        await rig.UntilAsync(1, expected);
+        await rig.AdvanceUntilAsync(1, expected, Debounce);
     }
 
     [TestCase(false, TaskState.Complete)]

@@ -13,9 +13,11 @@ public static class OneShotWaits
         var oneShots = OneShots.In(before, stack).ToList();
         var tasks = oneShots.SelectMany(service => before.TasksOf(service.Id).Values).ToList();
         var started = tasks.FindAll(task => OneShots.MayBeRunning(before, task));
-        // Fails the transaction if the leader lets another task start before the deployment is committed.
-        foreach (var unstarted in tasks.Where(OneShots.IsUnfinished).Except(started))
-            yield return Change.Precondition(unstarted);
+        // Fails the transaction if the leader lets another task start before the deployment is committed. Unless the
+        // service is a job, the leader may also replace a finished task by a new one.
+        var mayChange = tasks.Where(task => task.IsOfJob() ? OneShots.IsUnfinished(task) : task.IsDesiredToRun());
+        foreach (var idle in mayChange.Except(started))
+            yield return Change.Precondition(idle);
         if (started.Count == 0)
             yield break;
         var migrations = oneShots.Where(item => OneShots.IsMigration(before, item)).Select(item => item.Id).ToHashSet();

@@ -2,7 +2,6 @@ using DotNext.IO.Log;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
 using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
-using Orchestrator.Raft.Algorithm;
 using Orchestrator.Raft.Log;
 using LogEntry = Orchestrator.Raft.Algorithm.LogEntry;
 

@@ -118,8 +118,8 @@ internal sealed class CoreGroup
         Wire.RemoveAll(due.Contains);
         foreach (var message in due)
         {
-            if (_members.ContainsKey(message.To.Value))
-                Do(message.To.Value, _ => _members[message.To.Value].Library.Step(message));
+            if (_members.TryGetValue(message.To.Value, out var receiver))
+                Do(receiver.Id, _ => receiver.Library.Step(message));
         }
     }
 
