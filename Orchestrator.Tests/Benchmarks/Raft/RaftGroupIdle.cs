@@ -19,9 +19,9 @@ internal sealed class RaftGroupIdle
         ThreeManagers[] groups = ThreeManagers.Baseline is null ? [ours] : [ours, baseline];
         foreach (var group in groups)
             await group.StartAsync();
-        await Task.Delay(Settling);
+        await Task.Delay(Settling, TimeProvider.System);
         var before = Array.ConvertAll(groups, CpuSeconds);
-        await Task.Delay(Duration);
+        await Task.Delay(Duration, TimeProvider.System);
         var cpu = groups.Select((group, at) => 100 * (CpuSeconds(group) - before[at]) / Duration.TotalSeconds).ToArray();
         var memory = Array.ConvertAll(groups, group => group.All.Average(manager => DaemonBenchmark.Megabytes(manager.Pid)));
         Figures.Report("raft.idle_cpu_percent", cpu[0], "%");

@@ -116,7 +116,7 @@ internal sealed class NodeGroup : IAsyncDisposable
                 && _members.All(member => !member.IsRunning || member.HasNoPendingWork);
             quiet = isQuiet ? quiet + 1 : 0;
             if (_members.Exists(member => member is { IsRunning: true, IsCampaigning: true }))
-                await Task.Delay(TimeSpan.FromMilliseconds(2)); // the library's timer runs on the system's clock
+                await Task.Delay(TimeSpan.FromMilliseconds(2), TimeProvider.System); // the library's timer runs on the system's clock
             else if (!isQuiet)
                 await Task.Yield();
         }

@@ -32,7 +32,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
             // A round that waits for this peer holds back the next entries for the others.
             if (progress.InFlight is { } append && (++append.Age >= state.Options.HeartbeatTicks || progress.IsSilent))
                 append.TryAnswer(progress.IsSilent ? Unreachable : Pending);
-            IsRoundDue |= progress.IsSilent && (heartbeat || !wasSilent);
+            IsRoundDue |= progress.IsSilent ? heartbeat || !wasSilent : heartbeat && NeedsRound(progress);
         }
         IsRoundDue |= heartbeat && state.Commit < state.Log.Last.Index;
     }
@@ -56,7 +56,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         Action<AppendOutcome> answer)
     {
         var outcome = TrySend(progress, previous, entries);
-        IsRoundDue |= outcome is not null && IsReadyForEntries(progress);
+        IsRoundDue |= outcome is not null && NeedsRound(progress);
         if (progress.IsSilent)
             answer(Unreachable);
         else if (outcome is { } known)
@@ -70,7 +70,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
     {
         var hasSnapshot = progress.Next > state.Log.Base.Index;
         progress.NeedsSnapshot |= !hasSnapshot && progress.InFlight is null;
-        IsRoundDue |= IsReadyForEntries(progress);
+        IsRoundDue |= NeedsRound(progress);
         if (progress.IsSilent)
             return Unreachable;
         return hasSnapshot ? Replicated : Pending;
@@ -103,6 +103,10 @@ internal sealed class Replication(RaftState state, ProgressTable table)
 
     private bool IsReadyForEntries(ReplicationProgress progress) =>
         progress is { InFlight: null, NeedsSnapshot: false } && progress.Next <= state.Log.Last.Index;
+
+    /// <summary>The library learns nothing about a silent peer, so further rounds would repeat without end.</summary>
+    private bool NeedsRound(ReplicationProgress progress) =>
+        !progress.IsSilent && IsReadyForEntries(progress) && state.Members.Effective.IsVoter(progress.Id);
 
     /// <returns>null if the entries were sent, so that the peer's reply decides</returns>
     private AppendOutcome? TrySend(ReplicationProgress progress, LogPosition previous, ImmutableArray<LogEntry> entries)

@@ -7,6 +7,7 @@ namespace Orchestrator.Tests.Support.Raft.Algorithm;
 internal sealed class ModelLeader(RaftCore core)
 {
     private const int MaxLag = 16;
+    private const int MaxSteps = 10_000;
 
     private readonly LibraryPort _port = core.Library;
     private readonly SortedDictionary<MemberId, Voter> _voters = [];
@@ -16,10 +17,8 @@ internal sealed class ModelLeader(RaftCore core)
 
     public void Run()
     {
-        while (core.Role == RaftRole.Leader && (_voters.Any(voter => Serve(voter.Key, voter.Value)) || EndRound() || BeginRound()))
-        {
-            // Each step may make another one possible.
-        }
+        for (var steps = 0; core.Role == RaftRole.Leader && (_voters.Any(voter => Serve(voter.Key, voter.Value)) || EndRound() || BeginRound()); steps++)
+            Invariant.Require(steps < MaxSteps, "rounds end without further input");
     }
 
     private bool BeginRound()

@@ -84,6 +84,25 @@ internal sealed class MembershipRuleTests
     }
 
     [Test]
+    public void A_silent_voter_that_needs_entries_does_not_keep_the_library_busy()
+    {
+        var one = new One().Leads();
+        one.Acknowledged(1, Two);
+        for (var tick = 0; tick < CoreGroup.ElectionTicks; tick++)
+        {
+            one.Ticks(1);
+            one.Acknowledged(1, Two);
+        }
+        // The reply is overtaken by a further election timeout, before the library has run.
+        one.Core.Step(new Message.AppendReply(Three, Self, 1, Accepted: false, default, 0) { Rejected = 1 });
+        for (var tick = 0; tick < CoreGroup.ElectionTicks; tick++)
+            one.Core.Tick(member => member == Two);
+        one.Core.Library.TakeRoundRequest();
+        one.Core.Library.RequestAppend(Three, 1, new LogPosition(1, 1), [], _ => { });
+        Assert.That(one.Core.Library.TakeRoundRequest(), Is.False);
+    }
+
+    [Test]
     public void A_leader_that_removes_itself_leaves_the_quorum_and_steps_down_on_commit()
     {
         var one = Established();

@@ -57,6 +57,9 @@ internal sealed class FaultSchedule(int seed, int size) : IAsyncDisposable
 
     private static Member MemberOf(int id, bool isVoter) => new(new MemberId((ulong)id), $"n{id}", $"a{id}", isVoter);
 
+    /// <summary>The library's timers use the system's clock, so a fault must last in real time. No assertion depends on it.</summary>
+    private static Task LastAsync(TimeSpan time) => Task.Delay(time, TimeProvider.System);
+
     private async Task InjectFaultsAsync()
     {
         Func<CrashableMember[], TimeSpan, Task>[] faults =
@@ -92,7 +95,7 @@ internal sealed class FaultSchedule(int seed, int size) : IAsyncDisposable
         var minority = victims[..(victims.Length / 2)];
         foreach (var member in minority)
             _network.Isolate(member.Id, _members.Except(minority).Select(other => other.Id));
-        return Task.Delay(time);
+        return LastAsync(time);
     }
 
     private Task CutOneWayAsync(CrashableMember[] victims, TimeSpan time)
@@ -100,20 +103,20 @@ internal sealed class FaultSchedule(int seed, int size) : IAsyncDisposable
         var isDeaf = _random.Next(2) == 0;
         foreach (var other in victims[1..])
             _network.Cut(isDeaf ? other.Id : victims[0].Id, isDeaf ? victims[0].Id : other.Id);
-        return Task.Delay(time);
+        return LastAsync(time);
     }
 
     private Task LoseMessagesAsync(CrashableMember[] victims, TimeSpan time)
     {
         var count = 0;
         _network.Copies = _ => (Interlocked.Increment(ref count) % 7) switch { 0 => 0, 3 => 2, _ => 1 };
-        return Task.Delay(time);
+        return LastAsync(time);
     }
 
     private static async Task CrashOneAsync(CrashableMember[] victims, TimeSpan time)
     {
         await victims[0].CrashAsync();
-        await Task.Delay(time);
+        await LastAsync(time);
     }
 
     private async Task CrashAllAsync(CrashableMember[] victims, TimeSpan time)
@@ -130,7 +133,7 @@ internal sealed class FaultSchedule(int seed, int size) : IAsyncDisposable
     private async Task OutrunAsync(CrashableMember[] victims, TimeSpan time)
     {
         await victims[0].CrashAsync();
-        await Task.Delay(2 * ElectionTimeout); // until the leader keeps no entries for it
+        await LastAsync(2 * ElectionTimeout); // until the leader keeps no entries for it
         await WriteAsync(100);
     }
 
@@ -141,7 +144,7 @@ internal sealed class FaultSchedule(int seed, int size) : IAsyncDisposable
         var majority = victims[..((victims.Length / 2) + 1)];
         foreach (var member in majority)
             member.StallDisk();
-        await Task.Delay(time);
+        await LastAsync(time);
         await CrashAllAsync(victims, time);
         foreach (var member in majority)
             member.Start();
@@ -197,7 +200,7 @@ internal sealed class FaultSchedule(int seed, int size) : IAsyncDisposable
         var random = new Random((seed * 100) + client);
         for (var number = 0; !ct.IsCancellationRequested; number++)
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(random.Next(1, 12)), CancellationToken.None);
+            await LastAsync(TimeSpan.FromMilliseconds(random.Next(1, 12)));
             var members = _members;
             if (members[random.Next(members.Length)].Current is not { } life)
                 continue;

@@ -58,7 +58,8 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
             () => $"{Name(process)} leads term {core.Term} with a log to {core.LastPosition}; {ledger.Count} are committed");
         // A voter whose removal or demotion is still uncommitted may lead: it may be the only one with that entry.
         var id = process.Member.Id;
-        SafetyViolation.Unless(core.Membership.IsVoter(id) || memberships.Before(core.Membership)?.IsVoter(id) == true,
+        var before = memberships.Before(core.Membership) ?? core.PreviousMembership; // the entry may be only in its memory
+        SafetyViolation.Unless(core.Membership.IsVoter(id) || before.IsVoter(id),
             "only voters lead", () => Name(process));
     }
 

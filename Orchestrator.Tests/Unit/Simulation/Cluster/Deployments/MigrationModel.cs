@@ -98,7 +98,8 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         {
             // It changes neither the migration nor a site, and has not seen the last request of a run, so it counts as the earlier command.
             case Command.Deploy or Command.RollBack or Command.Rotate when entry.DecidedAt < _runs.Permit?.Index
-                && !StateChanges.Written(before.Services, after.Services).Any(one => one.Spec.Name == Migration || Sites.Contains(one.Spec.Name)):
+                && !StateChanges.Written(before.Services, after.Services).Any(one => one.Spec.Name == Migration
+                    || (entry.Command is Command.Deploy stale ? one.Spec.Name == stale.Site : Sites.Contains(one.Spec.Name))):
                 break;
             case Command.Deploy deploy:
                 Deploy(change, deploy, Inputs.Of(deploy.Migration) with { Secret = secret });

@@ -96,6 +96,8 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
         // Scaling changes no version.
         var replicas = spec.Name == StackVersion.Database ? state.In("").ServiceNamed(spec.Name)!.Spec.Mode.Replicas : spec.Mode.Replicas;
         var isSkipped = spec.Name == StackVersion.Migration && model.NeedsNoTask(ImageOf(spec));
+        if (isSkipped && revision.IsExternal) // only a deployment or a rollback waits for an abandoned run
+            return;
         var isReady = (isSkipped || own.Count(task => task.Status.State == goal) >= (int)replicas)
             && tasks.Except(own).All(task => task.Status.State != TaskState.Running || state.Node(task.NodeId!.Value)!.IsDown);
         // Such an image never recovers, but seems to if no manager hears of its exit.
