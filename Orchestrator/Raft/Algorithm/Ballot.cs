@@ -30,7 +30,7 @@ internal sealed class Ballot(MemberId self)
             Answer();
     }
 
-    /// <summary>Answers whoever waits. Unless the ballot is won, every answer is a refusal.</summary>
+    /// <summary>Completes the pending requests. Unless the ballot is won, each vote is reported as denied.</summary>
     public void Answer()
     {
         foreach (var (member, answer) in _waiting)
