@@ -1,0 +1,1 @@
+x-swarmnet-semantics: compose
