@@ -148,7 +148,7 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
                 ChangedAt = state.Index;
             // A task that cannot be prepared is a failed run, although it starts nothing.
             if (status is TaskState.Running or TaskState.Complete or TaskState.Failed
-                || (status == TaskState.Rejected && (UnusedPermitFor(inputs) is not null || _released.ContainsKey(task.Id))))
+                || (status == TaskState.Rejected && !IsReplaced(task) && (UnusedPermitFor(inputs) is not null || _released.ContainsKey(task.Id))))
                 run = Start(state, task, inputs);
             else if (status.IsTerminal())
                 _released.Remove(task.Id);
@@ -159,6 +159,10 @@ internal sealed class MigrationRuns(SimulatedCluster cluster, ICollection<string
         if (status is TaskState.Shutdown or TaskState.Orphaned) // a task on a lost node is replaced
             run.Permit.Run = null;
     }
+
+    /// <summary>Another task has taken over the permit, because this one's node was lost.</summary>
+    private bool IsReplaced(ServiceTask task) => task.Desired > TaskState.Complete && _released.TryGetValue(task.Id, out var permit)
+        && _released.Any(other => other.Key != task.Id && other.Value == permit);
 
     private RunPermit? UnusedPermitFor(Inputs inputs) => Permit is { Run: null } && Permit.Inputs == inputs ? Permit : null;
 
