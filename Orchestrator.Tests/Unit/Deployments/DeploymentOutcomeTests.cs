@@ -434,9 +434,8 @@ public sealed class DeploymentOutcomeTests(int format)
         Assert.That(assignment.ServiceLabels[WorkloadLabels.Peers], Is.EqualTo("pool"));
     }
 
-    [TestCase("web: {image: web, restart: 'no', healthcheck: {test: [CMD, 'true']}}", "an unhealthy task is stopped")]
+    [TestCase("web: {image: web, restart: 'no', healthcheck: {test: [CMD, 'true']}}", "stays down once it is unhealthy")]
     [TestCase("web: {image: web, command: 'sh -c \"printf a\\nb\"'}", "lose their backslash")]
-    [TestCase("db: {image: db}, web: {image: web, depends_on: {db: {condition: service_healthy, required: false}}}", "even if that fails")]
     [TestCase("web: {image: web, environment: [KEPT_ONLY_IN_CI]}", "loses its variable KEPT_ONLY_IN_CI")]
     public async Task A_difference_from_Compose_gets_a_warning(string services, string warning)
     {
@@ -717,7 +716,7 @@ public sealed class DeploymentOutcomeTests(int format)
     {
         const string Stack = "{services: {web: {image: web, volumes: ['share:/data']}}, volumes: {share: {external: true}}}";
         Assert.That(await _commands.SucceedAsync("stack deploy -d --resolve-image never other", Stack.Replace("share", "typo", StringComparison.Ordinal)),
-            Does.Contain("no node has the external volume typo"));
+            Does.Contain("missing external volume typo"));
         _commands.Cluster.AddToEngine("c", "share", isLocal: false);
         await _commands.SucceedAsync("stack deploy -d --resolve-image never shop", Stack);
         Run(10);

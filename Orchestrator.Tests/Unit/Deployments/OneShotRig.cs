@@ -29,6 +29,9 @@ internal sealed class OneShotRig(BackupRig backups, CommandCluster commands) : I
     /// <summary>The migration's versions whose tasks keep running.</summary>
     public HashSet<string> Slow { get; } = [];
 
+    /// <summary>The migration's versions whose tasks do not become healthy.</summary>
+    public HashSet<string> Starting { get; } = [];
+
     /// <summary>The version of each started task of the migration, in order.</summary>
     public string Runs => string.Join(' ', _runs.Values);
 
@@ -101,6 +104,8 @@ internal sealed class OneShotRig(BackupRig backups, CommandCluster commands) : I
             return TaskState.Shutdown;
         if (task.Desired == TaskState.Ready || State.SpecOf(task).Name != "shop_migrate")
             return task.Desired;
+        if (Starting.Contains(VersionOf(task)))
+            return TaskState.Starting;
         if (_runs.TryAdd(task.Id, VersionOf(task)) || Slow.Contains(VersionOf(task)))
             return TaskState.Running;
         return Failing.Contains(VersionOf(task)) ? TaskState.Failed : TaskState.Complete;

@@ -23,6 +23,7 @@ public sealed class NamespaceScopeTests
         ["Events/EventStream.cs"] = "filters each event by its namespace attribute",
         ["Events/WatchEndpoint.cs"] = "scopes each snapshot and filters the changed keys",
         ["Images/BuiltImages.cs"] = "checks whether other namespaces use a tag, and names none",
+        ["Images/DeclaredVolumes.cs"] = "reads only nodes",
         ["Images/GeneratedTags.cs"] = "checks whether another namespace built a shared tag, and names none",
         ["Images/ClusterImageEndpoints.cs"] = "lists all images only for a cluster-wide caller",
         ["Logs/LogEndpoints.cs"] = "names the tasks of a scoped lookup",
@@ -33,7 +34,7 @@ public sealed class NamespaceScopeTests
         ["Volumes/SecondWriters.cs"] = "finds claims on the hosts' paths, and names none of another namespace",
         ["Services/ServiceWrites.cs"] = "plans against all tasks, and reports the caller's service",
         ["Tasks/TaskEndpoints.cs"] = "lists a node's tasks of all namespaces only for a cluster-wide caller",
-        ["Volumes/ImageVolumeWarnings.cs"] = "reads nodes, and the service that the request has just written",
+        ["Volumes/ImageVolumeWarnings.cs"] = "reads the service that the request has just written",
         ["Volumes/VolumeEndpoints.cs"] = "lists a drain's moves of all namespaces only for callers who may drain",
         ["Webhooks/WebhookAuthenticator.cs"] = "finds the webhook that determines the namespace",
     };

@@ -176,6 +176,20 @@ internal sealed class TaskStepperTests
     }
 
     [Test]
+    public void A_task_that_is_kept_gets_no_traffic_while_it_is_unhealthy()
+    {
+        var kept = Assignments.Of() with { ServiceLabels = StringMap.Empty.Add("swarmnet.unhealthy", "keep") };
+        var story = new TaskStory(kept) { OnStart = started => started with { Health = ContainerHealth.Unhealthy } };
+        Assert.That(story.Run(), Does.Not.Contain("stop"));
+        Assert.That((story.Status.State, story.Status.Error), Is.EqualTo((TaskState.Starting, "not ready: the health check fails")));
+        foreach (var health in (ContainerHealth[])[ContainerHealth.Healthy, ContainerHealth.Unhealthy, ContainerHealth.Healthy])
+        {
+            Assert.That(story.RunWith(Running with { Health = health }), Is.EqualTo("inspect running"));
+            Assert.That(story.Status.IsServing, Is.EqualTo(health == ContainerHealth.Healthy));
+        }
+    }
+
+    [Test]
     public void A_task_that_recovers_before_it_is_stopped_clears_its_error()
     {
         var story = new TaskStory(Assignments.Networked());

@@ -33,6 +33,9 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
     /// <summary>Changes the client's environment.</summary>
     public Func<CliContext, CliContext> ChangeClient { get; set; } = context => context;
 
+    /// <summary>False if <see cref="ChangeClient"/> sets a fixed address.</summary>
+    public bool NamesHost { get; set; } = true;
+
     /// <summary>Selects the transactions that exceed one log entry.</summary>
     public Func<Transaction, bool> IsTooLarge { get; set; } = _ => false;
 
@@ -74,6 +77,7 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
 
     public async Task<CliOutcome> RunAsync(string line, string compose = "")
     {
+        string[] address = NamesHost ? ["-H", host.Address.Replace("http:", "tcp:", StringComparison.Ordinal)] : [];
         var outcome = await CliRun.RunAsync(
             context => ChangeClient(context with
             {
@@ -88,7 +92,7 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
                     _ => throw new FileNotFoundException(path),
                 }),
             }),
-            ["-H", host.Address.Replace("http:", "tcp:", StringComparison.Ordinal), .. ShellWords.Split(line)]);
+            [.. address, .. ShellWords.Split(line)]);
         if (RunsTasks)
             cluster.Run();
         return outcome;

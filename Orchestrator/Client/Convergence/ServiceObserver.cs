@@ -1,5 +1,6 @@
 using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Syntax;
@@ -16,6 +17,9 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
 
     private IReadOnlyList<NodeDto> _nodes = [];
     private int _polls;
+
+    /// <summary>Takes the warnings of tasks that it covers.</summary>
+    public ComposeHint? Hint { get; init; }
 
     public async Task<ServiceSnapshot> ReadAsync(string id, CancellationToken ct)
     {
@@ -40,7 +44,6 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
         // Read the outdated tasks first. In the other order, both a task and its replacement could be missed.
         var outdated = await cli.Api.ListTasksAsync([filter, new("_up-to-date", "false"), .. ActiveFilters], ct);
         var current = await cli.Api.ListTasksAsync([filter, new("_up-to-date", "true")], ct);
-        ShowWarnings(current);
         if (_polls % PollsBetweenNodeLists == 0)
             _nodes = await cli.Api.ListNodesAsync(null, ct);
         _polls++;
@@ -48,17 +51,21 @@ internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
     }
 
     /// <summary>Shows new task warnings. A node may find image problems that the managers could not see.</summary>
-    private void ShowWarnings(IEnumerable<TaskDto> tasks)
+    private void ShowWarnings(ServiceDto service, IEnumerable<TaskDto> tasks)
     {
-        var warnings = tasks.SelectMany(task => task.Status.Warnings ?? []).Except(cli.ShownWarnings).ToList();
+        var warnings = tasks.Where(task => Hint?.Take(service, task) != true)
+            .SelectMany(task => task.Status.Warnings ?? []).Except(cli.ShownWarnings).ToList();
         if (warnings.Count == 0)
             return;
         printer?.Erase();
         cli.Warn(warnings);
     }
 
-    private ServiceSnapshot Observe(ServiceDto service, IReadOnlyList<TaskDto> tasks, IEnumerable<TaskDto> outdated) =>
-        Combine(service, tasks, _nodes) with { Outdated = [.. outdated.Select(Observe)] };
+    private ServiceSnapshot Observe(ServiceDto service, IReadOnlyList<TaskDto> tasks, IEnumerable<TaskDto> outdated)
+    {
+        ShowWarnings(service, tasks);
+        return Combine(service, tasks, _nodes) with { Outdated = [.. outdated.Select(Observe)] };
+    }
 
     internal static ServiceSnapshot Combine(
         ServiceDto service, IReadOnlyList<TaskDto> tasks, IReadOnlyList<NodeDto> nodes)

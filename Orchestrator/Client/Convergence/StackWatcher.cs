@@ -21,6 +21,9 @@ internal sealed class StackWatcher(Invocation cli, string stack)
     /// <summary>A failure suggests <c>stack rollback</c>, because other services may have changed too.</summary>
     public bool IsDeployment { get; init; }
 
+    /// <inheritdoc cref="ServiceObserver.Hint"/>
+    public ComposeHint? Hint { get; init; }
+
     /// <param name="unchanged">services that were not updated. A completed rollback of these is not a failure</param>
     /// <param name="timeout">null waits indefinitely</param>
     /// <exception cref="CliException">paused, rolled back, failed permanently, or timed out</exception>
@@ -30,7 +33,7 @@ internal sealed class StackWatcher(Invocation cli, string stack)
     {
         var readers = services.ToImmutableSortedDictionary(
             name => name, name => new RolloutReader(isRollback: unchanged.Contains(name)), StringComparer.Ordinal);
-        var observer = new ServiceObserver(cli, printer);
+        var observer = new ServiceObserver(cli, printer) { Hint = Hint };
         var failures = new FailureReporter(cli, printer);
         var poller = new Poller(cli.Context.Clock, Period, line => printer?.Note(line))
         {

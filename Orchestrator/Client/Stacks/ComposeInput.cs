@@ -1,3 +1,5 @@
+using Orchestrator.Core.Primitives.Archives;
+
 namespace Orchestrator.Client.Stacks;
 
 /// <summary>The planner's options, and its only access to the client's files and environment.</summary>
@@ -31,4 +33,7 @@ public sealed record ComposeInput
 
     /// <summary>The content at a full path; null when there is no such file.</summary>
     public required Func<string, byte[]?> ReadFile { get; init; }
+
+    /// <summary>The mode and owner at a full path; null if they are unknown.</summary>
+    public Func<string, FileStat?> Stat { get; init; } = _ => null;
 }

@@ -15,6 +15,10 @@ public sealed record ComposeProblem(SourceLocation Location, string Text, bool I
     /// <summary>The key or field that <see cref="Text"/> starts with, before a colon; may be empty.</summary>
     public string Subject { get; init; } = "";
 
+    /// <summary>For a warning that Compose's semantics would resolve: its part of the hint that suggests them.
+    /// </summary>
+    public string? Difference { get; init; }
+
     public string Detail => Subject.Length == 0 ? Text : Text[(Subject.Length + 2)..];
 
     public override string ToString() => $"{Location}: {(IsError ? "" : "warning: ")}{Text}";

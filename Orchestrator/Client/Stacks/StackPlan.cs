@@ -25,6 +25,8 @@ public sealed record StackPlan
 
     public bool IsFromManifests { get; init; }
 
+    public Semantics Semantics { get; init; }
+
     /// <summary>Sources of short-form bind mounts that are relative or inside the project's folder.</summary>
     public ImmutableArray<string> LocalFolders { get; init; } = [];
 
@@ -50,7 +52,8 @@ public sealed record StackPlan
     /// <summary>The volumes that are initialized with the client's files at a project path.</summary>
     public ImmutableHashSet<string> PopulatedVolumes { get; init; } = [];
 
-    /// <summary>Sources of mounts with <c>rw</c> or <c>read_only: false</c>.</summary>
+    /// <summary>Sources of mounts with <c>rw</c> or <c>read_only: false</c>. With Compose's semantics, those of all
+    /// mounts that are not read-only.</summary>
     public ImmutableHashSet<string> ExplicitlyWritable { get; init; } = [];
 
     /// <summary>Images that have a <c>build</c> section, but are not built by this deployment.</summary>
@@ -68,7 +71,16 @@ public sealed record PlannedService(string Key, ServiceSpecDto Spec, SourceLocat
 
     /// <summary>If the spec has no replica count, the current count is raised to at least this.</summary>
     public ulong? MinReplicas { get; init; }
+
+    /// <summary>The services whose mounts this one gets too. See <see cref="ReplicaVolumes"/>.</summary>
+    public ImmutableArray<VolumeSource> VolumesFrom { get; init; } = [];
+
+    /// <summary>The names of the services whose changes also replace this one's tasks.</summary>
+    public ImmutableArray<string> RestartsWith { get; init; } = [];
 }
+
+/// <summary>An entry of <c>volumes_from</c>.</summary>
+public sealed record VolumeSource(string Service, bool ReadOnly);
 
 /// <param name="Image"><c>name:tag</c></param>
 public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments)
@@ -85,6 +97,9 @@ public sealed record PlannedNetwork(string Name, NetworkCreateDto? Request, Sour
 {
     /// <summary>It belongs to no stack: it is created if it is missing, and otherwise used as it is.</summary>
     public bool IsShared { get; init; }
+
+    /// <summary>The files do not state it, so an existing network may differ.</summary>
+    public bool IsAttachableByDefault { get; init; }
 }
 
 /// <summary>The volume that a mount's key chooses for its project path.</summary>

@@ -57,6 +57,13 @@ public static class StackPlanner
         if (!input.Profiles.IsEmpty && !input.Profiles.Contains("*") && profiles.Except([.. input.Profiles, ""]).Any())
             root.Problems.Warning(root.Location, $"the profiles of {ProfilesVariable} are enabled too, although Docker "
                 + "Compose would ignore them beside --profile");
+        var semantics = root.Choice(SemanticsKey.Name, "swarm", "compose") switch
+        {
+            "swarm" => Semantics.Swarm,
+            "compose" => Semantics.Compose,
+            _ => Semantics.Unstated,
+        };
+        project = project with { IsCompose = semantics == Semantics.Compose, Stat = input.Stat };
         var stack = new Stack(root, new StackNaming(input.Name), project, services)
         {
             Builds = input.Builds, IsBuildDeployed = input.IsBuildDeployed,
@@ -64,12 +71,20 @@ public static class StackPlanner
         root.ReportUnknownKeys();
         var enabled = services.Enabled;
         ImmutableArray<PlannedService> planned =
-            [.. ServiceOrder.Sort(enabled).Select(key => ServicePlanner.Plan(key, enabled[key], stack))];
+            [.. ServiceOrder.Sort(enabled).SelectMany(key => ServicePlanner.Plan(key, enabled[key], stack))];
+        if (stack.IsCompose)
+        {
+            StackAliases.RequireUniqueContainerNames(services);
+            new ReplicaVolumes(input.Name, planned, imageVolumes: _ => []).Apply();
+        }
+        if (semantics == Semantics.Unstated)
+            SetupServices.Warn(stack);
         SingleHostAssumptions.Warn(planned, stack.Networks.Used, root.Problems);
         var folder = Path.GetDirectoryName(Path.GetFullPath(input.Files[0], input.Folder)) ?? "/";
         return new StackPlan
         {
             Name = input.Name,
+            Semantics = semantics,
             Services = planned,
             // Must precede Networks, because a service name may be a network's only user.
             ServiceNames = StackServiceNames.Plan(root, stack, planned),

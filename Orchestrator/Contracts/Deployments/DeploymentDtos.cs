@@ -170,6 +170,9 @@ public sealed record DeploymentResultDto
 
     public IReadOnlyList<string>? Warnings { get; set; }
 
+    /// <summary>Describes those of the warnings that Docker Compose would not need.</summary>
+    public IReadOnlyList<ComposeDifferenceDto>? Differences { get; set; }
+
     /// <summary>For the action <c>bind paths</c>, which pins relative bind mounts to the node with the data.</summary>
     public BoundPathsDto? Paths { get; set; }
 
@@ -178,6 +181,24 @@ public sealed record DeploymentResultDto
 
     /// <summary>The leader removes the object when the deployment's services are ready.</summary>
     public bool Deferred { get; set; }
+}
+
+/// <summary>A mount that behaves as in Swarm mode, and differently under Docker Compose.</summary>
+public sealed record ComposeDifferenceDto
+{
+    public const string AnonymousVolume = "anonymous-volume";
+    public const string MissingVolume = "missing-volume";
+    public const string CopyPerNode = "copy-per-node";
+    public const string PinnedReplicas = "pinned-replicas";
+
+    /// <summary>One of the constants above.</summary>
+    public string Kind { get; set; } = "";
+
+    /// <summary>The volume's name, or the target of an anonymous volume.</summary>
+    public string Subject { get; set; } = "";
+
+    /// <summary>The text in the request's warnings.</summary>
+    public string Warning { get; set; } = "";
 }
 
 [JsonSerializable(typeof(DeploymentStatusDto))]

@@ -66,6 +66,13 @@ public sealed record NodeImageResultDto
     public IReadOnlyList<string>? Removed { get; set; }
 }
 
+public sealed record ImageVolumesDto
+{
+    /// <summary>The paths of the image's <c>VOLUME</c> instructions.</summary>
+    public IReadOnlyList<string> Paths { get; set; } = [];
+}
+
+[JsonSerializable(typeof(ImageVolumesDto))]
 [JsonSerializable(typeof(IReadOnlyList<PushedImageDto>))]
 [JsonSerializable(typeof(ImagePushRequestDto))]
 [JsonSerializable(typeof(ImagePushPlanDto))]

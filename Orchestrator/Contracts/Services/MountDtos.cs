@@ -69,6 +69,7 @@ public sealed record TmpfsOptionsDto
     [JsonIgnore(Condition = WhenWritingDefault)]
     public uint Mode { get; set; }
 
-    /// <summary>Not supported: rejected if set.</summary>
-    public IReadOnlyList<JsonElement>? Options { get; set; }
+    /// <summary>Further mount options, each as a name and an optional value: <c>[["exec"], ["uid", "70"]]</c>.
+    /// </summary>
+    public IReadOnlyList<IReadOnlyList<string>>? Options { get; set; }
 }

@@ -67,6 +67,9 @@ public sealed record TaskStatusDto
     /// <summary>Not in Docker's API: risks to the task's data. <see cref="Notice"/> includes them.</summary>
     public IReadOnlyList<string>? Warnings { get; set; }
 
+    /// <summary>Not in Docker's API: the image's <c>VOLUME</c> paths that no mount covers.</summary>
+    public IReadOnlyList<string>? ImageVolumes { get; set; }
+
     /// <summary>Not in Docker's API: the limit that keeps an update or a drain from stopping the task.</summary>
     public string? StopBlockedBy { get; set; }
 

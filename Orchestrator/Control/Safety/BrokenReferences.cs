@@ -110,7 +110,8 @@ public static class BrokenReferences
 
         /// <summary>A dependent is assumed to call a service in its depends_on, unless it awaits completion.</summary>
         private bool IsCalled(Service server) => kind == ReferenceKind.Dependency && !server.Spec.Mode.IsJob
-            && !ServiceOptions.DependsOn.Of(dependent.Spec).Contains(new(target, StartCondition.Completed));
+            && !ServiceOptions.DependsOn.Of(dependent.Spec)
+                .Any(after => after.Service == target && after.Condition == StartCondition.Completed);
 
         private IEnumerable<string> SharedNetworks(Service server) =>
             SpecReferences.Of(server.Spec, ReferenceKind.Network)

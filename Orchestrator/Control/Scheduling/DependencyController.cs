@@ -27,7 +27,7 @@ public sealed class DependencyController : IController
         var shared = state.Tasks.GetValueOrDefault(key);
         var permit = StopPermit.Unconditional(state, StopCause.OwnerStopped, context.Now);
         var evictions = state.DependentTasksOf(new TaskId(key)).Values
-            .Where(dependent => SharedTasks.IsActive(dependent) && !SharedTasks.IsActiveFor(shared, dependent))
+            .Where(dependent => SharedTasks.IsActive(dependent) && !SharedTasks.IsUsableBy(state, shared, dependent))
             .Where(dependent => !ServesDuringStop(state, dependent, shared))
             .Select(dependent => Change.Update(permit.Evict(dependent, ReasonOf(dependent, key, state))));
         var parts = evictions.Chunk(ControllerDecision.MaxPartSize).Select(part => Transaction.Of(part));

@@ -101,7 +101,7 @@ internal static class NodeFilters
             RequeueEvents.TaskEnds, RejectionDetails.Replicas),
         NodeFilter.Of("dependencies", FilterScope.Group, (group, candidate) => group.Dependencies.AreMet(candidate),
             "no task to share a network or volumes with on",
-            RequeueEvents.TaskPlaced | RequeueEvents.TaskEnds, RejectionDetails.Dependencies),
+            RequeueEvents.TaskPlaced | RequeueEvents.TaskEnds | RequeueEvents.Volumes, RejectionDetails.Dependencies),
         NodeFilter.Of("slots", FilterScope.Capacity, IsBelowMaxTasks, "no free slot on", // like Kubernetes' maxPods
             RequeueEvents.TaskEnds | RequeueEvents.NodeLabels, (_, candidate) => RejectionDetails.Slots(candidate)),
     ];
@@ -242,6 +242,8 @@ internal static class NodeFilters
             _ when Lacks(AgentCapabilities.RoleProbes) => "role probes and primary.SERVICE",
             _ when Lacks(AgentCapabilities.OneOffs) => OneOffLabels.Feature,
             _ when Lacks(Uploads.Capability) && request.Spec.Template.HasUploads() => Uploads.Feature,
+            _ when Lacks(AgentCapabilities.TmpfsFlags) && TmpfsFlags.AreUsedBy(request.Spec.Template) =>
+                "tmpfs options",
             _ => OptionRules.LabelRequiring(unsupported, request.Spec),
         };
 

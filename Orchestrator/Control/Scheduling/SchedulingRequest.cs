@@ -174,6 +174,7 @@ public sealed class SchedulingRequest
         | (Networks.Any(static network => !network.SharedWith.IsEmpty) ? AgentCapabilities.MultiTenancy : 0)
         | (FirstPodFeature() is not null ? AgentCapabilities.Pods : 0)
         | (spec.Template.UsesFiles() ? AgentCapabilities.TaskFiles : 0)
+        | (TmpfsFlags.AreUsedBy(spec.Template) ? AgentCapabilities.TmpfsFlags : 0)
         | (spec.Template.HasUploads() ? Uploads.Capability : 0)
         | (spec.Labels.ContainsKey(OneOffLabels.Source) ? AgentCapabilities.OneOffs : 0)
         | (DriverSecrets.Of(state, spec.Template).Any() ? AgentCapabilities.SecretDrivers : 0)

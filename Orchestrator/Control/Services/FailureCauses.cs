@@ -24,6 +24,10 @@ public static class FailureCauses
         task is { Desired: <= TaskState.Complete, Status.State: TaskState.Starting or TaskState.Running }
         && task.Status.Details.Kind is TaskErrorKind.NotReady or TaskErrorKind.Restarting;
 
+    /// <summary>The task fails a check, and its service keeps it running instead of replacing it.</summary>
+    public static bool IsKeptUnhealthy(StateSnapshot state, ServiceTask task) =>
+        IsDegraded(task) && ServiceOptions.KeepsUnhealthy.Of(state.SpecOf(task));
+
     /// <returns>the init container or sidecar that the task's error is about; null for the main container</returns>
     public static string? ContainerOf(ServiceTask task) =>
         task.Status.Details.Container is { Length: > 0 } name ? name : null;

@@ -42,7 +42,8 @@ internal static class JobDependencies
         while (pending.TryPop(out var next))
             foreach (var dependency in ServiceOptions.DependsOn.Of(next.Spec))
             {
-                if (state.In(service.Namespace).ResolveService(dependency.Service) is not { } other)
+                if (state.In(service.Namespace).ResolveService(dependency.Service) is not { } other
+                    || (dependency.IsOptional && StartConditions.HasFailed(state, other)))
                     continue;
                 var isJob = dependency.Condition == StartCondition.Completed;
                 if (isJob)
@@ -53,7 +54,7 @@ internal static class JobDependencies
         return jobs;
     }
 
-    private static bool IsUpdatingTemplate(Service service) =>
+    public static bool IsUpdatingTemplate(Service service) =>
         service.UpdateStatus?.State == UpdateState.Updating && service.UpdateChangesTemplate();
 
     /// <summary>Whether the job was rolled back, although the dependent needs the job's new version. The old version

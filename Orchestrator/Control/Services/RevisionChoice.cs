@@ -23,7 +23,8 @@ internal sealed class RevisionChoice(TaskPlan plan, Service service, UpdateConte
     };
 
     /// <summary>A migration never falls back to its earlier version, which may undo the new schema.</summary>
-    private bool MayFallBack => !OneShots.IsMigration(plan.State, service);
+    private bool MayFallBack => !OneShots.IsMigration(plan.State, service)
+        && !FinishedServices.HasCompleted(plan.State, service, update.Status?.From ?? 0);
 
     /// <summary>In a paused rollback, a new slot gets the current revision: <c>From</c> is the rejected one.</summary>
     public ulong OfNewSlot() => CurrentStage is Stage.Waiting or Stage.UpdatePaused

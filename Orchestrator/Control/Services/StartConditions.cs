@@ -12,11 +12,34 @@ public static class StartConditions
             !state.TasksOf(service.Id).Values.Any(task => OneShots.IsInProgress(state, task)),
         // An idle service was ready when it was scaled to zero, and only a request starts it again.
         StartCondition.Started or StartCondition.Healthy when state.IsIdle(service) => true,
-        StartCondition.Started => ReliableTasks(state, service).Any(
-            task => task.Status.State is TaskState.Starting or TaskState.Running or TaskState.Complete),
-        StartCondition.Healthy => ReliableTasks(state, service).Any(
-            task => task.Status.CurrentState == TaskState.Running), // unlike State, excludes a restarting container
+        StartCondition.Started or StartCondition.Healthy =>
+            ReliableTasks(state, service).Any(task => Meets(state, task, condition)),
         StartCondition.Completed => HasCompleted(state, service),
+    };
+
+    /// <summary>An optional dependency is not awaited once a task has crashed, is unhealthy or has ended for good.
+    /// </summary>
+    public static bool HasFailed(StateSnapshot state, Service service)
+    {
+        var upToDate = new UpToDate(state, service);
+        return JobDependencies.HasFailed(state, service) || state.ActiveTasksOf(service.Id).Any(task =>
+            upToDate.Includes(task) && (task.Restart is { Failures: > 0 } || Restarts.IsFinal(state, task)
+                || FailureCauses.IsKeptUnhealthy(state, task)));
+    }
+
+    /// <summary>Whether the service's update has yet to produce a task that meets the condition.</summary>
+    internal static bool AwaitsNewTask(StateSnapshot state, Service service, StartCondition condition) =>
+        JobDependencies.IsUpdatingTemplate(service)
+        && !state.ActiveTasksOf(service.Id).Where(new UpToDate(state, service).Includes)
+            .Any(task => Meets(state, task, condition));
+
+    private static bool Meets(StateSnapshot state, ServiceTask task, StartCondition condition) => condition switch
+    {
+        StartCondition.Started => task.Status.State is TaskState.Starting or TaskState.Running or TaskState.Complete,
+        // Unlike State, CurrentState excludes a restarting container.
+        StartCondition.Healthy =>
+            task.Status.CurrentState == TaskState.Running && !FailureCauses.IsKeptUnhealthy(state, task),
+        StartCondition.Completed => task.Status.State == TaskState.Complete,
     };
 
     /// <summary>What a Helm post-install or post-upgrade hook waits for. Readiness is not required, because a pod may

@@ -25,7 +25,10 @@ public static class StartGate
             dependencies = dependencies.RemoveAll(dependency => dependency.Condition == StartCondition.Completed);
         foreach (var dependency in dependencies)
         {
-            if (state.In(service.Namespace).ResolveService(dependency.Service) is not { } other)
+            var other = state.In(service.Namespace).ResolveService(dependency.Service);
+            if (dependency.IsOptional && (other is null || StartConditions.HasFailed(state, other)))
+                continue;
+            if (other is null)
                 return $"waiting for service {dependency.Service}, which does not exist";
             if (ReasonToWaitFor(state, service, other, dependency.Condition) is { } reason)
                 return reason;

@@ -25,7 +25,8 @@ internal sealed class UpdateFailures(TaskPlan plan, Service service, UpdateConte
                 update.Status.WithMessage($"rollback paused {reason}") with { State = UpdateState.RollbackPaused })];
         if (update.Policy.FailureAction != FailureAction.Rollback)
             return Pause(reason);
-        if (OneShots.IsMigration(plan.State, service))
+        if (OneShots.IsMigration(plan.State, service)
+            || FinishedServices.HasCompleted(plan.State, service, update.Status.From ?? 0))
             return Pause(
                 $"{reason}. A migration is not rolled back, because its earlier version may not suit the data");
         var rollback = Revisions.RollBack(plan.State, service, $"update rolled back {reason}", plan.Now);

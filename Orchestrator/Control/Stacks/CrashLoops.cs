@@ -35,6 +35,19 @@ internal sealed class CrashLoops(
         return new(isLoop ? RolloutStage.Failed : RolloutStage.Pending, reason);
     }
 
+    /// <summary>A task that is kept although it is unhealthy never crashes, so only the deadline ends the wait.
+    /// </summary>
+    /// <returns>null if the service has no such task</returns>
+    public RolloutStatus? StatusOfUnhealthy(ServiceRollout rollout)
+    {
+        if (rollout.UpToDateTasks.Find(task => FailureCauses.IsKeptUnhealthy(context.State, task)) is not { } unhealthy)
+            return null;
+        var start = unhealthy.Meta.CreatedAt > deploymentStart ? unhealthy.Meta.CreatedAt : deploymentStart;
+        return StatusByDeadline(
+            unhealthy, start + ServiceOptions.UpdateDeadline.Of(rollout.Service.Spec),
+            $"task {unhealthy.Id} is {unhealthy.Status.Error}");
+    }
+
     /// <returns>null unless the service has failed by a crash loop whose last task had been ready</returns>
     public RolloutStatus? LoopAfterReadiness(ServiceRollout rollout) =>
         WorstTaskOf(rollout) is { Status.Restarts: 0 } task && CrashesOf(task) >= Restarts.CrashLoop
@@ -73,7 +86,7 @@ internal sealed class CrashLoops(
             return null;
         var runsOnce = OneShots.RunsOnce(context.State, other.Service);
         var isDependency = ServiceOptions.DependsOn.Of(crashing)
-            .Contains(new(other.Service.Spec.Name, StartCondition.Started));
+            .Any(after => after.Service == other.Service.Spec.Name && after.Condition == StartCondition.Started);
         var warmUp = isDependency ? DependencyWarmUp : WarmUp;
         var tasks = other.UpToDateTasks
             .Where(task => task is { MayStart: true, NodeId: not null } && !other.IsRecovering(task));

@@ -25,7 +25,7 @@ public static class DeployedVersions
     public static ulong? FallbackOfJob(StateSnapshot state, Service job)
     {
         var hasFailedMigration = ServiceOptions.DependsOn.Of(job.Spec).Any(dependency =>
-            dependency.Condition == StartCondition.Completed
+            dependency is { Condition: StartCondition.Completed, IsOptional: false }
             && state.In(job.Namespace).ResolveService(dependency.Service) is { } migration
             && JobDependencies.HasFailed(state, migration));
         return hasFailedMigration && Of(state, job) is { } deployed && deployed.Number < job.TemplateRevision

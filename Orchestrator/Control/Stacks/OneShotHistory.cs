@@ -30,7 +30,7 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
 
     /// <summary>Whether the service is a one-shot with records. A Helm hook follows Helm's rules instead.</summary>
     public static bool IsKept(StateSnapshot state, Service service) => MayBeKept(state, service.Spec)
-        && (service.IsHeld || ServiceOptions.Run.IsSet(service.Spec) || OneShots.DependentsOf(state, service).Any());
+        && (service.IsHeld || OneShots.IsDeclared(service.Spec) || OneShots.DependentsOf(state, service).Any());
 
     public static bool MayBeKept(StateSnapshot state, ServiceSpec spec) => state.Format >= Formats.Version06
         && OneShots.RunsToCompletion(spec) && !ServiceOptions.Schedule.IsSet(spec)
@@ -42,7 +42,7 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
     /// <returns>the change that stores a new run or outcome; null if the records are up to date</returns>
     public static Change? Unstored(StateSnapshot state, Service service)
     {
-        if (!IsKept(state, service))
+        if (!IsKept(state, service) && !FinishedServices.HasRecords(state, service))
             return null;
         var stored = service.OneShot ?? new();
         var current = stored with { Runs = new OneShotHistory(state, service).Runs };
@@ -65,6 +65,8 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
 
     /// <returns>the digest of the run's image; null if its revision has expired</returns>
     public string? ImageOf(OneShotRun run) => SpecOf(run) is { } spec ? DeployedImages.DigestOf(spec) : null;
+
+    public OneShotRun? LastRunOf(ulong revision) => Runs.LastOrDefault(run => HasTemplateOf(run, revision));
 
     public bool HasStarted(OneShotRun run) => run.Outcome != JobOutcome.Active
         || TasksOf(run).Any(task => OneShots.MayBeRunning(state, task) || task.Restart is { Failures: > 0 }

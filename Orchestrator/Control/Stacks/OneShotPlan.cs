@@ -13,10 +13,8 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
     /// <summary>Ordered by name.</summary>
     public IReadOnlyList<OneShotVerdict> Verdicts => field ??=
     [
-        .. from service in after.Services.Values.Where(IsOneShot).OrderBy(one => one.Spec.Name, StringComparer.Ordinal)
-           let cause = CauseFor(service)
-           where cause is not null
-           select new OneShotRule(before, after, service, cause).Decide(),
+        .. after.Services.Values.Select(Decide).OfType<OneShotVerdict>()
+            .OrderBy(verdict => verdict.Service.Spec.Name, StringComparer.Ordinal),
     ];
 
     /// <summary>Whether the release starts a run, or ends one that has not completed.</summary>
@@ -43,6 +41,15 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
         OneShotAction.Continue => [],
         OneShotAction.Skip => Skip(verdict),
     };
+
+    private OneShotVerdict? Decide(Service service)
+    {
+        var mayBeServer = FinishedServices.Includes(after, service);
+        if (!(mayBeServer || IsOneShot(service)) || CauseFor(service) is not { } cause)
+            return null;
+        var rule = new OneShotRule(before, after, service, cause);
+        return mayBeServer ? rule.DecideIfFinished() : rule.Decide();
+    }
 
     /// <summary>A rollback may also remove the dependency that made the service a one-shot.</summary>
     private bool IsOneShot(Service service) => OneShotHistory.MayBeKept(after, service.Spec)
@@ -73,7 +80,9 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
             Reason = verdict.Reason, Files = InputsOf(service).DigestsAfter(HistoryOf(service)?.Runs.LastOrDefault()),
         };
         next = next with { OneShot = new() { Runs = OneShotHistory.Trimmed(earlier.Add(run)) } };
-        return [Change.Update(OneShotWaits.AfterOwnRun(before, next)), .. forced.Skip(1), .. UnstartedTasks(service)];
+        if (!FinishedServices.Includes(after, service)) // a server's running replicas would never end
+            next = OneShotWaits.AfterOwnRun(before, next);
+        return [Change.Update(next), .. forced.Skip(1), .. UnstartedTasks(service)];
     }
 
     /// <returns>the update of the service comes first</returns>

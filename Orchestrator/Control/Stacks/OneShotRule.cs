@@ -25,6 +25,7 @@ public sealed record OneShotVerdict(Service Service, OneShotAction Action, strin
 internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Service oneShot, Release release)
 {
     private const string Unchanged = "its inputs have not changed since its last run";
+    private const string HasEnded = "its last run has ended";
 
     private readonly Service? _old = before.Service(oneShot.Id);
     private readonly OneShotInputs _inputs = new(after, oneShot, release.Files);
@@ -41,6 +42,30 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
 
     private string RunHint =>
         $"To run it anyway: swarmnet service run {oneShot.Spec.Name}{Namespaces.Flag(oneShot.Namespace)}";
+
+    /// <summary>For one of the <see cref="FinishedServices"/>. A version is skipped only if it has completed before,
+    /// because any other may be a server.</summary>
+    /// <returns>null if the release treats it as an ordinary service</returns>
+    public OneShotVerdict? DecideIfFinished()
+    {
+        if (_old is null || !(_old.IsHeld || FinishedServices.HasRecords(before, _old))
+            || OneShotHistory.HasNoReplicas(after, oneShot))
+            return null;
+        var verdict = Decide();
+        var isSkipped = verdict.Action == OneShotAction.Skip && release.Kind switch
+        {
+            ReleaseKind.Deployment => HasCompletedLast(run => History!.ImageOf(run) == Image),
+            ReleaseKind.Rollback => HasCompletedLast(HasVersionOf),
+            ReleaseKind.Rotation or ReleaseKind.Webhook => _old.IsHeld,
+        };
+        if (isSkipped)
+            return verdict;
+        var isDue = release.Kind == ReleaseKind.Deployment ? FinishedServices.HasEnded(before, _old) : _old.IsHeld;
+        return isDue ? Run(HasEnded) : null;
+
+        bool HasCompletedLast(Func<OneShotRun, bool> isOfVersion) =>
+            Started.LastOrDefault(isOfVersion) is { Outcome: JobOutcome.Complete };
+    }
 
     public OneShotVerdict Decide()
     {
@@ -115,6 +140,8 @@ internal sealed class OneShotRule(StateSnapshot before, StateSnapshot after, Ser
         var isShared = IsUnderWay() && !release.Services.Any(HasChanged);
         if (ServiceOptions.Run.Of(oneShot.Spec) == RunPolicy.EveryRelease && !isShared)
             return "it runs in every release";
+        if (ServiceOptions.Run.Of(oneShot.Spec) == RunPolicy.IfFinished && LastRun is { EndedAt: not null })
+            return HasEnded;
         // A pipeline may call the webhooks of the one-shot and of its dependents in turn, and expects one run.
         return release.Kind == ReleaseKind.Webhook ? null : NewVolumeOfDependency() ?? NewImageOfDependent();
 

@@ -22,7 +22,7 @@ public static class OneShots
         var spec = service.Spec;
         if (ServiceOptions.Schedule.IsSet(spec))
             return false;
-        if (spec.Labels.ContainsKey(WorkloadLabels.Hook) || service.IsHeld || ServiceOptions.Run.IsSet(spec))
+        if (spec.Labels.ContainsKey(WorkloadLabels.Hook) || service.IsHeld || IsDeclared(spec))
             return true;
         foreach (var key in KeysOfDependents(state, service))
         {
@@ -34,6 +34,10 @@ public static class OneShots
         }
         return false;
     }
+
+    /// <summary>A job is never a server, so every run policy makes it a one-shot.</summary>
+    public static bool IsDeclared(ServiceSpec spec) =>
+        spec.Mode.IsJob ? ServiceOptions.Run.IsSet(spec) : ServiceOptions.DeclareOneShot(spec.Labels);
 
     /// <summary>True if a task that exits with 0 is not restarted.</summary>
     public static bool RunsToCompletion(ServiceSpec spec) => spec.Mode.IsJob || KeepsCompletedTasks(spec);

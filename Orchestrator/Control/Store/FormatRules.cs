@@ -182,6 +182,7 @@ public static class FormatRules
 
     private static int OfSpec(ServiceSpec spec) => spec switch
     {
+        _ when TmpfsFlags.AreUsedBy(spec.Template) => V19,
         { HasAutomaticOrder: true } => V17, // updates may default to start-first
         _ when spec.Template.HasUploads() => V17,
         _ when PodFeatures.FirstUsedBy(spec.Template) is not null => V14,

@@ -130,6 +130,6 @@ public static class VolumeLocks
         || (task.Allocation?.Shared ?? []).Any(shared => SharesVolumesOf(state, task, shared)
             && state.Task(shared.TaskId) is { } owner && Uses(state, owner, copy));
 
-    private static bool SharesVolumesOf(StateSnapshot state, ServiceTask task, SharedTask shared) =>
+    internal static bool SharesVolumesOf(StateSnapshot state, ServiceTask task, SharedTask shared) =>
         Dependencies.Of(state.SpecOf(task)).Any(source => source.Volumes && source.Service == shared.Service);
 }

@@ -13,6 +13,9 @@ public sealed record ImageConfig(ReadOnlyMemory<byte> Bytes, ImagePlatform Platf
 
     public string Digest => PushedReference.DigestOf(Bytes.Span);
 
+    /// <summary>The paths of the <c>VOLUME</c> instructions.</summary>
+    public ImmutableArray<string> Volumes => ImageManifest.ReadVolumes(Bytes);
+
     /// <exception cref="InvalidDataException">the bytes are not an image configuration</exception>
     public static ImageConfig Parse(ReadOnlyMemory<byte> bytes)
     {

@@ -72,13 +72,14 @@ public sealed class RegistryClient(
         }, ct);
 
     /// <summary>
-    /// The paths of the image's <c>VOLUME</c> instructions. Empty unless <see cref="FindAsync"/> has resolved the
+    /// The paths of the image's <c>VOLUME</c> instructions. Null unless <see cref="FindAsync"/> has resolved the
     /// digest, so that a client that avoids registries causes no request.
     /// </summary>
     /// <exception cref="RegistryException">the registry does not respond, or refuses</exception>
-    public Task<ImmutableArray<string>> FindVolumesAsync(
+    public Task<ImmutableArray<string>?> FindVolumesAsync(
         ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
-        ReadConfigAsync(image, credentials, ImageManifest.ReadVolumes, fallback: [], ct);
+        ReadConfigAsync<ImmutableArray<string>?>(
+            image, credentials, json => ImageManifest.ReadVolumes(json), fallback: null, ct);
 
     /// <summary>Null unless <see cref="FindAsync"/> has resolved the digest, and the image states the time.</summary>
     /// <exception cref="RegistryException">the registry does not respond, or refuses</exception>

@@ -67,6 +67,9 @@ public static class LabelNames
     /// <summary>Present if the container's log is raw, which the engine's container list does not show.</summary>
     public const string Tty = "swarmnet.tty";
 
+    /// <summary>On a container: a digest of the settings of other services, whose changes replace its task.</summary>
+    public const string RestartsWith = "swarmnet.restarts-with";
+
     /// <summary>An endpoint option, not a label: identifies the corresponding cluster attachment.</summary>
     public const string AttachOption = "swarmnet.attach";
 
@@ -80,7 +83,7 @@ public static class LabelNames
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, PendingNetworks, Tty, AttachOption, StandaloneId, DiskFull,
-        DiskPressure, Namespace, Service, PodContainer, MemoryPressure, Placeholder, VolumeDiskPressure,
+        DiskPressure, Namespace, Service, PodContainer, MemoryPressure, Placeholder, VolumeDiskPressure, RestartsWith,
     ];
 }
 

@@ -19,6 +19,9 @@ public static class PathNames
 
     public static string FileVolumeOf(string stack, string path) => Encode($"{stack}_file.", path);
 
+    /// <summary>For a path in a container: <c>shop_db.var.lib.db</c> for <c>/var/lib/db</c> of shop_db.</summary>
+    public static string AnonymousVolumeOf(string service, string target) => Encode($"{service}.", $".{target}");
+
     /// <summary>The names that the path's volume can have: that of a file, then that of a folder.</summary>
     public static string[] VolumesOf(string stack, string path) =>
         [FileVolumeOf(stack, path), VolumeOrSecretOf(stack, path)];

@@ -11,4 +11,7 @@ public static class StackLabels
 
     /// <summary>On a service: its image as written in the stack file.</summary>
     public const string Image = "com.docker.stack.image";
+
+    /// <summary>On a volume that stands for an anonymous one, or for an image's <c>VOLUME</c>: its path.</summary>
+    public const string AnonymousVolume = "swarmnet.anonymous";
 }

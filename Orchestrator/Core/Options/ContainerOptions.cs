@@ -9,6 +9,9 @@ public static class ContainerOptions
     /// <summary>A label of a volume, not of a service: with <c>true</c>, a new volume gets mode 0777.</summary>
     public const string WorldWritableLabel = "swarmnet.world-writable";
 
+    /// <summary>A label of a volume: with <c>true</c>, all replicas share one copy, and so run on one node.</summary>
+    public const string SingleCopyLabel = "swarmnet.single-copy";
+
     public static readonly ServiceOption<int?> FsGroup = PodOptions.TemplateOption(
         "swarmnet.fs-group", "--fs-group", Optional(Count()),
         help: "Group id that owns the volumes and files of each task, and that its containers join",
@@ -31,4 +34,6 @@ public static class ContainerOptions
 
     public static bool IsWorldWritable(Mount mount) =>
         mount.Volume?.Labels.GetValueOrDefault(WorldWritableLabel) == "true";
+
+    public static bool IsSingleCopy(Mount mount) => mount.Volume?.Labels.GetValueOrDefault(SingleCopyLabel) == "true";
 }

@@ -88,10 +88,14 @@ public static class ServiceOptions
 
     public static readonly ServiceOption<RunPolicy?> Run = Add<RunPolicy?>(new(
         "swarmnet.run",
-        Optional(Choice([("on-change", RunPolicy.OnChange), ("every-release", RunPolicy.EveryRelease)])))
+        Optional(Choice(
+        [
+            ("on-change", RunPolicy.OnChange), ("every-release", RunPolicy.EveryRelease),
+            ("if-finished", RunPolicy.IfFinished),
+        ])))
     {
         Flag = "--run",
-        Help = "Make the service a one-shot that runs when its inputs change, or in every deployment of its stack",
+        Help = "Make the service a one-shot that runs on a change or in every deployment, or rerun it if it has ended",
         RequiredFormat = Formats.Version06,
         Conflict = RunConflict,
     });
@@ -338,6 +342,17 @@ public static class ServiceOptions
 
     // Probes
 
+    public static readonly ServiceOption<bool> KeepsUnhealthy = Add<bool>(new(
+        "swarmnet.unhealthy", Choice([("replace", false), ("keep", true)]), "replace")
+    {
+        Flag = "--unhealthy",
+        Help = "Replace a task that fails its health check, or keep it running without traffic",
+        ActiveWhen = keeps => keeps,
+        ReplacesTasks = true,
+        RequiredFormat = Formats.Version06,
+        RequiredCapability = AgentCapabilities.KeepsUnhealthy,
+    });
+
     public static readonly ProbeOptions Readiness =
         AddProbe(new(ProbePurpose.Readiness, "ready", onFailure: "removed from load balancing", startPeriod: "10s"));
 
@@ -364,6 +379,10 @@ public static class ServiceOptions
             ? option
             : OptionByPrefix(Readiness, label) ?? OptionByPrefix(Liveness, label) ?? OptionByPrefix(Startup, label)
                 ?? OptionByPrefix(Primary, label);
+
+    /// <summary>Whether the labels make a one-shot of the service, even if no other service awaits it.</summary>
+    public static bool DeclareOneShot(IReadOnlyDictionary<string, string>? labels) =>
+        Run.Read(labels) is RunPolicy.OnChange or RunPolicy.EveryRelease;
 
     /// <summary>Treats an unknown label with a probe's prefix like the probe's first option. New specs cannot have such
     /// a label, but stored services may, and it must stay part of their task templates.</summary>

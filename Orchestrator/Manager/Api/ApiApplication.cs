@@ -95,6 +95,7 @@ public static class ApiApplication
         new TaskEndpoints(context).Map(app);
         new TaskAccessEndpoints(context).Map(app);
         new ClusterImageEndpoints(context).Map(app);
+        new ImageEndpoints(context).MapConsistent(app);
         new NetworkEndpoints(context).Map(app);
         new ServiceNameEndpoints(context).Map(app);
         new SecretOrConfigEndpoints(context, FileKind.Secret).Map(app);

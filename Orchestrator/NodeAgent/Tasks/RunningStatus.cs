@@ -15,7 +15,9 @@ internal readonly struct RunningStatus(
 {
     /// <summary>The container has yet to pass a check.</summary>
     public bool IsWaiting => portCheck is not null || observed.Container.Health == ContainerHealth.Starting
-        || StartupPortCheck.AwaitsReadinessProbe(task);
+        || (IsUnhealthy && task.IsStarting) || StartupPortCheck.AwaitsReadinessProbe(task);
+
+    private bool IsUnhealthy => observed.Container.Health == ContainerHealth.Unhealthy;
 
     public TaskStatus Build()
     {
@@ -71,6 +73,8 @@ internal readonly struct RunningStatus(
 
     private string? NotReadyReason()
     {
+        if (IsUnhealthy)
+            return "the health check fails";
         if (task.ReadinessError.Length > 0)
             return task.ReadinessError;
         return portCheck is not null && StartupPortCheck.IsOverdue(task, portCheck)

@@ -27,7 +27,8 @@ internal static class StartupPortCheck
         var running = observed.Container;
         if (!task.IsStarting || observed.IsListening || running.Pid == 0 || task.AgeOf(running, now) < TimeSpan.Zero)
             return null;
-        var awaitsUserCheck = running.Health == ContainerHealth.Starting || AwaitsReadinessProbe(task);
+        var awaitsUserCheck = running.Health is ContainerHealth.Starting or ContainerHealth.Unhealthy
+            || AwaitsReadinessProbe(task);
         return awaitsUserCheck ? null : ChoosePorts(task, running, now);
     }
 

@@ -5,8 +5,8 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Chooses the next step for a task whose container runs. An unhealthy task is stopped. For any other, each
-/// change of its <see cref="RunningStatus"/> is reported. Pure.</summary>
+/// <summary>Chooses the next step for a task whose container runs. An unhealthy task is stopped, unless its service
+/// keeps it. For any other, each change of its <see cref="RunningStatus"/> is reported. Pure.</summary>
 /// <remarks>Two things poll the container's sockets meanwhile. The port check waits until a starting task listens on
 /// known ports. Afterwards, port scans find out on which ports it listens, for the HTTP proxy.</remarks>
 internal readonly struct TaskSupervisor(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
@@ -14,7 +14,9 @@ internal readonly struct TaskSupervisor(TaskRecord task, InspectResult.Present o
     public Step Next()
     {
         var running = observed.Container;
-        if (task.Unhealthy || task.LivenessError.Length > 0 || running.Health == ContainerHealth.Unhealthy)
+        var mustReplace = running.Health == ContainerHealth.Unhealthy
+            && !ServiceOptions.KeepsUnhealthy.Read(task.Assignment.ServiceLabels);
+        if (task.Unhealthy || task.LivenessError.Length > 0 || mustReplace)
             return LeaveLoadBalancing() ?? TaskStepper.Stop(task) with { Unhealthy = true }; // sets task.Unhealthy
         if (running is { Pid: 0, StartedAt: null } && NeedsDetails())
             return TaskStepper.Inspect(task);

@@ -12,6 +12,13 @@ internal static class ImageRoutes
         {
             Response = RouteBody.Of(ClusterImageJson.Wire.IReadOnlyListPushedImageDto),
         },
+        new("GET /swarmnet/v1/images/volumes", "listImageVolumes", "List the `VOLUME` paths of an image")
+        {
+            Description = "Reads the image on a node, or else in its registry.",
+            Parameters = [new("name", "Reference of the image.", Required: true)],
+            Response = RouteBody.Of(ClusterImageJson.Wire.ImageVolumesDto),
+            Errors = [400, 404],
+        },
         .. PushRows("images", "Image", "an image"),
         .. PushRows("built-images", "BuiltImage", "a namespace's private image"),
         new("POST /swarmnet/v1/images/untag", "untagImage", "Remove the tag of a pushed image")

@@ -77,7 +77,15 @@ public sealed class OpenApiTests
             var nodes = new ScriptedNodes((_, _, stream) => ScriptedNodes.SendAsync(stream, new PathReport { HasAll = true }));
             (_host.Context.Manager, query) = (_host.Context.Manager! with { Streams = nodes }, "?path=/srv");
         }
+        await using var registry = route.EndsWith("/images/volumes", StringComparison.Ordinal) ? await RegistryServer.StartAsync() : null;
+        if (registry is not null)
+        {
+            registry.MoreConfig = ""","Volumes":{"/store":{}}""";
+            registry.Push("db", "1", "linux/amd64");
+            query = $"?name={registry.Host}/db:1";
+        }
         var answer = await CheckAsync(route, query);
+        Assert.That(answer.Body, registry is null ? Is.Not.Empty : Does.Contain("/store"));
         Assert.That(answer.Body.Trim(), Is.Not.EqualTo("[]").And.Not.EqualTo("{}"), "an empty response fits any type: extend PopulateAsync");
     }
 

@@ -24,7 +24,7 @@ internal sealed class HookOrder(StackPlan plan, ChartHooks hooks, string action,
         foreach (var workload in workloads)
             yield return WithDependencies(workload, hooks.HookOf(workload.Spec.Labels) is null ? dependencies : []);
         var nonJobs = workloads.Where(item => item.Spec.Mode?.ReplicatedJob is null).Select(item => item.Spec.Name!);
-        dependencies = [.. dependencies.Concat(nonJobs).Take(Core.Model.StartOrder.MaxServices)];
+        dependencies = [.. dependencies.Concat(nonJobs).Take(StartOrder.MaxServices)];
         foreach (var hook in HookJobsOf($"post-{action}"))
         {
             yield return WithDependencies(hook, dependencies);

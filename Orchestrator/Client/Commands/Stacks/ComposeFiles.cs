@@ -32,15 +32,16 @@ internal static class ComposeFiles
             : files;
     }
 
-    /// <summary>Prints the warnings, and throws all errors in one exception.</summary>
+    /// <summary>Prints the warnings that the hint does not take, and throws all errors in one exception.</summary>
     public static async Task<StackPlan> PlanAsync(
-        Invocation cli, InputFiles files, string stack, bool builds, CancellationToken ct)
+        Invocation cli, InputFiles files, string stack, bool builds, ComposeHint hint, CancellationToken ct)
     {
         var input = InputOf(cli, files, stack) with { Profiles = [.. cli.List(Profiles)], Builds = builds };
         try
         {
             var plan = await new DeployedBuilds(cli, input).PlanAsync(ct);
-            Warn(cli, plan.Warnings);
+            hint.IsEnabled = plan.Semantics == Semantics.Unstated;
+            Warn(cli, hint.Take(plan.Warnings));
             return plan;
         }
         catch (ComposeException e)

@@ -11,6 +11,9 @@ internal static class DeploymentClient
     /// <summary>With this parameter, an update resumes a paused rollout and never promotes a canary.</summary>
     public const string DeployParameter = "deploy";
 
+    public static byte[] ToJson(ContainerSpecDto container) =>
+        JsonSerializer.SerializeToUtf8Bytes(container, WireJson.Default.ContainerSpecDto);
+
     /// <summary>The first Raft log format version that stores deployments.</summary>
     private const int DeploymentFormat = Formats.Version05;
 

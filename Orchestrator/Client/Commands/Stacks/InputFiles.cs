@@ -34,6 +34,7 @@ internal sealed class InputFiles(CliContext context, IReadOnlyList<string> named
         Home = context.Variable("HOME") ?? "/",
         Variable = context.Variable,
         ReadFile = Read,
+        Stat = path => context.Stat(path, true),
     };
 
     private byte[]? ReadFile(string path)

@@ -1,16 +1,18 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Checks the effect on data when a Compose file renames a service or a volume. Pure.</summary>
+/// <summary>Checks the effect on data when a Compose file renames a service, or changes a volume. Pure.</summary>
 internal static class RenamedData
 {
     /// <returns>warnings</returns>
     /// <exception cref="CliException">a service would run twice on the same data, which corrupts a database</exception>
     public static List<string> Check(StackPlan plan, StackState state, StackChanges changes)
     {
-        var warnings = changes.Services.SelectMany(AbandonedVolumeWarnings).ToList();
+        var warnings = changes.Services.SelectMany(AbandonedVolumeWarnings)
+            .Concat(changes.Services.SelectMany(IgnoredLabelWarnings).Distinct()).ToList();
         var orphans = OrphansByMount(plan, state, changes);
         var shared =
             from change in changes.Services
@@ -54,6 +56,22 @@ internal static class RenamedData
         where mount.Target == old.Target?.TrimEnd('/')
         select $"service {change.Name} now mounts {mount.Source} at {mount.Target}: the data in volume {old.Source} is "
             + "kept, but not copied";
+
+    /// <summary>The engine sets a volume's labels only when it creates the volume.</summary>
+    private static IEnumerable<string> IgnoredLabelWarnings(ServiceChange change)
+    {
+        return
+            from mount in change.Desired.Mounts()
+            from old in change.Current?.Spec.Mounts() ?? []
+            where mount.Source is { Length: > 0 } && old.Source == mount.Source
+            where LabelsOf(mount).Except(LabelsOf(old)).Any()
+            select $"volume {mount.Source} keeps its labels: to apply the new ones, give the volume a new name";
+
+        static IEnumerable<KeyValuePair<string, string>> LabelsOf(MountDto mount) =>
+            (mount.VolumeOptions?.Labels ?? ImmutableDictionary<string, string>.Empty)
+                .Where(label => label.Key != StackLabels.Namespace)
+                .Where(label => !label.Key.StartsWith(LabelNames.Prefix, StringComparison.Ordinal));
+    }
 
     private static bool IsLongRunning(ServiceSpecDto spec) => !spec.IsJob() && spec.Mode?.Replicated?.Replicas != 0;
 

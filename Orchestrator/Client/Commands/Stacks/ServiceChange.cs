@@ -24,6 +24,9 @@ internal sealed record ServiceChange(ServiceSpecDto Desired, ServiceDto? Current
 
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
+    /// <inheritdoc cref="DeploymentResultDto.Differences"/>
+    public IReadOnlyList<ComposeDifferenceDto> Differences { get; init; } = [];
+
     /// <summary>A failure has paused the service's update, and the deployment retries it.</summary>
     public bool Resumes { get; init; }
 

@@ -22,6 +22,13 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IDisposable
     /// <summary>The built images, as the specs name them.</summary>
     public IReadOnlyList<string> Names => [.. _built.Select(pair => $"{pair.Key}@{ConfigOf(pair.Value).Digest}")];
 
+    /// <returns>the <c>VOLUME</c> paths of a built image; null for any other image</returns>
+    public IReadOnlyList<string>? VolumesOf(string image) =>
+        image.Split('@') is [var tag, var digest] && _built.TryGetValue(tag, out var source)
+        && ConfigOf(source).Digest == digest
+            ? ConfigOf(source).Volumes
+            : null;
+
     /// <summary>Builds each image once, and writes the image references into the plan. Pushes nothing.</summary>
     public async Task PrepareAsync(StackPlan plan, CancellationToken ct)
     {

@@ -57,8 +57,9 @@ internal static class StackConflicts
     /// <summary>Skips shared networks, because they belong to no stack.</summary>
     private static IEnumerable<ComposeProblem> NetworkConflicts(StackPlan plan, StackState state)
     {
-        foreach (var (name, request, location) in plan.Networks.Where(network => !network.IsShared))
+        foreach (var planned in plan.Networks.Where(network => !network.IsShared))
         {
+            var (name, request, location) = planned;
             var network = state.Networks.FirstOrDefault(item => item.Name == name)
                 ?? (request is null ? state.Networks.FirstOrDefault(item => item.Id == name) : null);
             if (request is null && network is null)
@@ -67,9 +68,9 @@ internal static class StackConflicts
             if (request is null || network is null)
                 continue;
             if (StackNames.Of(network.Labels) != plan.Name)
-                yield return Error(location, $"network {name} already exists and does not belong to this stack: "
-                    + RenameHint(plan));
-            else if (string.Join(", ", Differences(request, network)) is { Length: > 0 } fields)
+                yield return Error(location, ComposeNetworks.ProblemOf(network)
+                    ?? $"network {name} already exists and does not belong to this stack: {RenameHint(plan)}");
+            else if (string.Join(", ", Differences(planned, network)) is { Length: > 0 } fields)
                 yield return new ComposeProblem(location, $"{fields}: network {name} already exists with different "
                     + "settings, and networks cannot be changed. To recreate it, first run "
                     + $"swarmnet stack rm {plan.Name}",
@@ -77,19 +78,22 @@ internal static class StackConflicts
         }
     }
 
-    private static IEnumerable<string> Differences(NetworkCreateDto desired, NetworkDto network)
+    private static IEnumerable<string> Differences(PlannedNetwork planned, NetworkDto network)
     {
+        var desired = planned.Request!;
         if (desired.Driver != network.Driver)
             yield return "driver";
         if (desired.Internal != network.Internal)
             yield return "internal";
-        if (desired.Attachable != network.Attachable)
+        if (desired.Attachable != network.Attachable && !planned.IsAttachableByDefault)
             yield return "attachable";
         if (desired.EnableIpv6 is { } ipv6 && ipv6 != network.EnableIpv6)
             yield return "enable_ipv6";
         if (desired.Ipam?.Config is { } pools
             && pools.Select(pool => pool.Subnet).Except((network.Ipam.Config ?? []).Select(pool => pool.Subnet)).Any())
             yield return "ipam";
+        if (desired.Labels?.Any(label => network.Labels?.GetValueOrDefault(label.Key) != label.Value) == true)
+            yield return "labels";
     }
 
     private static IEnumerable<ComposeProblem> MissingExternals(

@@ -62,7 +62,17 @@ internal static class StackDeploy
         var files = ComposeFiles.Of(cli);
         var retrier = new DeployRetrier(cli, timeout);
         if (!ManifestFiles.AreManifests(files))
-            return await RunComposeAsync(cli, files, retrier, isDryRun, builds, ct);
+        {
+            var hint = new ComposeHint();
+            try
+            {
+                return await RunComposeAsync(cli, files, retrier, isDryRun, builds, hint, ct);
+            }
+            finally
+            {
+                hint.Print(cli); // last, because only running tasks show the VOLUME paths of their images
+            }
+        }
         if (builds)
             throw CliException.Usage($"{StackBuild.FlagName} applies only to Compose files, not to manifests");
         var stack = new ManifestStack(cli, files, cli.IsOn(Prune));
@@ -70,7 +80,8 @@ internal static class StackDeploy
     }
 
     private static async Task<int> RunComposeAsync(
-        Invocation cli, InputFiles files, DeployRetrier retrier, bool isDryRun, bool builds, CancellationToken ct)
+        Invocation cli, InputFiles files, DeployRetrier retrier, bool isDryRun, bool builds, ComposeHint hint,
+        CancellationToken ct)
     {
         using var images = new StackBuild(cli, builds);
         var (ns, deployment) = await DeployRetrier.WithFreshPlanAsync(PlanAndSendAsync);
@@ -85,7 +96,7 @@ internal static class StackDeploy
             ReportNoChanges(cli, [changes]);
         await cli.Out.FlushAsync(ct);
         var revision = deployment.RevisionIn(ns);
-        var (exitCode, isComplete) = await WaitAsync(cli, changes, revision, retrier.TimeLeft, ct);
+        var (exitCode, isComplete) = await WaitAsync(cli, changes, revision, retrier.TimeLeft, ct, hint);
         if (isComplete)
             await deployment.FinishAsync(ct);
         return exitCode;
@@ -93,12 +104,17 @@ internal static class StackDeploy
         // Retried if another deployment changes the stack after baseIndex, the Raft index at which planning began.
         async Task<(NamespaceDeploy, StackDeployment)> PlanAndSendAsync()
         {
-            var plan = await ComposeFiles.PlanAsync(cli, files, StackNames.Check(cli.Arguments[0]), builds, ct);
+            var plan = await ComposeFiles.PlanAsync(cli, files, StackNames.Check(cli.Arguments[0]), builds, hint, ct);
+            await ComposeTranslation.RequireSupportAsync(cli, plan, ct);
             await images.PrepareAsync(plan, ct);
             var baseIndex = isDryRun ? null : await cli.Api.GetDeploymentBaseIndexAsync(ct);
-            var planned = await StackPreview.CreateAsync(cli, plan, cli.IsOn(Prune), ct);
-            var attempt = new StackDeployment([planned], cli.Out) { BaseIndex = baseIndex, BuiltImages = images.Names };
+            var planned = await StackPreview.CreateAsync(cli, plan, cli.IsOn(Prune), isDryRun, images.VolumesOf, ct);
+            var attempt = new StackDeployment([planned], cli.Out)
+            {
+                BaseIndex = baseIndex, BuiltImages = images.Names, Hint = hint,
+            };
             await attempt.ValidateAsync(isDryRun, ct);
+            await ExternalVolumes.RequireAsync(planned, ct);
             if (isDryRun)
                 return (planned, attempt);
             await images.PushAsync(ct);
@@ -124,9 +140,10 @@ internal static class StackDeploy
 
     /// <returns>the exit code, and whether the deployment has succeeded: false while canaries await promotion</returns>
     public static async Task<(int ExitCode, bool IsComplete)> WaitAsync(
-        Invocation cli, StackChanges changes, ulong? revision, TimeSpan? timeout, CancellationToken ct)
+        Invocation cli, StackChanges changes, ulong? revision, TimeSpan? timeout, CancellationToken ct,
+        ComposeHint? hint = null)
     {
-        var watcher = new StackWatcher(cli, cli.Arguments[0]) { IsDeployment = true, Revision = revision };
+        var watcher = new StackWatcher(cli, cli.Arguments[0]) { IsDeployment = true, Revision = revision, Hint = hint };
         var unchanged = changes.Services.Where(change => !change.NeedsApply).Select(change => change.Name);
         var exitCode = cli.IsOn("--detach")
             ? ExitCode.Ok

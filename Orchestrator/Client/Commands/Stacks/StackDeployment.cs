@@ -38,6 +38,8 @@ internal sealed class StackDeployment
     /// <inheritdoc cref="DeploymentDto.BuiltImages"/>
     public IReadOnlyList<string> BuiltImages { get; init; } = [];
 
+    public ComposeHint Hint { get; init; } = new();
+
     /// <summary>The history records the Git commit of this folder; null records none.</summary>
     public string? ProjectFolder { get; init; }
 
@@ -64,7 +66,7 @@ internal sealed class StackDeployment
         if (_namespaces.Count > 0 && await DryRunAsync(requests, isPreview, ct) is { } plan)
         {
             _validatedOrder = [.. plan.Order.Select(index => requests[index])];
-            _requestSets.ForEach(set => set.ApplyResults());
+            _requestSets.ForEach(set => set.ApplyResults(Hint));
             TakeVerdicts(plan);
             return;
         }
@@ -162,7 +164,7 @@ internal sealed class StackDeployment
         foreach (var request in plan.Order.Select(index => requests[index]))
         {
             var result = request.Result!;
-            warnings.AddRange(result.Warnings ?? []);
+            warnings.AddRange(Hint.Take(request.Name, result));
             if (result.Deferred && waits)
                 _deferred.Add(request);
             else

@@ -10,16 +10,20 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>A deployment's dry run: lists the changes from the cluster to the plan, and resolves image tags.</summary>
 internal static class StackPreview
 {
+    /// <param name="builtVolumes">see <see cref="ComposeTranslation"/></param>
     /// <exception cref="CliException">the files conflict with objects that the stack does not own</exception>
     public static async Task<NamespaceDeploy> CreateAsync(
-        Invocation cli, StackPlan plan, bool prunes, CancellationToken ct)
+        Invocation cli, StackPlan plan, bool prunes, bool isDryRun, Func<string, IReadOnlyList<string>?> builtVolumes,
+        CancellationToken ct)
     {
         plan = await LegacyHostAccess.OmitAsync(cli, plan, ct); // drops host access keys that 0.1 and 0.2 ignored
+        await LegacySettings.OmitAsync(cli, plan, ct); // drops the settings that 0.5 ignored
         plan = await StackPaths.ResolveMountsAsync(cli, plan, ct); // decides how each project path is mounted
         var state = await StackState.ReadAsync(cli, plan, prunes, ct);
+        if (isDryRun)
+            state = ComposeNetworks.OmitInPreview(cli, plan, state);
         plan = await LegacyAliases.OmitAsync(cli, plan, state, ct); // before version 0.4, new aliases restart tasks
         var changes = StackChanges.Diff(plan, state, prunes);
-        cli.Warn(RenamedData.Check(plan, state, changes)); // a rename may abandon a volume's data
         foreach (var change in changes.Services)
             foreach (var name in UnsetVariables(change))
                 cli.Error.WriteLine($"Warning: service {change.Name} loses its variable {name}, which is not set here");
@@ -31,7 +35,15 @@ internal static class StackPreview
         var isOnNode = StackPaths.IsOnDaemonHost(cli, plan.Folder);
         var projectFiles = await ProjectFileDigests.OfOneShotsAsync(cli.Context, isOnNode, changes, ct);
         changes = changes with { ProjectFiles = projectFiles };
-        return new(cli, plan, await CheckAsync(cli, plan, state, changes, ct));
+        changes = await CheckAsync(cli, plan, state, changes, ct);
+        var translation = plan.Semantics == Semantics.Compose
+            ? new ComposeTranslation(cli, plan, changes, builtVolumes)
+            : null;
+        await (translation?.ApplyAsync(ct) ?? Task.CompletedTask);
+        await new AbandonedData(cli, plan, changes).CheckAsync(translation, ct);
+        cli.Warn(RenamedData.Check(plan, state, changes)); // a rename may abandon a volume's data
+        await AddressPorts.WarnAsync(cli, changes, ct);
+        return new(cli, plan, changes);
     }
 
     /// <returns>the changes with their images resolved</returns>

@@ -72,10 +72,14 @@ internal sealed class StackRequests
     private StackChanges Changes => _ns.Changes;
 
     /// <summary>Copies the results of the manager's dry run into the service changes.</summary>
-    public void ApplyResults()
+    public void ApplyResults(ComposeHint hint)
     {
         var services = Changes.Services.Zip(_services.Select(request => request.Result!), (change, result) =>
-            change with { Diff = result.Change, Placement = result.Placement, Warnings = result.Warnings ?? [] });
+            change with
+            {
+                Diff = result.Change, Placement = result.Placement, Warnings = hint.Take(change.Name, result),
+                Differences = result.Differences ?? [],
+            });
         _ns.Changes = Changes with { Services = [.. services] };
     }
 

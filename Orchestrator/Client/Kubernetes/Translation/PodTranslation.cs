@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;

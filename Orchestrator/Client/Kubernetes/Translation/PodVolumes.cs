@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;

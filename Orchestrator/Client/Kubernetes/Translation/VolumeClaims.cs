@@ -1,4 +1,5 @@
 using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;

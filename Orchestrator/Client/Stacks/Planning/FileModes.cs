@@ -6,6 +6,7 @@ namespace Orchestrator.Client.Stacks.Planning;
 internal static class FileModes
 {
     public const uint ReadableByAll = 0b100_100_100;
+    public const uint Permissions = 0b111_111_111;
 
     private const string Key = "mode";
     private const string Octal = "0o";

@@ -177,11 +177,12 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     }
 
     /// <summary>Warns that the key has no effect, unless its value is empty, false or 0.</summary>
-    public void Ignore(string key, string advice, bool zeroIsValue = false)
+    /// <param name="difference">see <see cref="ComposeProblem.Difference"/></param>
+    public void Ignore(string key, string advice, bool zeroIsValue = false, string? difference = null)
     {
         if (Find(key) is not (null or YamlText { Text: "" or "false" or "0" } or YamlList { Items.IsEmpty: true })
             || (zeroIsValue && Find(key) is YamlText { Text: "0" }))
-            Warning(key, $"has no effect: {advice}");
+            problems.Warning(LocationOf(key), PathOf(key), $"has no effect: {advice}", difference);
     }
 
     public void ReportUnknownKeys()

@@ -20,9 +20,10 @@ internal static class ServiceBuild
     {
         if (!stack.Builds)
         {
-            if (image is not null && service.Has(Key))
+            if (service.Has(Key) && image is not null)
                 stack.BuildableImages.Add(image);
-            service.Ignore(Key, "use stack deploy --build to build the image and push it to the nodes");
+            if (!stack.IsCompose) // Docker Compose also prefers an existing image to a build
+                service.Ignore(Key, "use stack deploy --build to build the image and push it to the nodes");
             return null;
         }
         return Plan(service, image, stack, dependents: []);

@@ -21,7 +21,7 @@ internal sealed class ServiceConnections
 
     public static ServiceConnections Of(string key, Section service, Stack stack)
     {
-        var ports = ServicePorts.Of(service);
+        var ports = ServicePorts.Of(service, stack.IsCompose);
         var mode = ModeOf(service, stack.Services);
         if (mode is null or "default" || !AcceptModeOrWarn(mode, service))
             return new ServiceConnections { Attachments = Attach(key, service, stack), Ports = ports };

@@ -30,7 +30,7 @@ internal static class ServiceContainer
             OpenStdin = service.Flag("stdin_open") ?? false,
             ReadOnly = service.Flag("read_only") ?? false,
             Mounts = new ServiceMounts(service, stack).All(),
-            Healthcheck = service.ReadChild("healthcheck", Health),
+            Healthcheck = service.ReadChild("healthcheck", health => Health(health, stack.IsCompose)),
             Hosts = Hosts(service),
             DnsConfig = Dns(service),
             Sysctls = service.Map("sysctls"),
@@ -59,6 +59,8 @@ internal static class ServiceContainer
         // An absolute path names a host program, for nodes that run processes instead of containers.
         if (text[0] == '/' || ImageName.IsDigest(text))
             return text;
+        if (ImageName.IsDigest($"sha256:{text}")) // an image's ID
+            return $"sha256:{text}";
         if (!ImageName.TryParse(text, out var image))
         {
             service.Error("image", $"\"{Excerpt.Of(text)}\" is not a valid image name: use a lowercase name such as "
@@ -104,7 +106,7 @@ internal static class ServiceContainer
 
     private static int CountEscapes(string text) => text.AsSpan().Count(@"\n") + text.AsSpan().Count(@"\t");
 
-    private static HealthcheckDto Health(Section health)
+    private static HealthcheckDto Health(Section health, bool isCompose)
     {
         var isDisabled = health.Flag("disable") ?? false;
         var test = health.Find("test") is YamlText line ? ["CMD-SHELL", line.Text] : health.List("test");
@@ -112,6 +114,8 @@ internal static class ServiceContainer
             health.Error("disable", "cannot be combined with test: remove one of the two keys");
         if (test is not (null or ["NONE" or "CMD" or "CMD-SHELL", ..]))
             health.Error("test", "the list must start with CMD, CMD-SHELL or NONE, as in [\"CMD\", \"pg_isready\"]");
+        if (isCompose && health.Has("start_interval") && !health.Has("start_period"))
+            health.Error("start_interval", "applies only during the start period: add start_period");
         return new HealthcheckDto
         {
             Test = isDisabled ? ["NONE"] : test,

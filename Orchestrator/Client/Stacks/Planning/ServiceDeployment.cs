@@ -1,7 +1,5 @@
-using System.Globalization;
 using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
@@ -43,35 +41,6 @@ internal sealed class ServiceDeployment(Section service)
             MaxFailureRatio = update.Ratio("max_failure_ratio") ?? 0,
             Order = update.Choice("order", "stop-first", "start-first") ?? "",
         });
-
-    public RestartPolicyDto? Restart()
-    {
-        var shortForm = service.Read("restart", ParseRestart);
-        var longForm = Deploy.ReadChild("restart_policy", policy => new RestartPolicyDto
-        {
-            Condition = policy.Choice("condition", "none", "on-failure", "any"),
-            Delay = policy.Duration("delay"),
-            MaxAttempts = policy.Count("max_attempts"),
-            Window = policy.Duration("window"),
-        });
-        if (longForm is not null || shortForm is not { } simple)
-            return longForm;
-        return new RestartPolicyDto { Condition = simple.Condition, MaxAttempts = simple.Attempts };
-    }
-
-    /// <summary>The default policy would restart a one-shot forever.</summary>
-    public RestartPolicyDto? RestartOfOneShot()
-    {
-        var policy = Restart();
-        if (Mode() is { ReplicatedJob: not null } or { GlobalJob: not null })
-            return policy;
-        if (policy is null)
-            return new RestartPolicyDto { Condition = "none" };
-        if (policy.Condition == "any" && Labels?.ContainsKey(ServiceOptions.Run.Label) != true) // refused otherwise
-            service.Warning(Deploy.Has("restart_policy") ? "deploy" : "restart", "another service waits for this one "
-                + "to complete, but it is restarted after every run: use the restart condition on-failure");
-        return policy with { Condition = policy.Condition ?? "on-failure" };
-    }
 
     public PlacementDto? Placement()
     {
@@ -147,19 +116,6 @@ internal sealed class ServiceDeployment(Section service)
         [var os, var architecture, ..] => new PlatformDto { Os = os, Architecture = architecture },
         _ => new PlatformDto { Os = "linux", Architecture = text },
     };
-
-    private static ShortRestart ParseRestart(string text) => text.Split(':') switch
-    {
-        ["no" or "false"] => new ShortRestart("none", null),
-        ["always" or "unless-stopped"] => new ShortRestart("any", null),
-        ["on-failure"] => new ShortRestart("on-failure", null),
-        ["on-failure", var max]
-            when ulong.TryParse(max, NumberStyles.None, CultureInfo.InvariantCulture, out var attempts) =>
-            new ShortRestart("on-failure", attempts),
-        _ => throw new FormatException("expected no, always, unless-stopped, on-failure or on-failure:3"),
-    };
-
-    private readonly record struct ShortRestart(string Condition, ulong? Attempts);
 
     /// <summary>A setting that both <c>deploy</c> and the service itself can have. They must agree.</summary>
     private T? Either<T>(T? deployed, string deployPath, Func<string, T?> read, string key) where T : struct

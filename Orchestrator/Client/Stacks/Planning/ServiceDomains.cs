@@ -76,7 +76,7 @@ internal static class ServiceDomains
         var domains = GatewayOptions.Domains.Read(labels);
         if (domains.IsEmpty)
         {
-            service.Ignore(Expose, "services on the same network reach each other on all ports");
+            service.Find(Expose); // services on the same network reach each other on all ports
             return labels;
         }
         int[] exposed = [.. service.Texts(Expose).SelectMany(text => TcpPorts(text, service)).Distinct()];

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
@@ -21,6 +22,9 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         foreach (var item in service.Items(Volumes))
             if ((item is YamlText text ? ParseShort(text) : ParseLong(item)) is { } mount)
                 mounts.Add(mount);
+        if (stack.IsCompose)
+            stack.ExplicitlyWritable.UnionWith(
+                mounts.Where(mount => !mount.ReadOnly).Select(mount => mount.Source ?? ""));
         mounts.AddRange(service.Texts(Tmpfs).Select(ParseTmpfs));
         if (service.Bytes("shm_size") is { } size)
             mounts.Add(TmpfsOf(SharedMemory, new TmpfsOptionsDto { SizeBytes = size }));
@@ -197,11 +201,11 @@ internal sealed class ServiceMounts(Section service, Stack stack)
     private static TmpfsOptionsDto TmpfsOptions(Section tmpfs) =>
         new() { SizeBytes = tmpfs.Bytes("size") ?? 0, Mode = FileModes.Of(tmpfs) ?? 0 };
 
-    /// <summary><c>/run:size=64m,mode=1777</c></summary>
+    /// <summary><c>/run:size=64m,mode=1777,exec</c></summary>
     private MountDto ParseTmpfs(YamlText text)
     {
         var parts = text.Text.Split(':', 2);
-        var options = new TmpfsOptionsDto();
+        var (options, flags, isReadOnly) = (new TmpfsOptionsDto(), new List<string>(), false);
         foreach (var option in parts is [_, var list] ? list.Split(',') : [])
             try
             {
@@ -209,15 +213,22 @@ internal sealed class ServiceMounts(Section service, Stack stack)
                     options.SizeBytes = SizeSyntax.ParseBytes(option["size=".Length..]);
                 else if (option.StartsWith("mode=", StringComparison.Ordinal))
                     options.Mode = FileModes.Parse(option["mode=".Length..]);
+                else if (option is "ro" or "rw")
+                    isReadOnly = option == "ro";
+                else if (TmpfsFlags.IsValid(option))
+                    flags.Add(option);
                 else
-                    service.Warning(Tmpfs, $"{Excerpt.Of(option)} has no effect: only size and mode are supported, "
-                        + "as in /run:size=64m,mode=1777", text.Location);
+                    service.Warning(Tmpfs, $"{Excerpt.Of(option)} has no effect: the supported options are size, mode, "
+                        + $"ro, rw, {TmpfsFlags.List}", text.Location);
             }
             catch (FormatException e)
             {
                 service.Error(Tmpfs, e.Message, text.Location);
             }
-        return TmpfsOf(target: parts[0], options);
+        // Stating the defaults must not replace the tasks of an earlier version, which has ignored them.
+        if (!flags.TrueForAll(TmpfsFlags.IsDefault))
+            options.Options = flags.ConvertAll(flag => flag.Split('='));
+        return TmpfsOf(target: parts[0], options) with { ReadOnly = isReadOnly };
     }
 
     private static MountDto TmpfsOf(string target, TmpfsOptionsDto options) => new()

@@ -3,22 +3,37 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Stacks.Planning;
 
 /// <summary>Reads a service's dependencies: <c>depends_on</c> and <c>volumes_from</c>.</summary>
-internal static class ServiceOrder
+internal sealed class ServiceOrder(Section service, Stack stack)
 {
     public const string DependsOn = "depends_on";
 
     private const string VolumesFrom = "volumes_from";
+    private const string Healthy = "service_healthy";
     private const string Completed = "service_completed_successfully";
 
-    public static IEnumerable<KeyValuePair<string, string>> Labels(Section service, Stack stack)
+    /// <summary>With Compose's semantics, all volumes have names, so the service mounts them itself. It then keeps
+    /// running when its source is replaced.</summary>
+    public ImmutableArray<VolumeSource> InheritedVolumes => stack.IsCompose ? [.. Sources()] : [];
+
+    public IEnumerable<KeyValuePair<string, string>> Labels()
     {
-        var dependencies = string.Join(',', Dependencies(service, stack));
-        if (dependencies.Length > 0)
-            yield return KeyValuePair.Create(ServiceOptions.DependsOn.Label, dependencies);
-        var sources = string.Join(',', Sources(service, stack));
-        if (sources.Length > 0)
+        // A source starts first, because its image may fill the volumes.
+        var dependencies = Dependencies().Concat(InheritedVolumes.Select(
+            source => new StartAfter(source.Service, StartCondition.Started))).DistinctBy(after => after.Service);
+        if (string.Join(',', dependencies) is { Length: > 0 } list)
+            yield return KeyValuePair.Create(ServiceOptions.DependsOn.Label, list);
+        var sources = string.Join(',', Sources().Select(source => source.Service + (source.ReadOnly ? ":ro" : "")));
+        if (sources.Length > 0 && !stack.IsCompose)
             yield return KeyValuePair.Create(ServiceOptions.VolumesFrom.Label, sources);
     }
+
+    /// <inheritdoc cref="PlannedService.RestartsWith"/>
+    public ImmutableArray<string> RestartsWith() =>
+    [
+        .. from entry in service.Children(DependsOn)
+           where stack.IsCompose && entry.Value.Flag("restart") == true && stack.Services.Enabled.ContainsKey(entry.Key)
+           select stack.Naming.HostNameOf(entry.Key),
+    ];
 
     /// <summary>The services whose successful completion another service awaits, or that state when they run.</summary>
     public static HashSet<string> OneShots(ServiceSelection services) =>
@@ -26,7 +41,7 @@ internal static class ServiceOrder
         .. services.Enabled.Values.SelectMany(service => service.Children(DependsOn))
             .Where(entry => ConditionOf(entry.Value) == Completed).Select(entry => entry.Key),
         .. services.Enabled
-            .Where(entry => entry.Value.Child("deploy")?.Map("labels")?.ContainsKey(ServiceOptions.Run.Label) == true)
+            .Where(entry => ServiceOptions.DeclareOneShot(entry.Value.Child("deploy")?.Map("labels")))
             .Select(entry => entry.Key),
     ];
 
@@ -61,36 +76,41 @@ internal static class ServiceOrder
     }
 
     private static string? ConditionOf(Section options) =>
-        options.Choice("condition", "service_started", "service_healthy", Completed);
+        options.Choice("condition", "service_started", Healthy, Completed);
 
-    private static IEnumerable<string> Dependencies(Section service, Stack stack)
+    private IEnumerable<StartAfter> Dependencies()
     {
         foreach (var (other, options) in service.Children(DependsOn))
         {
-            var condition = ConditionOf(options);
+            var condition = ConditionOf(options) switch
+            {
+                Healthy => StartCondition.Healthy,
+                Completed => StartCondition.Completed,
+                _ => StartCondition.Started,
+            };
             var isRequired = options.Flag("required") ?? true;
-            options.Ignore("restart", "a service keeps running when its dependency restarts");
+            if (stack.IsCompose)
+                options.Flag("restart"); // for RestartsWith
+            else
+                options.Ignore("restart", "a service keeps running when its dependency restarts",
+                    difference: "depends_on restarts no service");
             options.ReportUnknownKeys();
             // A task's own init containers and sidecars always start first.
             if (stack.Services.OwnerOf(other) is { } owner
                 && stack.Services.Enabled.GetValueOrDefault(owner) == service)
                 continue;
             var problem = stack.Services.ProblemOf(other);
-            if (problem is null && !isRequired && condition is (Completed or "service_healthy"))
-                options.Warning("required", $"the service waits for {other} even if that fails");
             if (problem is null)
-                yield return stack.Naming.HostNameOf(other) + (condition switch
+                yield return new StartAfter(stack.Naming.HostNameOf(other), condition)
                 {
-                    "service_healthy" => ":healthy",
-                    Completed => ":completed",
-                    _ => "",
-                });
+                    IsOptional = !isRequired, IsOrdered = stack.IsCompose && condition != StartCondition.Completed,
+                };
             else if (isRequired)
                 service.Warning(DependsOn, $"has no effect: {problem}", options.Location);
         }
     }
 
-    private static IEnumerable<string> Sources(Section service, Stack stack)
+    private IEnumerable<VolumeSource> Sources()
     {
         foreach (var text in service.Texts(VolumesFrom))
         {
@@ -100,7 +120,7 @@ internal static class ServiceOrder
             else if (stack.Services.ProblemOf(parts[0]) is { } problem)
                 service.Error(VolumesFrom, problem);
             else
-                yield return stack.Naming.HostNameOf(parts[0]) + (parts is [_, "ro"] ? ":ro" : "");
+                yield return new(stack.Naming.HostNameOf(parts[0]), ReadOnly: parts is [_, "ro"]);
         }
     }
 }

@@ -5,18 +5,22 @@ namespace Orchestrator.Client.Stacks.Planning;
 
 internal static class ServicePlanner
 {
-    public static PlannedService Plan(string key, Section service, Stack stack)
+    /// <returns>the services of its <c>pre_start</c> hooks, and then the service itself</returns>
+    public static IEnumerable<PlannedService> Plan(string key, Section service, Stack stack)
     {
         StackNaming.CheckName(stack.Naming.HostNameOf(key), service);
         StackNaming.CheckUnique(key, service, stack.Services.Defines);
         var (container, options) = Container(key, service, stack);
         var deployment = new ServiceDeployment(service);
         var connections = ServiceConnections.Of(key, service, stack);
-        var order = ServiceOrder.Labels(service, stack);
+        var order = new ServiceOrder(service, stack);
+        var restart = new ServiceRestart(service, deployment, stack.Services.OneShots.Contains(key), stack.IsCompose);
+        var labels = order.Labels().Concat(connections.Labels).Concat(options).Concat(restart.Labels())
+            .Concat(ServicePostStart.Labels(service, deployment, stack));
         var spec = new ServiceSpecDto
         {
             Name = stack.Naming.HostNameOf(key),
-            Labels = stack.Naming.Label(order.Concat(connections.Labels).Concat(options))
+            Labels = stack.Naming.Label(labels)
                 .SetItems(ServiceAutoscaling.Labels(service, deployment.Labels))
                 .SetItems(deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty)
                 .SetItem(StackLabels.Image, service.Text("image") ?? container.Image ?? ""),
@@ -24,9 +28,7 @@ internal static class ServicePlanner
             {
                 ContainerSpec = container,
                 Resources = deployment.Resources(),
-                RestartPolicy = stack.Services.OneShots.Contains(key)
-                    ? deployment.RestartOfOneShot()
-                    : deployment.Restart(),
+                RestartPolicy = restart.Policy,
                 Placement = deployment.Placement(),
                 Networks = connections.Attachments,
                 LogDriver = service.ReadChild("logging", LogDriver),
@@ -36,17 +38,21 @@ internal static class ServicePlanner
             RollbackConfig = deployment.Update("rollback_config", "pause", "continue"),
             EndpointSpec = new EndpointSpecDto { Mode = deployment.EndpointMode, Ports = connections.Ports },
         };
-        if (spec.TaskTemplate.RestartPolicy?.Condition == "none" && container.Healthcheck?.Test is [not "NONE", ..]
-            && !stack.Services.OneShots.Contains(key))
-            service.Warning("healthcheck", "an unhealthy task is stopped, and this restart policy does not replace "
-                + "it: use restart: on-failure");
+        restart.WarnIfUnhealthyTaskStaysDown(spec);
+        if (stack.IsCompose)
+            container.Hostname ??= StackNaming.StableHostnameOf(spec);
         spec.Labels = ServiceDomains.ResolveLabels(spec, service, stack);
         var build = ServiceBuild.Of(service, container.Image, stack);
         spec.TaskTemplate.Pod = ServicePod.Of(key, build?.Image, stack);
+        var planned = new PlannedService(key, spec, service.Location)
+        {
+            Build = build, VolumesFrom = order.InheritedVolumes, RestartsWith = order.RestartsWith(),
+        };
+        var withHooks = new ServicePreStart(planned, service, stack).Plan();
         IgnoredKeys.Warn(service);
         deployment.ReportUnknownKeys();
         service.ReportUnknownKeys();
-        return new PlannedService(key, spec, service.Location) { Build = build };
+        return withHooks;
     }
 
     /// <returns>the container spec, and the option labels that the service's keys set</returns>
@@ -54,13 +60,13 @@ internal static class ServicePlanner
         string key, Section service, Stack stack)
     {
         var container = ServiceContainer.Of(key, service, stack);
-        container.Secrets = References(stack.Secrets.Of(service), file =>
+        container.Secrets = References(stack.Secrets.Of(service, container.User), file =>
             new SecretReferenceDto { SecretName = file.Name, File = file.Target });
-        container.Configs = References(stack.Configs.Of(service), file =>
+        container.Configs = References(stack.Configs.Of(service, container.User), file =>
             new ConfigReferenceDto { ConfigName = file.Name, File = file.Target });
         var security = ServiceSecurity.Of(service, stack.Project.Sources);
         container.Privileges = security.Privileges;
-        var options = Pull(service, stack.Builds).Concat(security.Labels).Concat(ServicePreStop.Labels(service));
+        var options = Pull(service, stack.Builds).Concat(security.Labels).Concat(ServiceHooks.PreStopLabels(service));
         return (container, options.ToImmutableSortedDictionary(StringComparer.Ordinal));
     }
 

@@ -69,6 +69,7 @@ internal static class ServicePod
         };
         service.Ignore(StackAliases.ContainerName, $"the container is reached by the names of {container.Owner}");
         service.Ignore(StackAliases.Links, $"set it in service {container.Owner}");
+        service.Ignore(ServicePostStart.Key, ServicePostStart.Advice);
         IgnoredKeys.Warn(service);
         deployment.ReportUnknownKeys();
         service.ReportUnknownKeys();

@@ -9,7 +9,7 @@ internal static class ServicePorts
     private const string Example = "use a value such as \"8080:80\" or \"53:53/udp\"";
     private const int MaxPorts = 1000;
 
-    public static IReadOnlyList<PortConfigDto>? Of(Section service)
+    public static IReadOnlyList<PortConfigDto>? Of(Section service, bool isCompose)
     {
         var ports = new List<PortConfigDto>();
         foreach (var item in service.Items(Key))
@@ -17,9 +17,9 @@ internal static class ServicePorts
             try
             {
                 if (item is YamlText text)
-                    ports.AddRange(ParseShort(text, service));
+                    ports.AddRange(ParseShort(text, isCompose));
                 else if (service.Of(item, service.PathOf(Key)) is { } part)
-                    ports.AddRange(ParseLong(part));
+                    ports.AddRange(ParseLong(part, isCompose));
             }
             catch (FormatException e)
             {
@@ -35,7 +35,7 @@ internal static class ServicePorts
             : [.. ports.OrderBy(port => port.PublishedPort).ThenBy(port => port.TargetPort)];
     }
 
-    private static IEnumerable<PortConfigDto> ParseShort(YamlText text, Section service)
+    private static IEnumerable<PortConfigDto> ParseShort(YamlText text, bool isCompose)
     {
         var spec = ShortPort.Of(text.Text);
         var protocol = ParseProtocol(spec.Protocol);
@@ -45,11 +45,19 @@ internal static class ServicePorts
             throw new FormatException($"\"{Excerpt.Of(text.Text)}\" has too many parts: {Example}");
         var address = spec.HostIp.Length > 0 ? ParseAddress(spec.HostIp) : "";
         var isHostMode = IsSpecific(address);
-        if (isHostMode)
-            service.Warning(Key, HostModeWarning(address), text.Location);
         if (published is { } external && target.Count > 1 && external.Count != target.Count)
             throw new FormatException(
                 $"{external.Count} published ports do not match {target.Count} container ports");
+        // Under Docker Compose, each container gets one port of the range.
+        if (isCompose && published is { Count: > 1 } choices && target.Count == 1)
+            return
+            [
+                new PortConfigDto
+                {
+                    Protocol = protocol, TargetPort = target.First, PublishMode = "host", HostIp = address,
+                    PublishedPort = choices.First, PublishedPortEnd = choices.Last,
+                },
+            ];
         return Enumerable.Range(0, published?.Count ?? target.Count).Select(i => new PortConfigDto
         {
             Protocol = protocol,
@@ -61,18 +69,15 @@ internal static class ServicePorts
         });
     }
 
-    private static IEnumerable<PortConfigDto> ParseLong(Section port)
+    private static IEnumerable<PortConfigDto> ParseLong(Section port, bool isCompose)
     {
         var target = ParseRange(
             port.Text("target") ?? throw new FormatException("target is missing: specify the container port"));
         var published = port.Text("published") is { Length: > 0 } text and not "0" ? ParseRange(text) : default;
         var mode = Mode(port);
         var address = port.Text("host_ip") is { Length: > 0 } spec ? ParseAddress(spec) : "";
-        if (mode != "host" && IsSpecific(address))
-        {
+        if (IsSpecific(address) || (isCompose && published.Count > 1))
             mode = "host";
-            port.Warning("host_ip", HostModeWarning(address));
-        }
         var planned = new PortConfigDto
         {
             Name = port.Text("name"),
@@ -81,7 +86,7 @@ internal static class ServicePorts
             PublishedPort = published.First,
             PublishMode = mode,
         };
-        port.Ignore("app_protocol", "swarmnet does not inspect the application protocol");
+        port.Text("app_protocol"); // a remark for readers, also under Docker Compose
         port.ReportUnknownKeys();
         if (target.Count > 1)
             throw new FormatException("target must be a single port: for a range, use \"8080-8082:80-82\"");
@@ -105,10 +110,6 @@ internal static class ServicePorts
 
     /// <summary>A specific address needs host mode, because the routing mesh listens on all addresses.</summary>
     private static bool IsSpecific(string address) => address is not ("" or "0.0.0.0" or "::");
-
-    private static string HostModeWarning(string address) =>
-        $"a port on {address} is published with mode: host, so it is open only on nodes that run a task, and each "
-        + "task needs its own node. Remove the address to publish the port on all addresses of all nodes";
 
     private static string Mode(Section port)
     {

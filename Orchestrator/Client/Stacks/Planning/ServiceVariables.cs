@@ -20,7 +20,9 @@ internal static class ServiceVariables
             values[name] = value;
         // A name without a value unsets the image's variable.
         return values.Count == 0 ? null
-            : [.. values.Select(pair => pair.Value is null ? pair.Key : $"{pair.Key}={pair.Value}")];
+            : [.. values.Select(pair => pair.Value is null ? pair.Key : $"{pair.Key}={ValueOf(pair.Value)}")];
+
+        string ValueOf(string text) => project.IsCompose ? TemplateText.Escape(text) : text;
     }
 
     /// <summary>Reads all files of the key. A later file overrides an earlier one, and may refer to it.</summary>
@@ -30,18 +32,18 @@ internal static class ServiceVariables
     {
         var values = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var item in service.Find(key) is { } files ? ShortForms.List(files).Items : [])
-            if (SourceOf(item, service, key) is { } source)
+            if (SourceOf(item, service, key, project.IsCompose) is { } source)
                 Read(source, project.Sources, LookUp, values, service.Problems);
         return values;
 
         string? LookUp(string name) => project.Variables.Find(name) ?? inline?.GetValueOrDefault(name);
     }
 
-    private static Source? SourceOf(YamlValue item, Section service, string key)
+    private static Source? SourceOf(YamlValue item, Section service, string key, bool isCompose)
     {
         // Only the short form of env_file is also read by docker stack deploy.
         if (item is YamlText text)
-            return new Source(text.Text, text.Location) { IsReadByDocker = key == EnvFile };
+            return new Source(text.Text, text.Location) { IsReadByDocker = key == EnvFile && !isCompose };
         if (service.Of(item, service.PathOf(key)) is not { } file)
             return null;
         var path = file.Text("path");

@@ -18,9 +18,14 @@ internal static class SingleHostAssumptions
         foreach (var (caller, callee) in separable)
             problems.Warning(caller.Location, $"services.{caller.Key}", $"it reaches the loopback port of {callee.Key} "
                 + "only on the same node: give both services the constraint node.hostname==NAME");
-        foreach (var service in services.Where(KeepsDataByHostname))
+        foreach (var service in services.Where(service => service.Spec.Mode?.Replicated?.Replicas > 1))
+            if (service.Spec.EndpointSpec?.Ports?.FirstOrDefault(IsFixedOnAddress) is { } port)
+                problems.Warning(service.Location, $"services.{service.Key}.ports", "each replica needs its own node, "
+                    + $"because the port is published on {port.HostIp}: add nodes, or run one replica");
+        foreach (var service in services.Where(service => KeepsDataByHostname(service.Spec)))
             problems.Warning(service.Location, $"services.{service.Key}", "RabbitMQ finds its data by its host name, "
-                + $"which changes with each task: add hostname: {service.Key}");
+                + $"which changes with each task: add hostname: {service.Key}",
+                difference: $"{service.Spec.Name} gets a new host name with each task, and RabbitMQ then starts empty");
         if (services.FirstOrDefault(ResolvesNamesOnce) is { } proxy)
             foreach (var service in services.Where(service => service != proxy && HasUnstableHostname(service)))
                 problems.Warning(service.Location, $"services.{service.Key}.hostname", "this name gets a new address "
@@ -34,7 +39,7 @@ internal static class SingleHostAssumptions
     }
 
     private static bool ResolvesNamesOnce(PlannedService service) =>
-        ImageOf(service) is "nginx" or "nginx-unprivileged" or "openresty" or "haproxy";
+        ImageOf(service.Spec) is "nginx" or "nginx-unprivileged" or "openresty" or "haproxy";
 
     /// <summary>The service's name and its aliases have a stable address, unlike a host name.</summary>
     private static bool HasUnstableHostname(PlannedService service)
@@ -45,8 +50,8 @@ internal static class SingleHostAssumptions
             && !stableNames.Contains(name, StringComparer.OrdinalIgnoreCase);
     }
 
-    private static string? ImageOf(PlannedService service) =>
-        service.Spec.TaskTemplate!.ContainerSpec!.Image?.Split('/')[^1].Split(':', '@')[0];
+    private static string? ImageOf(ServiceSpecDto spec) =>
+        spec.TaskTemplate!.ContainerSpec!.Image?.Split('/')[^1].Split(':', '@')[0];
 
     private static bool MayStartContainers(PlannedService service) =>
         (service.Spec.TaskTemplate!.ContainerSpec!.Mounts ?? [])
@@ -55,6 +60,9 @@ internal static class SingleHostAssumptions
     private static bool IsOnlyOn(PlannedService service, List<string> networks) =>
         service.Spec.TaskTemplate!.Networks is [_, ..] joined && joined.All(item => networks.Contains(item.Target!));
 
+    private static bool IsFixedOnAddress(PortConfigDto port) =>
+        port is { HostIp.Length: > 0, PublishedPort: > 0, PublishedPortEnd: null or 0 };
+
     private static bool IsOnLoopback(PortConfigDto port) =>
         IPAddress.TryParse(port.HostIp, out var address) && IPAddress.IsLoopback(address);
 
@@ -62,9 +70,9 @@ internal static class SingleHostAssumptions
         first.Spec.TaskTemplate!.Placement?.Constraints is [_, ..] constraints
         && constraints.ToHashSet().SetEquals(other.Spec.TaskTemplate!.Placement?.Constraints ?? []);
 
-    private static bool KeepsDataByHostname(PlannedService service) =>
-        service.Spec.TaskTemplate!.ContainerSpec is { Hostname: null or "", Mounts: [_, ..] } container
-        && ImageOf(service) == "rabbitmq"
+    public static bool KeepsDataByHostname(ServiceSpecDto spec) =>
+        spec.TaskTemplate!.ContainerSpec is { Hostname: null or "", Mounts: [_, ..] } container
+        && ImageOf(spec) == "rabbitmq"
         && !(container.Env ?? []).Any(text => text.StartsWith("RABBITMQ_NODENAME=", StringComparison.Ordinal)
             && text.Contains('@', StringComparison.Ordinal));
 }

@@ -1,5 +1,6 @@
 using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
@@ -9,9 +10,12 @@ internal sealed class Stack(Section root, StackNaming naming, ProjectSources pro
 
     public ProjectSources Project { get; } = project;
 
+    /// <inheritdoc cref="ProjectSources.IsCompose"/>
+    public bool IsCompose => Project.IsCompose;
+
     public ServiceSelection Services { get; } = services;
 
-    public StackNetworks Networks { get; } = new(root, naming);
+    public StackNetworks Networks { get; } = new(root, naming, project.IsCompose);
 
     public StackVolumes Volumes { get; } = new(root, naming);
 
@@ -47,6 +51,12 @@ internal sealed class Stack(Section root, StackNaming naming, ProjectSources pro
 
 internal sealed record ProjectSources(SourceFiles Sources, ProjectVariables Variables)
 {
+    /// <summary>The files ask for <see cref="Semantics.Compose"/>.</summary>
+    public bool IsCompose { get; init; }
+
+    /// <inheritdoc cref="ComposeInput.Stat"/>
+    public Func<string, FileStat?> Stat { get; init; } = _ => null;
+
     public ProjectVariables VariablesAt(SourceLocation location) =>
         Sources.Variables.GetValueOrDefault(location.Source, Variables);
 

@@ -27,6 +27,14 @@ internal sealed partial class StackAliases
     /// <summary>The names that the service has in addition to its key and its explicit aliases.</summary>
     public IEnumerable<string> Of(string service, string network) => _implied[(service, network)];
 
+    /// <summary>Docker Compose refuses a duplicate. Swarm mode ignores the key.</summary>
+    public static void RequireUniqueContainerNames(ServiceSelection services)
+    {
+        foreach (var same in services.Enabled.GroupBy(entry => entry.Value.Text(ContainerName)))
+            foreach (var (_, service) in same.Key is null or "" ? [] : same.Skip(1))
+                service.Error(ContainerName, $"service {same.First().Key} has this name too: rename one of the two");
+    }
+
     private static IEnumerable<NameUse> OwnNames(string key, Section service, ServiceSelection services)
     {
         var container = service.Text(ContainerName);
@@ -50,6 +58,12 @@ internal sealed partial class StackAliases
         {
             if (!link.Text.Contains(':', StringComparison.Ordinal) && !services.Defines(link.Text))
                 service.Warning(Links, $"has no effect: {services.ProblemOf(link.Text)}", link.Location);
+            else if (service.Text("network_mode") == "bridge")
+            {
+                service.Warning(Links, "has no effect with network_mode: bridge, which has no service discovery: "
+                    + "remove network_mode from both services", link.Location);
+                continue;
+            }
             if (link.Text.Split(':') is not [var target, var alias] || target == alias)
                 continue;
             string[] common = services.Enabled.TryGetValue(target, out var other)

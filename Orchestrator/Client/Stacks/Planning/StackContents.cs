@@ -1,6 +1,7 @@
 using System.Text;
 using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
@@ -44,14 +45,15 @@ internal sealed class StackContents
     private static bool IsExternal(PlannedFile planned) => planned.Request is null;
 
     /// <summary>A service's references, sorted by name.</summary>
-    public ImmutableArray<NamedFile> Of(Section service)
+    /// <param name="user">of the container</param>
+    public ImmutableArray<NamedFile> Of(Section service, string? user)
     {
         var references = new List<NamedFile>();
         foreach (var item in service.Items(_kind))
             if (item is YamlText text)
-                AddReference(references, text.Text, text.Location, service, null);
+                AddReference(references, text.Text, text.Location, service, null, user);
             else if (service.Of(item, service.PathOf(_kind)) is { } part)
-                AddReference(references, part.Text("source") ?? "", part.LocationOf("source"), service, part);
+                AddReference(references, part.Text("source") ?? "", part.LocationOf("source"), service, part, user);
         foreach (var duplicates in references.GroupBy(reference => reference.Target.Name)
             .Where(group => group.Count() > 1))
             service.Error(
@@ -79,7 +81,8 @@ internal sealed class StackContents
     }
 
     private void AddReference(
-        List<NamedFile> references, string key, SourceLocation location, Section service, Section? options)
+        List<NamedFile> references, string key, SourceLocation location, Section service, Section? options,
+        string? user)
     {
         var (target, uid, gid) = (options?.Text("target"), options?.Text("uid"), options?.Text("gid"));
         var mode = options is null ? null : FileModes.Of(options);
@@ -97,10 +100,27 @@ internal sealed class StackContents
             return;
         }
         _used.Add(key);
+        var defaults = DefaultPermissions(key, user);
         references.Add(new NamedFile(planned.Name, new FileTargetDto
         {
-            Name = target ?? key, Uid = uid ?? "0", Gid = gid ?? "0", Mode = mode ?? FileModes.ReadableByAll,
+            Name = target ?? key, Uid = uid ?? defaults.Uid, Gid = gid ?? defaults.Gid, Mode = mode ?? defaults.Mode,
         }));
+    }
+
+    /// <summary>Docker Compose mounts the file itself. Its owner differs between checkouts, so it is kept only if the
+    /// container could not read the file otherwise.</summary>
+    private (string Uid, string Gid, uint Mode) DefaultPermissions(string key, string? user)
+    {
+        if (!_project.IsCompose || !_paths.TryGetValue(key, out var path)
+            || _project.Stat(path) is not { Kind: PathKind.File } file)
+            return ("0", "0", FileModes.ReadableByAll);
+        var mode = (uint)file.Mode & FileModes.Permissions;
+        if (file.Mode.HasFlag(UnixFileMode.OtherRead))
+            return ("0", "0", mode);
+        var ids = (user ?? "").Split(':');
+        return ids.All(id => id.Length > 0 && id.All(char.IsAsciiDigit))
+            ? (ids[0], ids[^1], mode)
+            : ($"{(uint)file.User}", $"{(uint)file.Group}", mode);
     }
 
     private PlannedFile Plan(string key, Section definition, StackNaming naming)
@@ -118,6 +138,8 @@ internal sealed class StackContents
             Driver = driver,
             Templating = definition.Text("template_driver") is { } engine ? new DriverDto { Name = engine } : null,
         };
+        if (driver is null && request.Data is { IsEmpty: true } && _project.IsCompose)
+            request.Labels = naming.Label(request.Labels).SetItem(FileLabels.AllowEmpty, "true");
         if (driver is not null && request.Templating is not null)
             definition.Error("template_driver", "cannot be combined with driver: include the secret in a templated "
                 + "config or secret instead");
@@ -148,9 +170,9 @@ internal sealed class StackContents
         var limit = _kind == Secrets ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
         if (data?.Length >= limit)
             definition.Error($"the content is too large ({data.Length} bytes): it must be smaller than {limit} bytes");
-        else if (data?.Length == 0)
+        else if (data?.Length == 0 && !_project.IsCompose)
             // The managers reject empty data on creation, and treat an update without data as a label update.
-            definition.Error("the content is empty: at least one byte is required");
+            definition.Error($"the content is empty: that requires the top-level key {SemanticsKey.Compose}");
         return data ?? [];
     }
 

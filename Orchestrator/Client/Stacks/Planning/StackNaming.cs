@@ -8,11 +8,25 @@ internal sealed record StackNaming(string Stack)
 {
     private const int MaxNameLength = 63;
     private const int MaxFileNameLength = 64;
+    private const int SlotDigits = 4;
+    private const int IdLength = 25;
 
     public string NameOf(string key) => $"{Stack}_{key}";
 
     /// <summary>The name of a service or network.</summary>
     public string HostNameOf(string key) => NameOf(WithoutDots(key));
+
+    /// <summary>A template for the name that Docker Compose gives the container, such as <c>shop-web-1</c>.</summary>
+    /// <returns>null for a job, and for tasks that have the host name of their node or of another task</returns>
+    public static string? StableHostnameOf(ServiceSpecDto spec)
+    {
+        if (spec.Mode is not ({ Replicated: not null } or { Global: not null })
+            || spec.TaskTemplate!.Networks is null or [{ Target: "host" }])
+            return null;
+        var (suffix, length) = spec.Mode.Global is null ? ("{{.Task.Slot}}", SlotDigits) : ("{{.Node.ID}}", IdLength);
+        var name = spec.Name!.Replace('_', '-').Replace('.', '-');
+        return $"{name[..Math.Min(name.Length, MaxNameLength - length - 1)]}-{suffix}";
+    }
 
     /// <summary>Two hyphens keep <c>a.b</c> apart from <c>a-b</c>.</summary>
     public static string WithoutDots(string name) => name.Replace(".", "--", StringComparison.Ordinal);

@@ -12,15 +12,21 @@ internal sealed class StackNetworks
     private readonly SortedDictionary<string, PlannedNetwork> _known = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, PlannedNetwork> _used = new(StringComparer.Ordinal);
     private readonly ProblemList _problems;
+    private readonly bool _isAttachable;
 
-    public StackNetworks(Section root, StackNaming naming)
+    /// <param name="isAttachable">the default; under Docker Compose, any container can join a network</param>
+    public StackNetworks(Section root, StackNaming naming, bool isAttachable)
     {
-        _problems = root.Problems;
+        (_problems, _isAttachable) = (root.Problems, isAttachable);
         foreach (var (key, network) in root.Children("networks"))
             _known[key] = Plan(key, network, naming);
         foreach (var (key, network) in root.Children("networks"))
             StackNaming.CheckUnique(key, network, _known.ContainsKey);
-        _known.TryAdd(Default, Create(naming.NameOf(Default), naming, root.Location));
+        var request = new NetworkCreateDto
+        {
+            Name = naming.NameOf(Default), Driver = Overlay, Attachable = isAttachable, Labels = naming.Label(null),
+        };
+        _known.TryAdd(Default, new(request.Name, request, root.Location) { IsAttachableByDefault = isAttachable });
     }
 
     /// <summary>A network appears once, even if two keys refer to it.</summary>
@@ -39,10 +45,7 @@ internal sealed class StackNetworks
         return network.Name;
     }
 
-    private static PlannedNetwork Create(string name, StackNaming naming, SourceLocation location) =>
-        new(name, new NetworkCreateDto { Name = name, Driver = Overlay, Labels = naming.Label(null) }, location);
-
-    private static PlannedNetwork Plan(string key, Section network, StackNaming naming)
+    private PlannedNetwork Plan(string key, Section network, StackNaming naming)
     {
         if (ExternalName.Of(network, key) is { } external)
             return new PlannedNetwork(StackNaming.WithoutDots(external), null, network.LocationOf("external"));
@@ -50,10 +53,8 @@ internal sealed class StackNetworks
         StackNaming.CheckName(name, network);
         var driver = network.Text("driver") ?? Overlay;
         var options = network.Map("driver_opts");
-        if (driver == "bridge")
+        if (driver == "bridge") // an overlay connects the same containers, on any nodes
         {
-            network.Warning("driver", "bridge connects containers on one host only, so overlay is used instead. "
-                + "Remove this key");
             network.Ignore("driver_opts", "these options apply to the bridge driver");
             (driver, options) = (Overlay, null);
         }
@@ -65,14 +66,17 @@ internal sealed class StackNetworks
             Scope = driver == Overlay ? null : "swarm",
             Options = options,
             Internal = network.Flag("internal") ?? false,
-            Attachable = network.Flag("attachable") ?? false,
+            Attachable = network.Flag("attachable") ?? (_isAttachable && driver == Overlay),
             EnableIpv4 = network.Flag("enable_ipv4"),
             EnableIpv6 = network.Flag("enable_ipv6"),
             Ipam = network.ReadChild("ipam", ipam => ParseIpam(ipam, network.Flag("enable_ipv6"))),
             Labels = naming.Label(network.Map("labels")),
         };
         network.ReportUnknownKeys();
-        return new PlannedNetwork(name, request, network.Location);
+        return new PlannedNetwork(name, request, network.Location)
+        {
+            IsAttachableByDefault = _isAttachable && !network.Has("attachable"),
+        };
     }
 
     private static IpamDto ParseIpam(Section ipam, bool? hasIpv6)

@@ -18,7 +18,8 @@ internal sealed class Interpolation(Func<string, string?> valueOf, ProblemList p
     public static bool IsExtension(string key) => key.StartsWith("x-", StringComparison.Ordinal);
 
     /// <summary>A top-level extension other than our own, which is an ordinary section.</summary>
-    public static bool IsIgnored(string key) => IsExtension(key) && key != "x-swarmnet-names";
+    public static bool IsIgnored(string key) =>
+        IsExtension(key) && key is not ("x-swarmnet-names" or SemanticsKey.Name);
 
     private YamlValue Apply(YamlValue value) => value switch
     {

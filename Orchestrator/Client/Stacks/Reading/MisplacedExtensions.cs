@@ -4,7 +4,8 @@ namespace Orchestrator.Client.Stacks.Reading;
 internal static class MisplacedExtensions
 {
     public const string Advice = "Write x-swarmnet-backup in an entry of the top-level volumes, "
-        + "x-swarmnet-volume in a mount, and x-swarmnet-autoscale or x-swarmnet-pod directly in a service";
+        + "x-swarmnet-volume in a mount, x-swarmnet-autoscale or x-swarmnet-pod directly in a service, and "
+        + "x-swarmnet-semantics at the top level";
 
     public static bool IsSwarmnetKey(string key) => key.StartsWith("x-swarmnet", StringComparison.OrdinalIgnoreCase);
 

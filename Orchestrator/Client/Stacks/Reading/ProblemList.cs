@@ -32,8 +32,9 @@ internal sealed class ProblemList
 
     public void Warning(SourceLocation location, string text) => Warn(new(location, text.Trim(), IsError: false));
 
-    public void Warning(SourceLocation location, string subject, string detail) =>
-        Warn(new(location, $"{subject}: {detail.Trim()}", IsError: false) { Subject = subject });
+    /// <param name="difference">see <see cref="ComposeProblem.Difference"/></param>
+    public void Warning(SourceLocation location, string subject, string detail, string? difference = null) => Warn(
+        new(location, $"{subject}: {detail.Trim()}", IsError: false) { Subject = subject, Difference = difference });
 
     public ComposeException Fatal(SourceLocation location, string text)
     {

@@ -26,6 +26,10 @@ internal sealed class ProjectReader(
         var merged = local.Select(file => ResolveExtends(file, late))
             .Aggregate((all, next) => FileMerge.Merge(all, next));
         var model = ResolveExtends(merged, skipped: []);
+        foreach (var semantics in included.Select(file => file.Find(SemanticsKey.Name)).OfType<YamlText>())
+            if ((model.Find(SemanticsKey.Name) as YamlText)?.Text != semantics.Text)
+                problems.Error(semantics.Location, $"{SemanticsKey.Name}: applies to the whole stack, so the including "
+                    + "file must have the same value");
         return included.Count == 0 ? model : Override(included.Aggregate(JoinIncluded), model);
     }
 

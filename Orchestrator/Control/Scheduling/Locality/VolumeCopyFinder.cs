@@ -58,11 +58,13 @@ internal sealed class VolumeCopyFinder(StateSnapshot state, VolumeChangeSet chan
         return IsSharedByReplicas(task, mount) ? [] : active;
     }
 
-    /// <summary>Replicas that share a volume name each use their own node's copy. The exception is a volume that a
-    /// single-replica service mounts too: without failover, all tasks then use one bound copy.</summary>
+    /// <summary>Replicas that share a volume name each use their own node's copy. The exception is a volume that
+    /// asks for a single copy, or that a single-replica service mounts too: without failover, all tasks then use one
+    /// bound copy.</summary>
     public bool UsesCopyPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
         IsSharedByReplicas(task, mount)
-        && (policy != FailoverPolicy.Never || !_sharing.HasSingleReplicaUser(mount.Name));
+        && (policy != FailoverPolicy.Never
+            || !(ContainerOptions.IsSingleCopy(mount.Mount) || _sharing.HasSingleReplicaUser(mount.Name)));
 
     public static bool IsUsedBySlots(Volume copy) => copy is { IsActive: true, Slots.IsEmpty: false };
 

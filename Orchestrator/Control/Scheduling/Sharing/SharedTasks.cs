@@ -1,3 +1,6 @@
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Volumes;
+
 namespace Orchestrator.Control.Scheduling.Sharing;
 
 /// <summary>Resolves dependencies like Docker's <c>--network container:</c> and <c>--volumes-from</c>. A dependent task
@@ -23,7 +26,7 @@ public static class SharedTasks
                 MaxDependents = MaxDependents(service),
                 HasUnassigned =
                     state.TasksOf(service.Id).Values.Count(state.IsUnscheduled) > placed.Of(service.Id).Count(),
-                ByNode = ActiveTasksByNode(service.Id, state, nodes, placed),
+                ByNode = UsableTasksByNode(service.Id, dependency, state, nodes, placed),
             };
         }
 
@@ -76,16 +79,38 @@ public static class SharedTasks
     public static bool IsActive(ServiceTask task) => task.NodeId is not null && task.IsDesiredToRun()
         && task.Status.State.HoldsResources() && task.Eviction is null or { IsGraceful: true };
 
-    /// <summary>Whether the source task is still active on the dependent task's node.</summary>
-    public static bool IsActiveFor(ServiceTask? shared, ServiceTask dependent) =>
-        shared is not null && shared.NodeId == dependent.NodeId && IsActive(shared);
+    /// <summary>Whether the dependent task can still use the source task, which must be on its node.</summary>
+    public static bool IsUsableBy(StateSnapshot state, ServiceTask? shared, ServiceTask dependent)
+    {
+        if (shared is null || shared.NodeId != dependent.NodeId)
+            return false;
+        var names = dependent.Allocation!.Shared.Where(item => item.TaskId == shared.Id).Select(item => item.Service);
+        return Dependencies.Of(state.SpecOf(dependent)).Where(dependency => names.Contains(dependency.Service))
+            .All(dependency => IsUsable(state, shared, dependency));
+    }
 
-    private static Dictionary<int, List<ServiceTask>> ActiveTasksByNode(
-        ServiceId service, StateSnapshot state, CandidateTable nodes, CyclePlacements placed)
+    /// <summary>A finished task keeps its container, and so its volumes, but has no network.</summary>
+    private static bool IsUsable(StateSnapshot state, ServiceTask source, Dependency dependency) => IsActive(source)
+        || (!dependency.Network && source.Status.State == TaskState.Complete && Restarts.IsFinal(state, source)
+            && HasCurrentVolumes(state, source));
+
+    /// <summary>After a move, reset or restore, a finished container still refers to the earlier copy.</summary>
+    private static bool HasCurrentVolumes(StateSnapshot state, ServiceTask finished) =>
+        VolumeMounts.Of(state, finished).Select(mount => state.CopiesOf(mount.Name)).All(copies => !copies.Any()
+            || copies.Any(copy => copy.IsActive && copy.NodeId == finished.NodeId
+                && copy.Generation <= finished.Meta.UpdatedAt.ToUnixTimeMilliseconds()));
+
+    /// <summary>A backup, restore or move has stopped the task, or the users of its volumes.</summary>
+    private static bool IsLocked(StateSnapshot state, ServiceTask source) => source.Suspension is not null
+        || (source.Status.State == TaskState.Complete && VolumeMounts.Of(state, source)
+            .SelectMany(mount => state.CopiesOf(mount.Name)).Any(copy => copy.Lock is { StopsTasks: true }));
+
+    private static Dictionary<int, List<ServiceTask>> UsableTasksByNode(
+        ServiceId service, Dependency dependency, StateSnapshot state, CandidateTable nodes, CyclePlacements placed)
     {
         var byNode = new Dictionary<int, List<ServiceTask>>();
-        foreach (var task in state.TasksOf(service).Values.Where(t => IsActive(t) && t.Suspension is null))
-            if (nodes.Find(task.NodeId) is { } candidate)
+        foreach (var task in state.TasksOf(service).Values.Where(t => IsUsable(state, t, dependency)))
+            if (!IsLocked(state, task) && nodes.Find(task.NodeId) is { } candidate)
                 (byNode.Entry(candidate.Index) ??= []).Add(task);
         foreach (var (task, node) in placed.Of(service))
             (byNode.Entry(node) ??= []).Add(task);

@@ -197,6 +197,12 @@ public enum AgentCapabilities
 
     /// <summary>Waits for containers outside the cluster that write to a task's claimed mount.</summary>
     WriterClaims = 536870912,
+
+    /// <summary>Applies <see cref="ServiceOptions.KeepsUnhealthy"/>; otherwise an unhealthy task is stopped.</summary>
+    KeepsUnhealthy = 1073741824,
+
+    /// <summary>Applies <see cref="TmpfsOptions.Flags"/>. Released with <see cref="KeepsUnhealthy"/>.</summary>
+    TmpfsFlags = KeepsUnhealthy,
 }
 
 public enum NodeState

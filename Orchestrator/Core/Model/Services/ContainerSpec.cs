@@ -173,4 +173,7 @@ public sealed record TmpfsOptions
 
     /// <summary>File mode bits; 0 = the engine's default.</summary>
     [Key(1)] public uint Mode { get; init; }
+
+    /// <summary>Further mount options, such as <c>exec,uid=1000</c>; null for none.</summary>
+    [Key(2)] public string? Flags { get; init; }
 }

@@ -5,6 +5,9 @@ public enum RunPolicy
 {
     OnChange,
     EveryRelease,
+
+    /// <summary>The service may be a server, so nothing waits for its end. See <c>FinishedServices</c>.</summary>
+    IfFinished,
 }
 
 /// <summary>The runs of a one-shot: a service whose completion another one awaits, or that states

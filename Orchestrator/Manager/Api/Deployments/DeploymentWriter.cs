@@ -1,6 +1,7 @@
 using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Stacks;
+using Orchestrator.Manager.Api.Volumes;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
@@ -102,7 +103,19 @@ internal sealed class DeploymentWriter(ApiContext api, ManagerContext manager, D
             DeploymentResultDto result = outcome.Rejections.TryGetValue(index, out var rejection)
                 ? new() { Status = rejection.Status, Error = rejection.ToDto() }
                 : outcome.Order is null ? new() : request.ResultBetween(outcome.Before, outcome.After);
-            return result with { Deferred = outcome.Commit?.Deferred.Contains(index) == true };
+            return result with
+            {
+                Deferred = outcome.Commit?.Deferred.Contains(index) == true,
+                Differences = result.Warnings is [_, ..] && request.WritesService ? DifferencesOf(request) : null,
+            };
+        }
+
+        List<ComposeDifferenceDto>? DifferencesOf(StagedRequest request)
+        {
+            if (outcome.After.In(request.Namespace).ServiceNamed(request.Name) is not { } service)
+                return null;
+            var differences = ComposeDifferences.Of(outcome.Before.In(request.Namespace), service.Spec).ToList();
+            return differences.Count > 0 ? differences : null;
         }
     }
 

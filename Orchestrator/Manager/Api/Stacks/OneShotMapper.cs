@@ -7,10 +7,12 @@ internal static class OneShotMapper
 {
     private const int MaxDigestLength = 128;
 
-    /// <returns>null unless the service is a one-shot</returns>
+    /// <returns>null unless the service is a one-shot, or one of the <see cref="FinishedServices"/> that has ended
+    /// </returns>
     public static OneShotDto? ToDto(StateSnapshot state, Service service)
     {
-        if (!OneShotHistory.IsKept(state, service))
+        var isFinished = FinishedServices.Includes(state, service) && FinishedServices.HasEnded(state, service);
+        if (!isFinished && !OneShotHistory.IsKept(state, service))
             return null;
         var history = new OneShotHistory(state, service);
         return new()

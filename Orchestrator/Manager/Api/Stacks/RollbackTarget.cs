@@ -61,9 +61,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         if (kept.Length == awaited.Length)
             return spec.Labels;
         var label = ServiceOptions.DependsOn.Label;
-        var text = string.Join(
-            ',', kept.Select(dependency => $"{dependency.Service}:{StartOrder.NameOf(dependency.Condition)}"));
-        return kept.IsEmpty ? spec.Labels.Remove(label) : spec.Labels.SetItem(label, text);
+        return kept.IsEmpty ? spec.Labels.Remove(label) : spec.Labels.SetItem(label, string.Join(',', kept));
 
         bool HasCompleted(string name) =>
             state.ServiceNamed(name) is { } job && StartConditions.HasReached(state, job, StartCondition.Completed);

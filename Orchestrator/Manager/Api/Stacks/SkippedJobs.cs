@@ -34,8 +34,10 @@ internal sealed class SkippedJobs(StateSnapshot state, StackRevision revision)
     {
         if (IsOrWasHook(recorded) || ServiceOptions.Schedule.IsSet(recorded) || MayBeHook(recorded))
             return false;
-        return AwaitedNames.Contains(recorded.Name) || ServiceOptions.Run.IsSet(recorded)
-            || (state.ServiceNamed(recorded.Name) is { } current && OneShots.IsMigration(state, current));
+        if (AwaitedNames.Contains(recorded.Name) || OneShots.IsDeclared(recorded))
+            return true;
+        return state.ServiceNamed(recorded.Name) is { } current && (OneShots.IsMigration(state, current)
+            || (ServiceOptions.Run.IsSet(recorded) && FinishedServices.HasRecords(state, current)));
     }
 
     /// <returns>null unless the service is skipped although it is neither a hook nor a migration</returns>

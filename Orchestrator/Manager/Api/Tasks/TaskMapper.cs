@@ -85,7 +85,8 @@ internal sealed class TaskMapper(StateSnapshot state)
         Notice = Wire.OrNull(Notice(task, stopBlocker)),
         UploadsNotApplied = stopBlocker is null
             && (task.Status.HasUnappliedUploads || LegacyMessages.HasUnappliedUploads(task.Status)) ? true : null,
-        Warnings = task.Status.ImageVolumes.IsEmpty ? null : [.. AnonymousVolumeWarnings.WarningsOf(state, task)],
+        Warnings = OfImageVolumes(task, AnonymousVolumeWarnings.WarningsOf),
+        ImageVolumes = OfImageVolumes(task, AnonymousVolumeWarnings.PathsOf),
         StopBlockedBy = stopBlocker,
         Primary = IsPrimary(task),
         ContainerStatus = task.Status.Container is { } container
@@ -94,6 +95,10 @@ internal sealed class TaskMapper(StateSnapshot state)
         Containers = PodMapper.Statuses(state.SpecOf(task).Template.Pod, task.Status.Containers),
         PortStatus = new() { Ports = Wire.ListOrNull(task.Status.Ports, ServiceSpecMapper.Port) },
     };
+
+    private IReadOnlyList<string>? OfImageVolumes(
+        ServiceTask task, Func<StateSnapshot, ServiceTask, IEnumerable<string>> describe) =>
+        task.Status.ImageVolumes.IsEmpty ? null : Wire.OrNull([.. describe(state, task)]);
 
     /// <summary>Why the task is waiting, has failed, or is about to be stopped; empty if there is no problem.</summary>
     public string Problem(ServiceTask task) => ProblemExceptCrashLoop(task) ?? CrashLoop(task);

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Volumes;
@@ -10,7 +11,7 @@ internal static class ImageVolumeDiagnosis
     public static IEnumerable<Finding> Of(StateSnapshot state) => state.Tasks.Values
         .Where(task => task is { Desired: TaskState.Running, Status.ImageVolumes.IsEmpty: false })
         .DistinctBy(task => (task.ServiceId, task.Revision))
-        .SelectMany(task => task.Status.ImageVolumes, (task, path) => new Finding(
+        .SelectMany(task => AnonymousVolumeWarnings.PathsOf(state, task), (task, path) => new Finding(
             Severity.Warn, "volumes", ImageVolumes.Problem(state.SpecOf(task), path), ImageVolumes.Risk,
             ImageVolumes.Remedy(state.SpecOf(task), path)))
         .Distinct().Take(MaxFindings);

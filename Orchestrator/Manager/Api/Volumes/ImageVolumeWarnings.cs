@@ -1,6 +1,6 @@
 using Orchestrator.Control.Images;
 using Orchestrator.Core.Images;
-using Orchestrator.Manager.Api.Engines;
+using Orchestrator.Manager.Api.Images;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
@@ -19,8 +19,8 @@ internal static class ImageVolumeWarnings
             || Dependencies.Of(spec).Any(source => source.Volumes))
             return [];
         // The registry is queried only for images that are pinned to a digest.
-        if (!spec.Template.AnyContainer(
-            container => ImageName.IsImmutable(container.Image) || EnginesFor(context, manager, container.Image).Any()))
+        if (!spec.Template.AnyContainer(container => ImageName.IsImmutable(container.Image)
+            || DeclaredVolumes.LikelyEngines(context, manager, container.Image).Any()))
             return [];
         using var cancellation = new Deadline(LookupTimeout, context.Time, ct);
         var changed = ContainersOf(spec).Where(container => previous is null || IsChanged(container, previous));
@@ -48,29 +48,17 @@ internal static class ImageVolumeWarnings
     {
         if (!ImageName.TryParse(image, out var name))
             return [];
-        var inEngine = PushedReference.IsPushed(image) ? PushedReference.EngineNameOf(image) : image;
         try
         {
-            foreach (var engine in EnginesFor(context, manager, inEngine))
-                if (await engine.FindAsync($"/images/{inEngine}/json", ct) is { } details)
-                    return details.Field("Config").Field("Volumes").Members().Select(volume => volume.Key);
+            var engines = DeclaredVolumes.LikelyEngines(context, manager, image);
+            if (await DeclaredVolumes.FindAsync(engines, image, ct) is { } paths)
+                return paths;
             var credentials = RegistryCredentials.Read(RegistryCredentials.HeaderFor(image, auth));
-            return await context.Registries.FindVolumesAsync(name, credentials, ct);
+            return await context.Registries.FindVolumesAsync(name, credentials, ct) ?? [];
         }
-        catch (Exception e) when (e is ApiException or RegistryException or OperationCanceledException)
+        catch (Exception e) when (e is RegistryException or OperationCanceledException)
         {
             return [];
         }
-    }
-
-    /// <summary>This host's engine, and one other that lists the image.</summary>
-    private static IEnumerable<NodeEngine> EnginesFor(ApiContext context, ManagerContext manager, string image)
-    {
-        if (context.Engines.Local is { IsUnresponsive: false } local)
-            yield return local;
-        var node = manager.Store.Current.Nodes.Values.FirstOrDefault(
-            candidate => candidate.IsReady && candidate.Description.Images.Contains(image));
-        if (node is not null && context.Engines.OfCluster(manager).Of(node.Id) is { IsUnresponsive: false } remote)
-            yield return remote;
     }
 }

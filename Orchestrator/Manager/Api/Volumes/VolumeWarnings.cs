@@ -4,7 +4,6 @@ using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
@@ -32,36 +31,32 @@ internal static class VolumeWarnings
             var path = new PathLocation(state, spec, pin); // prints the path and its node
             yield return $"{path}, which the service's constraints exclude: change them, or {path.Advice()}";
         }
-        foreach (var warning in OfAnonymousVolumes(spec, old).Concat(OfNamedVolumes(state, spec, old)))
+        foreach (var warning in OfNamedVolumes(state, spec, old))
             yield return warning;
+        foreach (var difference in ComposeDifferences.Of(state, spec))
+            yield return difference.Warning;
     }
 
-    private static IEnumerable<string> OfAnonymousVolumes(ServiceSpec spec, Service? old)
-    {
-        var createsTasks = old is null || old.Spec.Template.ForceUpdate != spec.Template.ForceUpdate
-            || !Canonical.Same(old.Spec.Template.Container, spec.Template.Container);
-        foreach (var anonymous in spec.Template.AllMounts().Where(mount => createsTasks
-            && mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } }))
-            yield return $"the volume at {anonymous.Target} of service {spec.Name} has no name, so each task starts "
-                + "with an empty one: name the volume to keep its data across restarts and updates";
-    }
+    /// <returns>null if the stored service does not mount that volume</returns>
+    public static Mount? EarlierMount(Service? old, Mount mount) => old?.Spec.Template.AllMounts().FirstOrDefault(
+        other => other.Type == MountType.Volume && other.Source == mount.Source && !other.IsScratch());
+
+    /// <summary>No node has the volume, and the cluster has no record of a copy.</summary>
+    public static bool IsOnNoNode(StateSnapshot state, string name) => CurrentCopies.Of(state, name).Length == 0
+        && !state.Nodes.Values.Any(node => node.Description.Volumes?.Find(name) is not null);
 
     private static IEnumerable<string> OfNamedVolumes(StateSnapshot state, ServiceSpec spec, Service? old)
     {
         // Name templates are expanded as for the first replica. A new service has no ID yet.
         foreach (var (name, mount) in VolumeMounts.Of(spec, old?.Id ?? new(""), slot: 1).DistinctBy(use => use.Name))
         {
-            var oldMount = old?.Spec.Template.AllMounts().FirstOrDefault( // a scratch volume is like an emptyDir
-                other => other.Type == MountType.Volume && other.Source == mount.Source && !other.IsScratch());
+            var oldMount = EarlierMount(old, mount);
             if (WhereOptionsDiffer(state, name, mount, oldMount) is { } where)
                 yield return VolumeDrivers.OptionsIgnored(EngineNames.DisplayName(name), where);
             foreach (var warning in oldMount is null ? OfNewMount(state, spec, name, mount) : [])
                 yield return warning;
-            var isShared = VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsGlobal
-                && VolumeMounts.IsSharedByReplicas(spec, mount);
-            var wasShared = oldMount is not null && VolumeMounts.IsSharedByReplicas(old!.Spec, oldMount);
-            if (isShared && !wasShared && !ServiceOptions.VolumeFailover.Of(spec))
-                yield return SharingWarning(state, name);
+            if (SeparateCopiesWarning(state, name, mount, oldMount) is { } separate)
+                yield return separate;
         }
     }
 
@@ -73,28 +68,30 @@ internal static class VolumeWarnings
         if (OtherStackWriting(state, spec, name, mount) is { } stack)
             yield return $"stack {stack} also writes to volume {EngineNames.DisplayName(name)}: give each stack "
                 + "its own volume name, or declare the volume external if they are meant to share it";
-        if (MissingVolumeWarning(state, spec, name, mount) is { } missing)
-            yield return missing;
+        if (LacksDefinedDriver(state, name, mount))
+            yield return $"tasks get an empty local volume {EngineNames.DisplayName(name)}, without the driver and "
+                + "options of docker volume create: state those in the mount";
         if (VolumeInventory.IsAnonymous(name))
             yield return $"volume {name} is named like an anonymous one, so it is not bound to its node, and "
                 + "docker volume prune may delete it: copy its data to a volume with another name";
     }
 
-    /// <summary>Docker creates a missing volume, even if the user has expected an existing one.</summary>
-    private static string? MissingVolumeWarning(StateSnapshot state, ServiceSpec spec, string name, Mount mount)
+    private static bool LacksDefinedDriver(StateSnapshot state, string name, Mount mount) =>
+        mount.Volume?.Driver is null && state.UnplacedVolumes.GetValueOrDefault(name) is { } defined
+        && !(defined.Options.IsEmpty && VolumeDrivers.IsLocal(new() { Name = defined.Driver }))
+        && IsOnNoNode(state, name);
+
+    /// <summary>Choosing one of the copies would abandon the data in the others.</summary>
+    private static string? SeparateCopiesWarning(StateSnapshot state, string qualifiedName, Mount mount, Mount? old)
     {
-        if (mount.Volume?.Driver is not null || CurrentCopies.Of(state, name).Length > 0
-            || state.Nodes.Values.Any(node => node.Description.Volumes?.Find(name) is not null))
+        var hosts = state.CopiesOf(qualifiedName).Where(copy => copy is { IsActive: true, Slots.IsEmpty: false })
+            .Select(copy => copy.Hostname).Order(StringComparer.Ordinal).ToList();
+        var isNewRule = ContainerOptions.IsSingleCopy(mount) && (old is null || !ContainerOptions.IsSingleCopy(old));
+        if (hosts.Count < 2 || !isNewRule)
             return null;
-        var volume = EngineNames.DisplayName(name);
-        if (state.UnplacedVolumes.GetValueOrDefault(name) is { } defined)
-            return defined.Options.IsEmpty && VolumeDrivers.IsLocal(new() { Name = defined.Driver }) ? null
-                : $"tasks get an empty local volume {volume}, without the driver and options of docker volume create: "
-                    + "state those in the mount";
-        var isFromCompose =
-            spec.Labels.ContainsKey(StackLabels.Namespace) && !spec.Labels.ContainsKey(WorkloadLabels.Origin);
-        var isExternal = isFromCompose && mount.Volume is { Labels.IsEmpty: true }; // a stack labels its own volumes
-        return isExternal ? $"no node has the external volume {volume}, so it is created empty" : null;
+        return $"the replicas keep their separate copies of volume {EngineNames.DisplayName(qualifiedName)} on "
+            + $"{string.Join(", ", hosts)}. To share one, scale them to 0, and run swarmnet volume reset --node NODE "
+            + EngineNames.Arguments(qualifiedName);
     }
 
     /// <summary>A volume with a fixed <c>name:</c> carries its stack's label, unlike an external one.</summary>
@@ -141,16 +138,5 @@ internal static class VolumeWarnings
         return nodes.Exists(node => NodeEligibility.Allows(node, spec))
             ? null
             : nodes.FirstOrDefault()?.Description.Hostname;
-    }
-
-    private static string SharingWarning(StateSnapshot state, string qualifiedName)
-    {
-        var name = EngineNames.DisplayName(qualifiedName);
-        // A bound copy pins its tasks, like a local PersistentVolume.
-        var pinned = state.CopiesOf(qualifiedName).FirstOrDefault(copy => copy.IsBound);
-        var problem = pinned is not null && !VolumeFailover.IsClusterDefault(state)
-            ? $"volume {name} is on node {pinned.Hostname}: all replicas run there and write to the same files"
-            : $"volume {name} is local: replicas on one node share its files, and other nodes get separate copies";
-        return problem + $". For one volume per replica, name it {name}-" + "{{.Task.Slot}}";
     }
 }

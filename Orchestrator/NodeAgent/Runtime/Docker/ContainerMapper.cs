@@ -138,14 +138,23 @@ internal static class ContainerMapper
             Ulimits = [.. spec.Ulimits.Select(Map)],
             Mounts =
             [
-                .. spec.Mounts.Where(mount => EngineMountMapper.AsBind(mount, api) is null)
+                .. spec.Mounts.Where(mount => mount.Tmpfs?.Flags is null)
+                    .Where(mount => EngineMountMapper.AsBind(mount, api) is null)
                     .Select(mount => EngineMountMapper.Map(mount, api)),
                 .. TaskFileMounts.Mounts(task.Files), .. TaskFileMounts.Mounts(task.Uploaded),
             ],
+            Tmpfs = TmpfsWithFlags(spec),
             Devices = [.. task.Devices.Select(Map)],
             PortBindings = PortBindings(task.HostPorts),
             LogConfig = Map(task.LogDriver),
         };
+    }
+
+    private static Dictionary<string, string>? TmpfsWithFlags(ContainerSpec spec)
+    {
+        var mounts = spec.Mounts.Where(mount => mount.Tmpfs?.Flags is not null)
+            .ToDictionary(mount => mount.Target, mount => EngineMountMapper.AsTmpfs(mount)!);
+        return mounts.Count > 0 ? mounts : null;
     }
 
     /// <summary>

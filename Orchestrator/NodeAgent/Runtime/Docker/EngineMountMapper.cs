@@ -35,6 +35,13 @@ internal static class EngineMountMapper
                 + (bind.Propagation.Length > 0 ? $",{bind.Propagation}" : "")
             : null;
 
+    /// <summary>Engines accept most flags of a tmpfs only in the syntax of <c>--tmpfs</c>.</summary>
+    /// <returns>the options in that syntax; null if the mount has no flags</returns>
+    public static string? AsTmpfs(Mount mount) => mount.Tmpfs is { Flags: not null } tmpfs
+        ? tmpfs.Flags + (tmpfs.SizeBytes > 0 ? $",size={tmpfs.SizeBytes}" : "")
+            + (tmpfs.Mode > 0 ? $",mode={Convert.ToString(tmpfs.Mode, 8)}" : "") + (mount.ReadOnly ? ",ro" : "")
+        : null;
+
     private static Engine.BindOptions Map(BindOptions bind) => new()
     {
         Propagation = bind.Propagation,

@@ -6,25 +6,27 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <summary>Finds the containers whose network or volumes a task shares.</summary>
 internal sealed class SharedContainers(EngineClient client, ClusterId cluster)
 {
-    /// <exception cref="RuntimeException">Pending: one of them does not run</exception>
+    /// <exception cref="RuntimeException">Pending: one of them has not started, or has no network any more</exception>
     public async Task<IReadOnlyList<SharedContainer>> FindAsync(
         ImmutableArray<SharedSource> sources, CancellationToken ct)
     {
         var found = new List<SharedContainer>();
         foreach (var (task, dependency) in sources)
         {
-            var container = await FindAsync(task, ct) ?? throw RuntimeException.WaitingFor(dependency);
+            var container = await FindAsync(task, dependency, ct) ?? throw RuntimeException.WaitingFor(dependency);
             found.Add(new SharedContainer(dependency, container.ID, container.Mounts ?? []));
         }
         return found;
     }
 
-    private async Task<Engine.ContainerListResponse?> FindAsync(TaskId task, CancellationToken ct)
+    private async Task<Engine.ContainerListResponse?> FindAsync(
+        TaskId task, Dependency dependency, CancellationToken ct)
     {
+        string[] states = dependency.Network ? ["running"] : ["running", "exited"];
         var filters = Filters.Of(
-            ("label", [Filters.Label(cluster), $"{LabelNames.TaskId}={task.Value}"]), ("status", ["running"]));
-        var running = await client.QueryContainersAsync(new() { Filters = filters }, ct);
-        return running.FirstOrDefault(
+            ("label", [Filters.Label(cluster), $"{LabelNames.TaskId}={task.Value}"]), ("status", states));
+        var containers = await client.QueryContainersAsync(new() { All = true, Filters = filters }, ct);
+        return containers.FirstOrDefault(
             summary => ObservationReader.Read(summary, cluster) is { NameInPod: "" } main && main.TaskId == task);
     }
 }

@@ -16,7 +16,7 @@ internal sealed partial class TmpfsMountPoints(EngineClient client, ILogger log)
     /// the first start. The container must be stopped, so that it cannot replace a directory with a link.</summary>
     public async Task RepairAsync(Engine.ContainerInspectResponse container, CancellationToken ct)
     {
-        var mounts = (container.HostConfig?.Mounts ?? []).Where(mount => mount.Type == "tmpfs").ToList();
+        var mounts = ModesOf(container.HostConfig).ToList();
         if (container.State is not { Status: "exited" } || mounts.Count == 0)
             return;
         if (await FindLayersAsync(container, ct) is not { } layers)
@@ -24,12 +24,21 @@ internal sealed partial class TmpfsMountPoints(EngineClient client, ILogger log)
             LogLayerNotFound(container.Name);
             return;
         }
-        foreach (var mount in mounts)
+        foreach (var (target, mode) in mounts)
+            if (layers.FindAddedDirectory(target) is { } path)
+                File.SetUnixFileMode(path, (UnixFileMode)(mode == 0 ? DefaultMode : mode & DefaultMode));
+    }
+
+    /// <returns>the mode is 0 if the mount states none</returns>
+    private static IEnumerable<(string Target, int Mode)> ModesOf(Engine.HostConfig? host)
+    {
+        const string Prefix = "mode=";
+        foreach (var mount in (host?.Mounts ?? []).Where(mount => mount.Type == "tmpfs"))
+            yield return (mount.Target!, (int)(mount.TmpfsOptions?.Mode ?? 0));
+        foreach (var (target, options) in host?.Tmpfs ?? ImmutableDictionary<string, string>.Empty)
         {
-            if (layers.FindAddedDirectory(mount.Target!) is not { } path)
-                continue;
-            var mode = (int)(mount.TmpfsOptions?.Mode ?? 0);
-            File.SetUnixFileMode(path, (UnixFileMode)(mode == 0 ? DefaultMode : mode & DefaultMode));
+            var mode = Array.Find(options.Split(','), option => option.StartsWith(Prefix, StringComparison.Ordinal));
+            yield return (target, mode is null ? 0 : Convert.ToInt32(mode[Prefix.Length..], 8));
         }
     }
 

@@ -30,7 +30,7 @@ internal sealed class ProjectFileDigests(CliContext host, StackChanges changes, 
         return paths;
 
         bool IsOneShot(ServiceChange change) => awaited.Contains(change.Name) || change.Current?.OneShot is not null
-            || change.Desired.Labels?.ContainsKey(ServiceOptions.Run.Label) == true;
+            || ServiceOptions.DeclareOneShot(change.Desired.Labels);
     }
 
     private async Task<ProjectFilesDto> WithDigestAsync(ProjectFilesDto files, CancellationToken ct)

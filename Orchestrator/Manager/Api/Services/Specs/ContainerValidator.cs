@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Templating;
 using Orchestrator.Manager.Api.Common;
 
@@ -30,7 +31,16 @@ internal static class ContainerValidator
         MountValidator.Check(spec.Mounts);
         FileReferenceValidator.Check(spec);
         if (TemplateExpander.Validate(spec) is { } problem)
-            throw ApiException.Bad($"ContainerSpec: {problem}");
+            throw ApiException.Bad($"ContainerSpec: {problem}{LiteralAdvice(spec)}");
+    }
+
+    /// <summary>A variable often has a template for the program itself.</summary>
+    private static string LiteralAdvice(ContainerSpec spec)
+    {
+        if (TemplateExpander.Validate(spec with { Env = [] }) is not null)
+            return "";
+        return """. Write a literal {{ as {{"{{"}}"""
+            + (spec.Labels.ContainsKey(StackLabels.Namespace) ? ", or add x-swarmnet-semantics: compose" : "");
     }
 
     private static void Image(string image)

@@ -6,10 +6,9 @@ internal static class MountMapper
 {
     public static Mount FromDto(MountDto dto)
     {
-        if (dto.ImageOptions is not null || dto.ClusterOptions is not null
-            || dto.TmpfsOptions?.Options is { Count: > 0 })
-            throw ApiException.NotImplemented($"ContainerSpec.Mounts: mount {dto.Target}: ImageOptions, ClusterOptions "
-                + "and TmpfsOptions.Options are not available");
+        if (dto.ImageOptions is not null || dto.ClusterOptions is not null)
+            throw ApiException.NotImplemented(
+                $"ContainerSpec.Mounts: mount {dto.Target}: ImageOptions and ClusterOptions are not available");
         return new Mount
         {
             Type = ApiEnums.MountTypeOf(dto.Type, "ContainerSpec.Mounts.Type"),
@@ -18,9 +17,7 @@ internal static class MountMapper
             ReadOnly = dto.ReadOnly,
             Bind = dto.BindOptions is { } bind ? Bind(bind) : null,
             Volume = dto.VolumeOptions is { } volume ? Volume(volume) : null,
-            Tmpfs = dto.TmpfsOptions is { } tmpfs
-                ? new TmpfsOptions { SizeBytes = tmpfs.SizeBytes, Mode = tmpfs.Mode }
-                : null,
+            Tmpfs = dto.TmpfsOptions is { } tmpfs ? Tmpfs(tmpfs) : null,
         };
     }
 
@@ -32,7 +29,23 @@ internal static class MountMapper
         ReadOnly = mount.ReadOnly,
         BindOptions = mount.Bind is { } bind ? Bind(bind) : null,
         VolumeOptions = mount.Volume is { } volume ? Volume(volume) : null,
-        TmpfsOptions = mount.Tmpfs is { } tmpfs ? new() { SizeBytes = tmpfs.SizeBytes, Mode = tmpfs.Mode } : null,
+        TmpfsOptions = mount.Tmpfs is { } tmpfs ? Tmpfs(tmpfs) : null,
+    };
+
+    private static TmpfsOptions Tmpfs(TmpfsOptionsDto dto) => new()
+    {
+        SizeBytes = dto.SizeBytes,
+        Mode = dto.Mode,
+        Flags = dto.Options is [_, ..]
+            ? string.Join(',', dto.Options.Select(option => string.Join('=', option ?? [])))
+            : null,
+    };
+
+    private static TmpfsOptionsDto Tmpfs(TmpfsOptions tmpfs) => new()
+    {
+        SizeBytes = tmpfs.SizeBytes,
+        Mode = tmpfs.Mode,
+        Options = tmpfs.Flags?.Split(',').Select(flag => flag.Split('=')).ToList(),
     };
 
     private static BindOptions Bind(BindOptionsDto dto) => new()

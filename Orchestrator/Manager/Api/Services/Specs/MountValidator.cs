@@ -1,3 +1,4 @@
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
@@ -64,6 +65,8 @@ internal static class MountValidator
             throw Invalid(mount, "a tmpfs has no Source");
         if (mount.Tmpfs?.SizeBytes < 0)
             throw Invalid(mount, "the size cannot be negative");
+        if (mount.Tmpfs?.Flags?.Split(',').FirstOrDefault(flag => !TmpfsFlags.IsValid(flag)) is { } invalid)
+            throw Invalid(mount, $"'{invalid}' is not a valid tmpfs option: use {TmpfsFlags.List}");
     }
 
     private static ApiException Invalid(Mount mount, string problem) =>

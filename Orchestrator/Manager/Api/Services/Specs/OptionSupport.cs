@@ -17,6 +17,10 @@ internal static class OptionSupport
         if (spec.Mode.Kind != ModeKind.Replicated)
             ClusterFormat.Require(manager, Formats.Lifecycle, "global services and jobs");
         RequireOptions(manager, spec);
+        if (ServiceOptions.DependsOn.Of(spec).Any(dependency => dependency.HasModifier))
+            ClusterFormat.Require(manager, Formats.Version06, "optional and ordered dependencies");
+        if (TmpfsFlags.AreUsedBy(spec.Template))
+            ClusterFormat.Require(manager, Formats.Version06, "tmpfs options other than size and mode");
         if (WorkloadUpdates.IsOnDelete(spec))
             ClusterFormat.Require(manager, Formats.DataSafety, "workloads with the update strategy OnDelete");
         if (spec.MatchesEitherDay)

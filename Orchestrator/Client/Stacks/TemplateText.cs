@@ -1,4 +1,4 @@
-namespace Orchestrator.Client.Kubernetes.Translation;
+namespace Orchestrator.Client.Stacks;
 
 internal static class TemplateText
 {

@@ -1,0 +1,164 @@
+using System.Net;
+using System.Net.Http.Json;
+using Orchestrator.Client.CommandLine;
+using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
+using Orchestrator.Tests.Support.CommandLine;
+using Orchestrator.Tests.Unit.Access;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+/// <summary>Volumes with and without Compose's semantics. The image db declares <c>VOLUME /store</c>.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class ComposeVolumeTests
+{
+    private const string Deploy = "stack deploy -d --resolve-image never shop";
+    private const string Key = "x-swarmnet-semantics: compose";
+    private const string Shared = "image: app, volumes: ['data:/data'], deploy: {replicas: 3}";
+
+    private CommandCluster _commands = null!;
+    private bool _areImagesUnknown;
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        _commands = await CommandCluster.StartAsync(Formats.Version06);
+        _commands.NamesHost = false;
+        _commands.ChangeClient = context => context with
+        {
+            FixedAddress = ApiAddress.Parse(_commands.Host.TcpAddress()) with { Decorate = inner => new Images(inner, this) },
+        };
+    }
+
+    [TearDown]
+    public async Task StopAsync() => await _commands.DisposeAsync();
+
+    [Test]
+    public async Task Each_replica_keeps_its_anonymous_volumes_and_those_of_its_image()
+    {
+        const string Service = "image: db, volumes: [/cache], deploy: {replicas: 2}";
+        Assert.That(await DeployAsync(Service), Does.Contain("shop_app /store -> shop_app.store-N").And.Not.Contain("Warning"));
+        var copies = _commands.Cluster.Copies;
+        Assert.That(copies.Select(copy => copy.Split(' ')[0]), Is.EquivalentTo(["shop_app.cache-1", "shop_app.cache-2", "shop_app.store-1", "shop_app.store-2"]));
+        _areImagesUnknown = true;
+        Assert.That(await DeployAsync($"{Service}, environment: [A=1]"), Is.Empty);
+        Assert.That(_commands.Cluster.Copies, Is.EqualTo(copies));
+        Assert.That(_commands.Cluster.State.Service(_commands.IdOf("app"))!.Spec.Template.Container.Mounts, Has.Length.EqualTo(2));
+    }
+
+    [Test]
+    public async Task An_image_that_cannot_be_read_gets_a_warning()
+    {
+        _areImagesUnknown = true;
+        Assert.That(await DeployAsync("image: db"), Does.Contain("Warning: data in a VOLUME of db:latest is not kept"));
+    }
+
+    [TestCase("image: db", "", Key), TestCase("image: app, volumes: [/store]", "", Key), TestCase("image: db", Key, "")]
+    public async Task Changing_the_key_is_refused_while_it_would_abandon_data(string service, string first, string second)
+    {
+        await DeployAsync(service, first);
+        var refused = await RunAsync(service, second);
+        Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.Conflict));
+        Assert.That(refused.Error, Does.Contain("/store").And.Contain("swarmnet service rm shop_app"));
+        await _commands.SucceedAsync("service scale -d shop_app=0");
+        await DeployAsync(service, second);
+    }
+
+    [Test]
+    public async Task A_new_volume_of_the_next_image_is_no_conflict_and_a_dropped_one_gets_a_warning()
+    {
+        await DeployAsync("image: app", "");
+        await DeployAsync("image: db");
+        Assert.That(await DeployAsync("image: app"), Does.Contain("the data in volume shop_app.store-N is kept"));
+    }
+
+    [TestCase(Key, 1), TestCase("", 3)]
+    public async Task Replicas_that_share_a_volume_see_one_copy(string key, int copies)
+    {
+        await DeployAsync(Shared, key);
+        Assert.That((_commands.Cluster.Copies.Length, _commands.NodesOf("app").Length), Is.EqualTo((copies, 3)));
+    }
+
+    [Test]
+    public async Task Replicas_keep_their_separate_copies_when_the_key_is_added()
+    {
+        await DeployAsync(Shared, "");
+        Assert.That(await DeployAsync(Shared), Does.Contain("keep their separate copies of volume shop_data on a, b, c"));
+        Assert.That(_commands.NodesOf("app").Order(), Is.EqualTo("abc"));
+    }
+
+    [Test]
+    public async Task A_missing_external_volume_is_an_error()
+    {
+        const string Service = "image: app, volumes: ['old:/old']";
+        var refused = await RunAsync(Service, Key);
+        Assert.That((refused.ExitCode, _commands.Cluster.State.Services.Count), Is.EqualTo((ExitCode.NotFound, 0)));
+        Assert.That(refused.Error, Does.Contain("external volume old does not exist"));
+        _commands.Cluster.AddToEngine("c", "old");
+        await DeployAsync(Service);
+        Assert.That(_commands.NodesOf("app"), Is.EqualTo("c"));
+    }
+
+    [TestCase("", 1), TestCase("x-swarmnet-semantics: swarm", 4)]
+    public async Task A_file_without_the_key_gets_one_line_in_place_of_the_warnings(string key, int lines)
+    {
+        var output = await DeployAsync(
+            "image: app, restart: 'no', healthcheck: {test: 'true'}, volumes: [/cache, 'old:/old:ro', 'data:/data'], deploy: {replicas: 2}", key);
+        Assert.That(output.Split('\n', StringSplitOptions.RemoveEmptyEntries), Has.Length.EqualTo(lines));
+        Assert.That(output, Does.Contain("/cache").And.Contain("external volume old").And.Contain("shop_data").And.Contain("unhealthy"));
+        Assert.That(output.Contains(Key, StringComparison.Ordinal), Is.EqualTo(key.Length == 0));
+    }
+
+    [TestCase("", true), TestCase("deploy: {placement: {constraints: [node.id==a]} }", false)]
+    public async Task A_loopback_port_gets_one_warning_if_its_node_is_not_chosen(string keys, bool warns)
+    {
+        var service = $"image: app, ports: ['127.0.0.1:80:80'], {keys}";
+        Assert.That((await DeployAsync(service)).Contains("add the constraint", StringComparison.Ordinal), Is.EqualTo(warns));
+        Assert.That(await DeployAsync(service), Does.Not.Contain("Warning"));
+    }
+
+    [Test]
+    public async Task Changed_labels_of_a_volume_and_of_a_network_get_a_warning()
+    {
+        const string Service = "services: {app: {image: app, volumes: ['data:/data'] } }";
+        await _commands.SucceedAsync(Deploy, $"{Service}\nvolumes: {{data: {{labels: [a=1] }} }}\nnetworks: {{default: {{labels: [a=1] }} }}");
+        Assert.That(
+            await _commands.SucceedAsync(Deploy, $"{Service}\nvolumes: {{data: {{labels: [a=2] }} }}\nnetworks: {{default: {{labels: [a=2] }} }}"),
+            Does.Contain("volume shop_data keeps its labels").And.Contain("labels: network shop_default already exists"));
+    }
+
+    [Test]
+    public async Task An_older_cluster_refuses_the_key_and_still_takes_the_settings_that_it_ignored()
+    {
+        await _commands.DisposeAsync();
+        _commands = await CommandCluster.StartAsync(Formats.Version05);
+        Assert.That((await RunAsync("image: app", Key)).Error, Does.Contain($"does not support {Key}"));
+        var output = await _commands.DeployAsync("db: tmpfs: ['/run:exec']", "app: depends_on: {db: {required: false} }");
+        Assert.That(output, Does.Contain("have no effect in shop_db, shop_app"));
+        var refused = await _commands.RunAsync("service update -d --depends-on shop_db:optional shop_app");
+        Assert.That(refused.Error, Does.Contain("optional and ordered dependencies"));
+    }
+
+    private async Task<string> DeployAsync(string service, string key = Key)
+    {
+        var outcome = await RunAsync(service, key);
+        Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
+        return outcome.Error;
+    }
+
+    private Task<CliOutcome> RunAsync(string service, string key) => _commands.RunAsync(
+        Deploy, $"{key}\nservices: {{app: {{{service} }} }}\nvolumes: {{data: {{}}, old: {{external: true}} }}");
+
+    private sealed class Images(HttpMessageHandler inner, ComposeVolumeTests test) : DelegatingHandler(inner)
+    {
+        protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            if (!request.RequestUri!.AbsolutePath.EndsWith("/images/volumes", StringComparison.Ordinal))
+                return base.Send(request, cancellationToken);
+            string[] paths = request.RequestUri.Query.StartsWith("?name=db", StringComparison.Ordinal) ? ["/store/"] : [];
+            return test._areImagesUnknown
+                ? new(HttpStatusCode.NotFound) { Content = JsonContent.Create(new { message = "no such image" }) }
+                : new(HttpStatusCode.OK) { Content = new StringContent(System.Text.Json.JsonSerializer.Serialize(new { Paths = paths })) };
+        }
+    }
+}

@@ -1,0 +1,98 @@
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Stacks.Planning;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Keeps a deployment from silently abandoning data when <c>x-swarmnet-semantics</c> is added or removed. A
+/// path then changes between an anonymous volume and a named one, and nothing is copied.</summary>
+internal sealed class AbandonedData(Invocation cli, StackPlan plan, StackChanges changes)
+{
+    /// <summary>Also lists the volumes that are new.</summary>
+    /// <param name="translation">null without Compose's semantics</param>
+    /// <exception cref="CliException">running tasks would be replaced by ones that start on other data</exception>
+    public async Task CheckAsync(ComposeTranslation? translation, CancellationToken ct)
+    {
+        var losses = new List<(string Service, string Text)>();
+        foreach (var change in changes.Services.Where(change => change.Current is not null))
+        {
+            var texts = translation is null ? Unnamed(change) : await NamedAsync(change, translation, ct);
+            if (texts.Count > 0 && HasTasks(change.Current!))
+                losses.AddRange(texts.Select(text => (change.Name, text)));
+            else
+                cli.Warn(Warnings(change));
+        }
+        if (losses.Count > 0)
+            throw Refusal(losses);
+        var added =
+            from change in changes.Services
+            from mount in NewVolumes(change)
+            select $"{change.Name} {mount.Target} -> {NameOf(mount)}";
+        if (added.ToList() is [_, ..] lines)
+            cli.Error.WriteLine(string.Join("\n  ", lines.Prepend("These paths get a volume for each replica N:")));
+    }
+
+    private static string NameOf(MountDto mount) =>
+        mount.Source!.Replace(ReplicaVolumes.Slot, "N", StringComparison.Ordinal);
+
+    /// <summary>A service without tasks, such as a finished one, has no data in use.</summary>
+    private static bool HasTasks(ServiceDto service) =>
+        service.OneShot is null && service.Spec.Mode?.Replicated?.Replicas != 0;
+
+    /// <summary>The paths whose anonymous volume a named one would replace.</summary>
+    private static async Task<List<string>> NamedAsync(
+        ServiceChange change, ComposeTranslation translation, CancellationToken ct)
+    {
+        var old = change.Current!.Spec.TaskTemplate!.ContainerSpec!;
+        var added = NewVolumes(change).Select(ReplicaVolumes.TargetOf).ToList();
+        if (added.Count == 0)
+            return [];
+        // If the running image cannot be read, it may have any of the new image's paths.
+        var declared = (await translation.LookUpAsync(old.Image!, change.RegistryAuth, ct)).Paths ?? added;
+        var anonymous = declared.Select(MountSources.Normalize).Except(ReplicaVolumes.CoveredTargets(old))
+            .Concat((old.Mounts ?? []).Where(ReplicaVolumes.IsAnonymous).Select(ReplicaVolumes.TargetOf));
+        return [.. added.Intersect(anonymous).Select(path => $"{change.Name} has an anonymous volume at {path}")];
+    }
+
+    /// <summary>The paths whose named volume an anonymous one would replace.</summary>
+    private static List<string> Unnamed(ServiceChange change) =>
+        [.. Unmounted(change).Select(mount => $"{change.Name} has {mount.Target} in volume {NameOf(mount)}")];
+
+    private static IEnumerable<string> Warnings(ServiceChange change)
+    {
+        foreach (var mount in Unmounted(change))
+            yield return $"service {change.Name} no longer has a volume at {mount.Target}: the data in volume "
+                + $"{NameOf(mount)} is kept, but not mounted";
+        if (SingleHostAssumptions.KeepsDataByHostname(change.Current!.Spec)
+            && change.Desired.TaskTemplate!.ContainerSpec!.Hostname?.EndsWith(
+                ReplicaVolumes.Slot, StringComparison.Ordinal) == true)
+            yield return $"service {change.Name} gets a stable host name, so RabbitMQ starts once more without the "
+                + "data of its present one";
+    }
+
+    /// <summary>Excludes the volumes that the service gets from another one.</summary>
+    private static IEnumerable<MountDto> OwnVolumes(ServiceSpecDto? spec) => (spec?.Mounts() ?? []).Where(mount =>
+        ReplicaVolumes.IsGenerated(mount) && mount.Source!.StartsWith($"{spec!.Name}.", StringComparison.Ordinal));
+
+    private static IEnumerable<MountDto> NewVolumes(ServiceChange change) => OwnVolumes(change.Desired)
+        .ExceptBy(OwnVolumes(change.Current?.Spec).Select(old => old.Source), mount => mount.Source);
+
+    /// <summary><see cref="RenamedData"/> warns if another volume takes the place.</summary>
+    private static IEnumerable<MountDto> Unmounted(ServiceChange change) => OwnVolumes(change.Current!.Spec)
+        .Where(old => change.Desired.Mounts().All(mount => mount.Source != old.Source
+            && (ReplicaVolumes.IsAnonymous(mount) || ReplicaVolumes.TargetOf(mount) != ReplicaVolumes.TargetOf(old))));
+
+    private CliException Refusal(List<(string Service, string Text)> losses)
+    {
+        var remove = $"swarmnet service rm {string.Join(' ', losses.Select(loss => loss.Service).Distinct())}";
+        var isAdded = plan.Semantics == Semantics.Compose;
+        return new CliException(
+            ExitCode.Conflict,
+            $"{(isAdded ? "with" : "without")} {SemanticsKey.Compose}, running services would start on empty volumes, "
+                + "so nothing was sent",
+            string.Join('\n', losses.Select(loss => loss.Text)),
+            isAdded
+                ? $"Copy out the data that you need, with a dump or swarmnet cp. Then run {remove}, and deploy again."
+                : $"Add the key again, or its file with -c. To start empty and keep the volumes, first run: {remove}");
+    }
+}

@@ -1,0 +1,107 @@
+using System.Security.Cryptography;
+using Orchestrator.Client.Commands.Images;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Completes the translation for Compose's semantics with the settings that depend on the resolved images.
+/// </summary>
+/// <param name="builtVolumes">the <c>VOLUME</c> paths of an image that this command has built; otherwise null</param>
+internal sealed class ComposeTranslation(
+    Invocation cli, StackPlan plan, StackChanges changes, Func<string, IReadOnlyList<string>?> builtVolumes)
+{
+    private const int DigestLength = 16;
+
+    private readonly Dictionary<string, Task<ImageLookup>> _lookups = new(StringComparer.Ordinal);
+
+    /// <exception cref="CliException">an older manager would ignore settings of the translation</exception>
+    public static async Task RequireSupportAsync(Invocation cli, StackPlan plan, CancellationToken ct)
+    {
+        if (plan.Semantics == Semantics.Compose
+            && (await cli.Api.GetFeaturesAsync(ct)).ClusterFormat is not >= Formats.Version06)
+            throw new CliException(
+                ExitCode.Failed, $"the cluster does not support {SemanticsKey.Compose}", null,
+                "Upgrade swarmnet on all managers.");
+    }
+
+    /// <summary>Changes the containers of the desired specs.</summary>
+    public async Task ApplyAsync(CancellationToken ct)
+    {
+        var services = changes.Services.Where(change => !change.Desired.IsJob()).ToList();
+        var found = await Task.WhenAll(services.Select(change => VolumesOfAsync(change, ct)));
+        var paths = services.Zip(found).ToDictionary(pair => pair.First.Name, pair => pair.Second.Paths ?? []);
+        var desired = plan.Services.Zip(changes.Services, (service, change) => service with { Spec = change.Desired })
+            .ToList();
+        new ReplicaVolumes(plan.Name, desired, spec => paths[spec.Name!]).Apply();
+        AddRestartLabels(desired);
+        var unknown = found.Where(lookup => lookup.Paths is null).Distinct().ToList();
+        if (unknown is [var first, ..])
+            cli.Warn([$"data in a VOLUME of {string.Join(", ", unknown.Select(lookup => lookup.Name))} is not kept, "
+                + $"because the image cannot be read: {first.Error.TrimEnd('.')}. Pull the image on a node, and deploy "
+                + "again before you store data"]);
+    }
+
+    public Task<ImageLookup> LookUpAsync(string image, string? registryAuth, CancellationToken ct)
+    {
+        if (!_lookups.TryGetValue(image, out var lookup))
+            _lookups[image] = lookup = RequestAsync(image, registryAuth, ct);
+        return lookup;
+    }
+
+    /// <summary>An image that cannot be read keeps the volumes that its service has.</summary>
+    private async Task<ImageLookup> VolumesOfAsync(ServiceChange change, CancellationToken ct)
+    {
+        var image = change.Desired.TaskTemplate!.ContainerSpec!.Image!;
+        var lookup = await LookUpAsync(image, change.RegistryAuth, ct);
+        var earlier = (change.Current?.Spec.Mounts() ?? []).Where(ReplicaVolumes.IsGenerated).ToList();
+        return lookup.Paths is null && earlier.Count > 0
+            ? lookup with { Paths = earlier.ConvertAll(ReplicaVolumes.TargetOf) }
+            : lookup;
+    }
+
+    private async Task<ImageLookup> RequestAsync(string image, string? registryAuth, CancellationToken ct)
+    {
+        var lookup = new ImageLookup(ImagePinning.StripDigest(image));
+        if (builtVolumes(image) is { } built)
+            return lookup with { Paths = built };
+        if (!ImageName.TryParse(image, out _)) // a program that runs without a container
+            return lookup with { Paths = [] };
+        try
+        {
+            return lookup with { Paths = (await cli.Api.GetImageVolumesAsync(image, registryAuth, ct)).Paths };
+        }
+        catch (CliException e) when (e.Status == 501) // no node runs containers
+        {
+            return lookup with { Paths = [] };
+        }
+        catch (CliException e) when (e.Status is not (null or 503))
+        {
+            return lookup with { Error = e.Message };
+        }
+    }
+
+    private static void AddRestartLabels(List<PlannedService> services)
+    {
+        var containers = services.ToDictionary(item => item.Spec.Name!, item => item.Spec.TaskTemplate!.ContainerSpec!);
+        var digests = services.Where(service => !service.RestartsWith.IsEmpty)
+            .Select(service => (service.Spec.Name, Digest: DigestOf(service.RestartsWith))).ToList();
+        foreach (var (name, digest) in digests)
+            containers[name!].Labels = containers[name!].Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
+                .SetItem(LabelNames.RestartsWith, digest);
+
+        string DigestOf(ImmutableArray<string> names) => Convert.ToHexStringLower(
+            SHA256.HashData([.. names.SelectMany(name => DeploymentClient.ToJson(containers[name]))]))[..DigestLength];
+    }
+}
+
+/// <param name="Name">without a digest</param>
+internal sealed record ImageLookup(string Name)
+{
+    /// <summary>Those of its <c>VOLUME</c> instructions; null if the image cannot be read.</summary>
+    public IReadOnlyList<string>? Paths { get; init; }
+
+    public string Error { get; init; } = "";
+}

@@ -1,0 +1,72 @@
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Api.Volumes;
+
+/// <summary>Finds the mounts that behave as in Swarm mode, although a user of Docker Compose expects more. A client
+/// may print one hint in place of their warnings. Pure.</summary>
+internal static class ComposeDifferences
+{
+    /// <param name="state">the view of the spec's namespace, before the spec is stored</param>
+    public static IEnumerable<ComposeDifferenceDto> Of(StateSnapshot state, ServiceSpec spec)
+    {
+        var old = state.ServiceNamed(spec.Name);
+        foreach (var target in AnonymousTargets(spec, old))
+            yield return Difference(ComposeDifferenceDto.AnonymousVolume, target,
+                $"the volume at {target} of service {spec.Name} has no name, so each task starts with an empty one: "
+                + "name the volume to keep its data across restarts and updates");
+        // Name templates are expanded as for the first replica. A new service has no ID yet.
+        foreach (var (name, mount) in VolumeMounts.Of(spec, old?.Id ?? new(""), slot: 1).DistinctBy(use => use.Name))
+        {
+            var (volume, oldMount) = (EngineNames.DisplayName(name), VolumeWarnings.EarlierMount(old, mount));
+            if (oldMount is null && IsExternal(spec, mount) && !state.UnplacedVolumes.ContainsKey(name)
+                && VolumeWarnings.IsOnNoNode(state, name))
+                yield return Difference(ComposeDifferenceDto.MissingVolume, volume,
+                    $"no node has the external volume {volume}, so it is created empty");
+            var wasShared = oldMount is not null && VolumeMounts.IsSharedByReplicas(old!.Spec, oldMount);
+            if (!wasShared && MayGetCopyPerNode(state, spec, mount))
+                yield return OfSharedVolume(state, name);
+        }
+    }
+
+    private static IEnumerable<string> AnonymousTargets(ServiceSpec spec, Service? old)
+    {
+        var targets = spec.Template.AllMounts()
+            .Where(mount => mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } })
+            .Select(mount => mount.Target).ToList();
+        var createsTasks = targets.Count > 0 && (old is null
+            || old.Spec.Template.ForceUpdate != spec.Template.ForceUpdate
+            || !Canonical.Same(old.Spec.Template.Container, spec.Template.Container));
+        return createsTasks ? targets : [];
+    }
+
+    /// <summary>A Compose stack labels its own volumes.</summary>
+    private static bool IsExternal(ServiceSpec spec, Mount mount) =>
+        spec.Labels.ContainsKey(StackLabels.Namespace) && !spec.Labels.ContainsKey(WorkloadLabels.Origin)
+        && mount.Volume is { Driver: null } options && !options.Labels.ContainsKey(StackLabels.Namespace);
+
+    private static bool MayGetCopyPerNode(StateSnapshot state, ServiceSpec spec, Mount mount) =>
+        VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsGlobal
+        && VolumeMounts.IsSharedByReplicas(spec, mount) && !ServiceOptions.VolumeFailover.Of(spec)
+        && (!ContainerOptions.IsSingleCopy(mount) || VolumeFailover.IsClusterDefault(state));
+
+    private static ComposeDifferenceDto OfSharedVolume(StateSnapshot state, string qualifiedName)
+    {
+        var name = EngineNames.DisplayName(qualifiedName);
+        var advice = $"For one volume per replica, name it {name}-" + "{{.Task.Slot}}";
+        // A bound copy pins its tasks, like a local PersistentVolume.
+        var pinned = state.CopiesOf(qualifiedName).FirstOrDefault(copy => copy.IsBound);
+        if (pinned is not null && !VolumeFailover.IsClusterDefault(state))
+            return Difference(ComposeDifferenceDto.PinnedReplicas, name,
+                $"volume {name} is on node {pinned.Hostname}: all replicas run there and write to the same files. "
+                + advice);
+        return Difference(ComposeDifferenceDto.CopyPerNode, name,
+            $"volume {name} is local: replicas on one node share its files, and other nodes get separate copies. "
+            + advice);
+    }
+
+    private static ComposeDifferenceDto Difference(string kind, string subject, string warning) =>
+        new() { Kind = kind, Subject = subject, Warning = warning };
+}
