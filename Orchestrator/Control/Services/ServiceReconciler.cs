@@ -48,9 +48,12 @@ public static class ServiceReconciler
                 ? decision with { Changes = [end] }
                 : plan.ToDecision();
         // A concurrent change to the service or its autoscaled count must reject these changes.
+        var guard = CreatesTaskOfOneShot(context.State, service, decision)
+            ? Change.Update(service)
+            : Change.Precondition(service);
         Change[] preconditions = context.State.AutoscalerOf(id) is { } count
-            ? [Change.Precondition(service), Change.Precondition(count)]
-            : [Change.Precondition(service)];
+            ? [guard, Change.Precondition(count)]
+            : [guard];
         ImmutableArray<Change> changes =
         [
             .. preconditions, .. plan.Preconditions(), .. decision.Changes, .. Revisions.PruneHistory(context, service),
@@ -58,6 +61,12 @@ public static class ServiceReconciler
         ];
         return decision with { Changes = changes };
     }
+
+    /// <summary>A release that has not seen the new task would not wait for it. A new version of the service makes
+    /// that release conflict, and decide again.</summary>
+    private static bool CreatesTaskOfOneShot(StateSnapshot state, Service service, Decision decision) =>
+        service.OneShot is not null && decision.Changes.Any(
+            change => change.Value is ServiceTask task && state.Task(task.Id) is null);
 
     /// <summary>The order matters: each step sees the changes of the earlier ones.</summary>
     private static void ReconcileTasks(TaskPlan plan, Service service, UpdateProgress progress)

@@ -66,6 +66,9 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
     /// <returns>the digest of the run's image; null if its revision has expired</returns>
     public string? ImageOf(OneShotRun run) => SpecOf(run) is { } spec ? DeployedImages.DigestOf(spec) : null;
 
+    /// <summary>The last known digests of the project files.</summary>
+    public ImmutableSortedDictionary<string, string> KnownFiles => KnownFilesAfter(Runs.LastOrDefault());
+
     public OneShotRun? LastRunOf(ulong revision) => Runs.LastOrDefault(run => HasTemplateOf(run, revision));
 
     public bool HasStarted(OneShotRun run) => run.Outcome != JobOutcome.Active
@@ -88,6 +91,9 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
         return Trimmed(updated);
     }
 
+    private ImmutableSortedDictionary<string, string> KnownFilesAfter(OneShotRun? last) =>
+        (last?.Files ?? StringMap.Empty).SetItems(service.OneShot?.ReportedFiles ?? StringMap.Empty);
+
     private bool IsCurrent(OneShotRun? run)
     {
         if (run is null || service.Job is not null)
@@ -97,14 +103,14 @@ public sealed class OneShotHistory(StateSnapshot state, Service service)
         return !isRepeated && HasTemplateOf(run, service.TemplateRevision);
     }
 
-    /// <summary>A run that no release has requested. It probably sees the same project files as the last one.</summary>
+    /// <summary>A run that no release has requested. It probably sees the last known project files.</summary>
     private OneShotRun NewRun(OneShotRun? last)
     {
         var run = new OneShotRun
         {
             Revision = service.Job?.Newest?.Revision ?? service.TemplateRevision,
             JobRun = service.Job?.LastRun ?? 0,
-            Files = last?.Files ?? StringMap.Empty,
+            Files = KnownFilesAfter(last),
             IsAbandoned = service.OneShot is null && LegacyOneShots.IsAbandoned(state, service),
         };
         var createdAt = TasksOf(run).Where(task => task.IsDesiredToRun())

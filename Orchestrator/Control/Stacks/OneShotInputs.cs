@@ -15,11 +15,11 @@ internal sealed class OneShotInputs(StateSnapshot state, Service oneShot, IReadO
         [.. projectFiles.Where(files => _spec.Template.AllMounts().Any(mount => mount.Source == files.Source))];
 
     /// <summary>The value for <see cref="OneShotRun.Files"/>. A path without a digest keeps its last one.</summary>
-    public ImmutableSortedDictionary<string, string> DigestsAfter(OneShotRun? last) => (last?.Files ?? StringMap.Empty)
-        .Where(pair => _spec.Template.AllMounts().Any(mount => mount.Source == pair.Key))
-        .ToImmutableSortedDictionary(StringComparer.Ordinal)
-        .SetItems(Mounted.Where(files => files.Digest.Length > 0)
-            .Select(files => KeyValuePair.Create(files.Source, files.Digest)));
+    public ImmutableSortedDictionary<string, string> DigestsAfter(ImmutableSortedDictionary<string, string> last) =>
+        last.Where(pair => _spec.Template.AllMounts().Any(mount => mount.Source == pair.Key))
+            .ToImmutableSortedDictionary(StringComparer.Ordinal)
+            .SetItems(Mounted.Where(files => files.Digest.Length > 0)
+                .Select(files => KeyValuePair.Create(files.Source, files.Digest)));
 
     /// <returns>the first input that differs from the run's; null if none does</returns>
     public string? ChangeSince(OneShotRun run) => VersionChangeSince(run)

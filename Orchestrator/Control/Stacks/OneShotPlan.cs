@@ -77,7 +77,7 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
         var run = new OneShotRun
         {
             Revision = next.TemplateRevision, JobRun = next.Job?.LastRun ?? 0, RequestedAt = now,
-            Reason = verdict.Reason, Files = InputsOf(service).DigestsAfter(HistoryOf(service)?.Runs.LastOrDefault()),
+            Reason = verdict.Reason, Files = KnownFilesOf(service),
         };
         next = next with { OneShot = new() { Runs = OneShotHistory.Trimmed(earlier.Add(run)) } };
         if (!FinishedServices.Includes(after, service)) // a server's running replicas would never end
@@ -103,10 +103,15 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
         if (runs is [.., var last])
         {
             // Unchanged files get their present digest, which the run may lack or its own writes may have changed.
-            var files = verdict.AbandonsLastRun ? last.Files : InputsOf(service).DigestsAfter(last);
+            var files = verdict.AbandonsLastRun ? last.Files : InputsOf(service).DigestsAfter(last.Files);
             runs = runs.SetItem(runs.Length - 1, last with { IsAbandoned = verdict.AbandonsLastRun, Files = files });
         }
-        var next = service with { OneShot = new() { Runs = runs, IsHeld = MustHold(verdict) } };
+        var reported = StringMap.Empty.AddRange(
+            KnownFilesOf(service).Except(runs.LastOrDefault()?.Files ?? StringMap.Empty));
+        var next = service with
+        {
+            OneShot = new() { Runs = runs, IsHeld = MustHold(verdict), ReportedFiles = reported },
+        };
         if (next.IsHeld) // undoes the start of an update or of a job's run
             next = next with
             {
@@ -145,6 +150,9 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
     /// <summary>The record of a waiting run is dropped, so the transaction must fail if that run starts.</summary>
     private IEnumerable<Change> UnstartedTasks(Service service) => before.TasksOf(service.Id).Values
         .Where(task => OneShots.IsUnfinished(task) && !task.MayStart).Select(Change.Precondition);
+
+    private ImmutableSortedDictionary<string, string> KnownFilesOf(Service service) =>
+        InputsOf(service).DigestsAfter(HistoryOf(service)?.KnownFiles ?? StringMap.Empty);
 
     private OneShotInputs InputsOf(Service service) =>
         new(after, service, release.Services.Contains(service.Spec.Name) ? release.Files : []);

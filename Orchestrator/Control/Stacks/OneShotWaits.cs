@@ -18,6 +18,9 @@ public static class OneShotWaits
         var mayChange = tasks.Where(task => task.IsOfJob() ? OneShots.IsUnfinished(task) : task.IsDesiredToRun());
         foreach (var idle in mayChange.Except(started))
             yield return Change.Precondition(idle);
+        // The creation of a task changes the version of its one-shot. A write to the one-shot conflicts anyway.
+        foreach (var oneShot in oneShots.Where(item => ReferenceEquals(item, after.Service(item.Id))))
+            yield return Change.Precondition(oneShot);
         if (started.Count == 0)
             yield break;
         var migrations = oneShots.Where(item => OneShots.IsMigration(before, item)).Select(item => item.Id).ToHashSet();

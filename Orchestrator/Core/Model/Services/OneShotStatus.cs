@@ -21,6 +21,10 @@ public sealed record OneShotStatus
     /// <summary>A release has stored a spec that must not run. No task starts or is retried, a running one may finish,
     /// and dependents do not wait. A change of the work or of the replicas ends the hold.</summary>
     [Key(1)] public bool IsHeld { get; init; }
+
+    /// <summary>The digests that deployments have reported since the last run, in the form of
+    /// <see cref="OneShotRun.Files"/>. A run that no deployment starts sees these files.</summary>
+    [Key(2)] public ImmutableSortedDictionary<string, string> ReportedFiles { get; init; } = StringMap.Empty;
 }
 
 [MessagePackObject]

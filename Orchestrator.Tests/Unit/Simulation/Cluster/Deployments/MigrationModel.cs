@@ -239,7 +239,6 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
             (If(ran.Inputs.Secret != _inputs.Secret), "secret"), (If(ran.Files != _files), "files"),
             (If(last is { EndedAt: not null, HasCompleted: false }), "failed"), (last.IsUndone, "undone"),
             (last.EndedAt is null && ran != _runs.Permit ? Answer.Open : Answer.No, "abandoned before its end"),
-            (ran.HasUnreportedFiles ? Answer.Open : Answer.No, "unreported files"),
             (Unless(last, If(stack.RunsInEveryRelease)), "every release"),
         ];
     }
@@ -272,10 +271,7 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         if (isShared && (earlier!.Run is null || answer == Answer.No))
             (answer, reason) = (earlier.IsDue || answer == Answer.Yes ? Answer.Yes : Answer.Open, "shared");
         else
-            _runs.Permit = answer == Answer.No ? null : new(change.After.Index, inputs, _files, reason)
-            {
-                HasUnreportedFiles = kind != "deployment" && _runs.Last?.Permit is { } ran && (ran.Files != _files || ran.HasUnreportedFiles),
-            };
+            _runs.Permit = answer == Answer.No ? null : new(change.After.Index, inputs, _files, reason);
         var mayRepeat = stack.RunsInEveryRelease || Sites.Any(change.HasNewImage);
         if (isShared && mayRepeat && (change.IsRace || _runs.Starting.Contains(earlier)))
             earlier!.Repetition = new(change.After.Index, inputs, _files, "repetition");

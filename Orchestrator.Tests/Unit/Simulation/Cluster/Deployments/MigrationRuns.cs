@@ -44,9 +44,6 @@ internal sealed class RunPermit(ulong index, Inputs inputs, int files, string re
     /// <summary>A command was decided before the run's task existed, and committed afterwards.</summary>
     public bool WasOverlooked { get; set; }
 
-    /// <summary>No deployment has told the managers which files the run sees, so the next one may repeat it.</summary>
-    public bool HasUnreportedFiles { get; init; }
-
     /// <summary>The data was reset or restored when the run's task was about to start.</summary>
     public bool RacesWithRewind { get; set; }
 
