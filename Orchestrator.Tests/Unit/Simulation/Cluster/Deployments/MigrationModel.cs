@@ -181,7 +181,10 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         if (!follows && _isHeld == Answer.Yes)
             Decide(change, "webhook", (Answer.No, "abandoned"));
         else if (!follows && MayBeAbandoned)
+        {
+            _isHeld = Answer.Open; // an abandoned run stays so, although the site no longer has its rolled-back image
             Decide(change, "webhook", (Answer.Open, "perhaps abandoned"));
+        }
         else
             Decide(change, "webhook", [.. Triggers()]);
     }
@@ -322,8 +325,9 @@ internal sealed class MigrationModel(SimulatedCluster cluster, StackVersion stac
         var permit = awaited.Permit;
         if (awaited.IsDue)
             SafetyViolation.Unless(_runs.HasCompleted(permit), Rule, () => $"revision {revision.Number} succeeds without {permit}");
-        else if (permit is { Run: null, IsDue: false } && _runs.Permit == permit) // the managers have decided to skip it
-            _runs.Permit = null;
+        else if (permit is { Run: null, IsDue: false } && _runs.Permit == permit
+            && !_awaitedByDeployment.Any(later => later.Key > revision.Number && later.Value.Permit == permit))
+            _runs.Permit = null; // the managers have decided to skip it
     }
 
     /// <param name="IsRace">the manager may not have known the state of the last run</param>

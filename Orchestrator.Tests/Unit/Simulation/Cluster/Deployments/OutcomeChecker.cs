@@ -102,7 +102,7 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, MigrationModel mo
             && tasks.Except(own).All(task => task.Status.State != TaskState.Running || state.Node(task.NodeId!.Value)!.IsDown);
         // Such an image never recovers, but seems to if no manager hears of its exit.
         var isUnreported = own.Exists(task => task.Status.State == TaskState.Running
-            && cluster.Hosts[0].Clock.Steady - task.RunningSince > ReportingTime);
+            && (cluster.Hosts[0].Clock.Steady - task.RunningSince > ReportingTime || cluster.Rules.ElectedAt > task.RunningSince));
         var hasCrashed = !isSkipped && !isUnreported && Images.Is(ImageOf(spec), Images.Fails)
             && own.Exists(task => task.Status.State == TaskState.Failed && Inputs.Of(state.SpecOf(task)) == Inputs.Of(spec)
                 && task.Meta.UpdatedAt > revision.Deployment!.StartedAt); // not in an earlier attempt

@@ -16,8 +16,16 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
     /// <summary>The versions that a user has requested without an allow-list, even if they had one before.</summary>
     private readonly HashSet<(ServiceId, Inputs)> _opened = [];
 
+    /// <summary>The templates that have inherited their port from one that had no routes. No label states that port.</summary>
+    private readonly HashSet<(ServiceId, ulong Template)> _inherited = [];
+
     public void Committed(StateSnapshot before, StateSnapshot state)
     {
+        foreach (var service in state.Services.Values)
+            if (before.Service(service.Id) is { } old && old.TemplateRevision < service.TemplateRevision
+                && GatewayOptions.Domains.IsSet(old.Spec) && !StatesPort(before, old.Id, old.TemplateRevision)
+                && Container.PortOf(old.Spec.Template) == Container.PortOf(service.Spec.Template))
+                _inherited.Add((service.Id, service.TemplateRevision));
         if (commands.Between(before, state) is not null)
             _opened.UnionWith(
                 from service in state.Services.Values
@@ -42,6 +50,9 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
         _server = server;
     }
 
+    private bool StatesPort(StateSnapshot state, ServiceId service, ulong template) =>
+        GatewayOptions.Domains.IsSet(state.Revision(service, template)!.Spec) && !_inherited.Contains((service, template));
+
     private static bool IsUp(StateSnapshot state, ServiceTask task) => task.Status is { State: TaskState.Running, Error: "" }
         && state.Node(task.NodeId!.Value)!.IsReady && (task.Desired <= TaskState.Complete || state.Service(task.ServiceId) is null);
 
@@ -50,7 +61,7 @@ internal sealed class TrafficChecker(CommandLog commands, ICollection<string> ef
         var task = state.Task(routed.Id)!;
         var spec = state.SpecOf(task);
         // A site that has lost its routes may still get a new template, and no label states the port of that one.
-        foreach (var route in GatewayOptions.Domains.IsSet(spec) ? http.Routes : [])
+        foreach (var route in GatewayOptions.Domains.IsSet(spec) && !_inherited.Contains((service.Id, task.Revision)) ? http.Routes : [])
         {
             var target = routed.Targets.FirstOrDefault(one => (one.Host, one.Path) == (route.Host, route.Path));
             if (target is not null)
