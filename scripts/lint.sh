@@ -60,7 +60,7 @@ check_workflows() {
   local PATH=$PATH:$environment/bin
   command -v actionlint >/dev/null ||
     micromamba create -qy -p "$environment" --override-channels -c conda-forge actionlint=1.7.12 || return
-  actionlint .github/workflows/*.yml
+  actionlint .github/workflows/*.yml samples/previews/previews.yml
 }
 
 check_csharp() {

@@ -65,6 +65,7 @@ namespace Orchestrator.Contracts;
 [JsonSerializable(typeof(HookSpecDto))]
 [JsonSerializable(typeof(HookCreateResponseDto))]
 [JsonSerializable(typeof(IReadOnlyList<HookDeliveryDto>))]
+[JsonSerializable(typeof(HookTestDto))]
 [JsonSerializable(typeof(CloudEventDto))]
 [JsonSerializable(typeof(IReadOnlyList<ServiceHookDto>))]
 [JsonSerializable(typeof(ServiceHookAnswerDto))]

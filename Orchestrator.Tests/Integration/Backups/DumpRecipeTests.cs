@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Integration.Backups;
 
-/// <summary>The recipes of "Back up a database with dumps", with several users and databases, after a migration.</summary>
+/// <summary>The presets of "Back up a database with dumps", with several users and databases, after a migration.</summary>
 [Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class DumpRecipeTests : ManualTests
@@ -28,10 +28,16 @@ internal sealed class DumpRecipeTests : ManualTests
     [Test]
     public async Task PostgreSQL_is_restored()
     {
-        Assert.That(BlocksOf("dead-host.md", "Before it happens")[0], Does.Contain(BlocksOf(Page, "PostgreSQL")[0].Split("backup ")[1]));
         await StartAsync("images", $"{Postgres} postgres:17");
         await AwaitAsync("swarmnet exec db pg_isready -h 127.0.0.1", "accepting");
-        await ProveAsync(BlocksOf(Page, "PostgreSQL")[0], Schema, Migration, Orders, $"{Psql} later -c 'select 1'");
+        await ProveAsync(
+            PolicyOf("postgres"), $"{Schema}\n{Psql} -c \"alter role report password 'old'\" -c 'create role gone; grant owner to gone'",
+            $"{Migration}\n{Psql} -c \"alter role report password 'new'\" -c 'drop role gone'", Orders,
+            $"""
+            {Psql} later -c 'select 1'
+            test $({Psql} -c "select pg_has_role('gone', 'owner', 'member')") = t
+            swarmnet exec db sh -c 'PGPASSWORD=new psql -w -h $(hostname -i | cut -d" " -f1) -U report app -c "select 1"'
+            """);
 
         // This dump fails in the middle, because its rows violate the constraint.
         await RunEachAsync($"""
@@ -39,7 +45,7 @@ internal sealed class DumpRecipeTests : ManualTests
             {Psql} app -c 'create function valid(int) returns bool return true' -c 'alter table orders add check (valid(id))'
             {Psql} app -c 'create or replace function valid(int) returns bool return false'
             """);
-        await RunAsync(BlocksOf(Page, "PostgreSQL")[0].Replace("' data", "' data-check") + "swarmnet volume backup data-check");
+        await RunAsync(PolicyOf("postgres").Replace(" data", " data-check") + "swarmnet volume backup data-check");
         Assert.That((await TryAsync("swarmnet volume restore data-check")).Errors, Does.Contain("failed").And.Contain("violates"));
         await AwaitAsync(Orders, "^100$");
     }
@@ -64,7 +70,7 @@ internal sealed class DumpRecipeTests : ManualTests
             + "-e MARIADB_PASSWORD_FILE=/run/secrets/pw -e MARIADB_ROOT_PASSWORD_FILE=/run/secrets/pw "
             + "--health-cmd 'mariadb-admin ping' --health-interval 1s --health-start-period 3m lab/mariadb:11 --ssl");
         await ProveAsync(
-            BlocksOf(Page, "MariaDB")[0],
+            PolicyOf("mariadb"),
             $"""
             {Sql} 'create database shop; create table shop.orders (id int primary key); insert shop.orders select seq from shop.seq_1_to_100'
             {Sql} 'grant select on shop.* to report@localhost identified by "report"'
@@ -83,7 +89,7 @@ internal sealed class DumpRecipeTests : ManualTests
         await StartAsync("mongo", "--mount src=data,dst=/data/db -e MONGO_INITDB_ROOT_PASSWORD_FILE=/run/secrets/pw "
             + "--health-cmd 'netstat -ltn | grep 0.0.0.0:27017' --health-interval 1s --health-start-period 3m lab/mongo:8");
         await ProveAsync(
-            BlocksOf(Page, "MongoDB")[0],
+            PolicyOf("mongodb"),
             $"seq 100 | swarmnet exec -i db mongoimport {Login} --type csv -f n -d shop -c orders",
             $"""
             seq 1 | swarmnet exec -i db mongoimport {Login} --type csv -f n -d shop -c orders --drop
@@ -92,6 +98,8 @@ internal sealed class DumpRecipeTests : ManualTests
             $"swarmnet exec db mongoexport {Login} -d shop -c orders | wc -l",
             $"swarmnet exec db mongoexport {Login} -d later -c items | grep -q _id");
     }
+
+    private string PolicyOf(string preset) => BlocksOf(Page, "Back up a database with dumps")[0].Replace("postgres", preset);
 
     private async Task StartAsync(string archive, string service)
     {
@@ -109,10 +117,10 @@ internal sealed class DumpRecipeTests : ManualTests
     {
         await RunEachAsync(schema);
         await RunAsync(policy);
-        await RunEachAsync(BlocksOf(Page, "Back up a database with dumps")[0]);
+        await RunEachAsync(BlocksOf(Page, "Back up a database with dumps")[1]);
         await RunEachAsync(migration);
 
-        await RunAsync("swarmnet volume restore data");
+        Assert.That(await RunAsync("swarmnet volume restore data 2>&1"), Does.Not.Match("(?i)error|fail"));
         Assert.That(await RunAsync(count), Is.EqualTo("100"));
         await RunAsync(readLater);
 

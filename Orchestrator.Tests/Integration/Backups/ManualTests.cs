@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Tests.Integration.Backups;
 
-/// <summary>Runs the shell blocks of the guides in docs/data on host 1 of a lab.</summary>
+/// <summary>Runs the shell blocks of the guides, by default on host 1 of a lab.</summary>
 internal abstract partial class ManualTests
 {
     protected const string Create = "swarmnet service create -q --no-resolve-image";
@@ -25,9 +25,9 @@ internal abstract partial class ManualTests
         await Cluster.DisposeAsync();
     }
 
-    protected async Task StartClusterAsync(int hosts, int[]? overlay2Hosts = null)
+    protected async Task StartClusterAsync(int hosts, int[]? overlay2Hosts = null, string[]? arguments = null)
     {
-        Cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, hosts, overlay2Hosts: overlay2Hosts);
+        Cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, hosts, arguments: arguments, overlay2Hosts: overlay2Hosts);
         Manager = Cluster.Manager;
         await RunAsync($"ln -s {Manager.Program} swarmnet");
     }
@@ -38,6 +38,7 @@ internal abstract partial class ManualTests
         await Lab.DockerAsync(1, "load", "-qi", cached.Succeeded());
     }
 
+    /// <param name="file">relative to docs/data</param>
     protected string[] BlocksOf(string file, string heading)
     {
         var page = File.ReadAllText($"{Programs.RepositoryRoot}/docs/data/{file}")
@@ -63,15 +64,14 @@ internal abstract partial class ManualTests
         return result.Succeeded();
     }
 
-    protected Task<ProgramResult> TryAsync(string script)
-    {
-        var prefix = Lab.RunIn(1);
-        return Programs.RunAsync(prefix[0],
-        [
-            .. prefix[1..], "env", $"HOME={Lab.Project}", $"SWARMNET_HOST=unix://{Manager.Socket}",
-            $"DOCKER_HOST=unix://{Lab.Socket(1)}", "bash", "-ec", $"PATH=~:$PATH; cd; {script}",
-        ]);
-    }
+    /// <summary>The command that selects the host and the environment of a script.</summary>
+    protected virtual string[] Shell =>
+    [
+        .. Lab.RunIn(1), "env", $"HOME={Lab.Project}", $"SWARMNET_HOST=unix://{Manager.Socket}", $"DOCKER_HOST=unix://{Lab.Socket(1)}",
+    ];
+
+    protected Task<ProgramResult> TryAsync(string script) =>
+        Programs.RunAsync(Shell[0], [.. Shell[1..], "bash", "-ec", $"PATH=~:$PATH; cd; {script}"]);
 
     [GeneratedRegex("```sh\n(.*?)```", RegexOptions.Singleline)]
     private static partial Regex Block();

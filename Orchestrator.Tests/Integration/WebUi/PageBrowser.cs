@@ -58,6 +58,18 @@ internal sealed class PageBrowser : IAsyncDisposable
         return page;
     }
 
+    /// <summary>Asserts that the page fits a phone. Saves screenshots at both widths if <c>SWARMNET_TEST_SCREENSHOTS</c> names a folder.</summary>
+    public static async Task CheckWidthsAsync(IPage page, string name)
+    {
+        foreach (var (width, height) in new[] { (390, 844), (1400, 900) })
+        {
+            await page.SetViewportSizeAsync(width, height);
+            Assert.That(await page.EvaluateAsync<int>("document.documentElement.scrollWidth"), Is.LessThanOrEqualTo(width), name);
+            if (Environment.GetEnvironmentVariable("SWARMNET_TEST_SCREENSHOTS") is { Length: > 0 } folder)
+                await page.ScreenshotAsync(new() { Path = Path.Combine(folder, $"{name}-{width}.png"), FullPage = true });
+        }
+    }
+
     /// <summary>Closes the pages and asserts that none had an error. Saves screenshots if the test failed.</summary>
     public async Task CloseAllAsync()
     {

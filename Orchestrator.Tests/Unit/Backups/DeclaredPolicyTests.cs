@@ -80,6 +80,20 @@ internal sealed class DeclaredPolicyTests
         Assert.That(_cluster.Service("shop_db").Revision, Is.EqualTo(service));
     }
 
+    [Test]
+    public async Task A_preset_is_shown_by_its_name_and_equals_that_of_the_flag([Values("postgres", "mariadb", "mongodb")] string preset)
+    {
+        await _cluster.OkAsync(Deploy, Compose(Basic));
+        var declared = Compose($"{Basic}, dump: {preset}");
+        Assert.That((await _cluster.RunAsync(Diff, declared)).Out, Does.Contain(preset).And.Not.Contain("printenv"));
+        await _cluster.OkAsync($"volume backup --dump {preset} {Template}");
+        await _cluster.OkAsync(Diff, declared);
+        Assert.That(await _cluster.OkAsync($"volume backup --show {Template}"), Does.Match($"Dump: +{preset}").And.Not.Contain("printenv"));
+        Assert.That(Policies.Single().Settings.RestoreCommand, Is.Not.Empty);
+    }
+
+    [TestCase($"{Basic}, dump: mysql", "expected one of postgres, mariadb, mongodb")]
+    [TestCase($"{Basic}, dump: postgres, command: dump", "dump replaces command")]
     [TestCase($"{Basic}, schedule: daily", "not a valid schedule")]
     [TestCase($"{Basic}, members: one", "requires a dump command")]
     [TestCase($"{Basic}, restore-command: load", "requires a dump command")]

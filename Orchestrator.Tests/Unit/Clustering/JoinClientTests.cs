@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
 using Orchestrator.NodeAgent.Clustering;
+using Orchestrator.Tests.Support.Harness;
 using Orchestrator.Tests.Support.Security;
 using Orchestrator.Tests.Unit.Sessions.Agents;
 
@@ -82,15 +83,13 @@ internal sealed class JoinClientTests
 
     [Test]
     [Category("Slow")]
-    public async Task An_unresponsive_host_times_out_after_four_seconds()
+    public async Task A_slow_manager_is_awaited()
     {
-        using var socket = new TcpListener(IPAddress.Loopback, 0);
-        socket.Start();
+        await using var slow = new SlowRelay((await ManagerAsync()).Address);
 
-        var problem = await ProblemAsync(socket.LocalEndpoint.ToString()!, _token);
+        using var identity = await _client.JoinAsync(slow.Address, _token, Host, CancellationToken.None);
 
-        Assert.That(problem.Failure, Is.EqualTo(JoinFailure.Unreachable));
-        Assert.That(problem.Message, Does.Contain("no response within 4 s"));
+        Assert.That(identity.ClusterId, Is.EqualTo(_rig.Pki.ClusterId));
     }
 
     [Test]
@@ -102,11 +101,11 @@ internal sealed class JoinClientTests
 
         var joining = new JoinClient(clock).JoinAsync(manager.Address, _token, Host, CancellationToken.None);
         await Eventually.True("the join request", () => _requests.Count > 0);
-        clock.Advance(TimeSpan.FromSeconds(15));
+        clock.Advance(TimeSpan.FromMinutes(1));
         var problem = (await Assert.ThrowsAsync<JoinException>(async () => await joining))!;
 
         Assert.That((problem.Failure, _requests.Count), Is.EqualTo((JoinFailure.Unreachable, 1)));
-        Assert.That(problem.Message, Does.Contain("did not respond within 15 s"));
+        Assert.That(problem.Message, Does.Contain("did not respond within 60 s: it may be overloaded"));
     }
 
     [Test]

@@ -58,7 +58,7 @@ public sealed class CompletionTests
     [TestCase("secret update password |", "")]
     [TestCase("service create --secret |", "password")]
     [TestCase("config create --template-driver |", "golang")]
-    [TestCase("hook |", "create deliveries inspect ls redeliver rm")]
+    [TestCase("hook |", "create deliveries inspect ls redeliver rm test")]
     [TestCase("hook deliveries |", "alarm")]
     [TestCase("service hook |", "db web")]
     [TestCase("stack |", "config deploy diff history logs ls ps rm rollback services")]

@@ -12,7 +12,7 @@ public sealed class CoverageTests
 
     private static readonly string[] OtherReadOnlyCommands =
     [
-        "explain node", "explain task", "stack config", "port-forward", "top", "doctor", "events", "completion",
+        "explain node", "explain task", "stack config", "port-forward", "top", "doctor", "events", "completion", "webhook test",
     ];
 
     private static readonly Dictionary<string, string> Excluded = new()

@@ -6,6 +6,7 @@ using Orchestrator.Client.CommandLine;
 using Orchestrator.Core.Security;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Support.Contexts;
+using Orchestrator.Tests.Support.Harness;
 using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Contexts;
@@ -56,6 +57,18 @@ internal sealed class FailoverTests
                 Interlocked.CompareExchange(ref failedPort, http.Connection.LocalPort, 0);
             return failedPort == http.Connection.LocalPort ? FailAsync(http, fault) : SucceedAsync(http);
         }
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task A_slow_manager_is_awaited([Values] bool hasDeadPeer)
+    {
+        using var dead = new ClosedPort();
+        await using var manager = await LoopbackServer.StartAsync(Authority, SucceedAsync);
+        await using var slow = new SlowRelay(manager.Authority);
+        using var home = hasDeadPeer ? HomeFor(dead.Address, slow.Address) : HomeFor(slow.Address);
+        await home.SucceedAsync("role", "rm", "r");
+        Assert.That(manager.Requests.Last(), Does.StartWith("DELETE "));
     }
 
     [Test]

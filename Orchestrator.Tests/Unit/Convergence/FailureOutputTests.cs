@@ -135,6 +135,24 @@ public sealed class FailureOutputTests
             Is.EqualTo(Enumerable.Repeat((Severity.Warn, "service db is in a crash loop"), findings)));
     }
 
+    [TestCase("logs web", "shop_web")]
+    [TestCase("service logs web", "shop_web")]
+    [TestCase("service ps web", "shop_web")]
+    [TestCase("service scale web=2", "shop_web")]
+    [TestCase("service rm web", "shop_web")]
+    [TestCase("explain service web", "shop_web")]
+    [TestCase("volume inspect data", "shop_data")]
+    [TestCase("volume backup data", "shop_data")]
+    [TestCase("volume restore data", "shop_data")]
+    [TestCase("volume rm data", "shop_data")]
+    public async Task A_name_without_its_stack_gets_a_suggestion(string line, string name)
+    {
+        await _host.CreateServiceAsync("shop_web");
+        await _host.ApplyAsync(Change.Create(new Volume { Id = "v", Name = "shop_data", EngineName = "shop_data", NodeId = FakeNode.Id, IsCreated = true }));
+        var outcome = await RunAsync(line);
+        Assert.That((outcome.ExitCode, outcome.Error.Contains($"Did you mean {name}?")), Is.EqualTo((ExitCode.NotFound, true)), outcome.Error);
+    }
+
     private async Task CrashAsync(string output, int failures = 1)
     {
         var failed = await _host.AddTaskAsync(_db, 1, TaskState.Failed, FakeNode.Id.Value);

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Orchestrator.Control;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
@@ -52,6 +53,26 @@ public sealed class VerdictTests
     [TestCase("--mode replicated-job --schedule '0 5 * * *' app", 0, 0, 0, "the first run is scheduled for")]
     public Task A_creation_ends_with_the_verdict(string flags, int exitCode, double from, double to, string text) =>
         ExpectAsync($"{Create} {flags}", exitCode, from, to, text);
+
+    [Test]
+    public async Task A_failed_migration_is_one_error_with_its_cause_once_and_one_command([Values] bool isFirst)
+    {
+        const string Stack = """
+            services:
+              migrate: {image: 'MIGRATION', restart: 'no'}
+              web: &app {image: 'app:VERSION', depends_on: {migrate: {condition: service_completed_successfully}}}
+              worker: *app
+            """;
+        if (!isFirst)
+            await RunAsync(Deploy, Stack.Replace("MIGRATION", "exit:1").Replace("VERSION", "1"));
+        var output = (await RunAsync(Deploy, Stack.Replace("MIGRATION", "crash:1").Replace("VERSION", "2"), exitCode: 6)).Error;
+        var cause = Plane.State.Tasks.Values.First(task => task.Status.State == TaskState.Failed).Status.Error;
+        Assert.That((Regex.Count(output, "Error: service shop_migrate"), Regex.Count(output, "Error: ")), Is.EqualTo((1, 1)), output);
+        Assert.That(Regex.Count(output, Regex.Escape(cause)), Is.EqualTo(1), output);
+        Assert.That(
+            Regex.Matches(output, "swarmnet .*").Select(match => match.Value),
+            isFirst ? Is.Empty : Is.EqualTo(["swarmnet stack rollback shop"]), output);
+    }
 
     [Test]
     public async Task A_run_of_a_scheduled_job_is_awaited()
@@ -249,7 +270,7 @@ public sealed class VerdictTests
         else if (task.Status.State == TaskState.Running)
         {
             if (image is ["crash" or "exit", var seconds] && Plane.Now - task.RunningSince >= TimeSpan.FromSeconds(Convert.ToInt32(seconds, null)))
-                Plane.Report(task, image[0] == "crash" ? TaskState.Failed : TaskState.Complete);
+                Plane.Report(task, image[0] == "crash" ? TaskState.Failed : TaskState.Complete, image[0] == "crash" ? "task: non-zero exit (1)" : "");
         }
         else if (_tasksStart)
         {

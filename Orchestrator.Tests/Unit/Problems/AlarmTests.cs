@@ -144,6 +144,23 @@ public sealed class AlarmTests : IDisposable
     public async Task A_heartbeat_that_could_mislead_its_monitor_is_refused(string message, params string[] options) =>
         Assert.That((await CreateAsync(options)).Error, Does.Contain(message));
 
+    [Test]
+    public async Task A_test_message_ignores_the_filters_and_reports_the_response()
+    {
+        Assert.That((await CreateAsync("--event", "problem.*", "--filter", "service=web")).ExitCode, Is.Zero);
+        string[] test = ["-H", _host.Address.Replace("http", "tcp", StringComparison.Ordinal), "webhook", "test", "hook"];
+        var accepted = await CliRun.RunAsync(test);
+        Assert.That((accepted.ExitCode, accepted.Out[..6]), Is.EqualTo((0, "HTTP 2")), accepted.Error);
+        await CliRun.RunAsync(test);
+        Assert.That(Received, Is.EqualTo(["swarmnet.webhook.test", "swarmnet.webhook.test"]));
+        Assert.That(_receiver.Events.Select(one => one.Id), Is.Unique.And.All.StartsWith("test-"));
+
+        _receiver.IsDown = true;
+        var rejected = await CliRun.RunAsync(test);
+        Assert.That((rejected.ExitCode, rejected.Error.Contains("not delivered")), Is.EqualTo((1, true)), rejected.Error);
+        Assert.That(_host.State.EventWebhooks.Values.Single().Progress.Blocking, Is.Null);
+    }
+
     private Task<CliOutcome> CreateAsync(params string[] options) => CreateAsync("hook", _receiver, options);
 
     private Task<CliOutcome> CreateAsync(string name, HookReceiver receiver, string[] options) => CliRun.RunAsync(

@@ -2,6 +2,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Leader.Webhooks;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Unit.Volumes;
 
@@ -312,6 +313,118 @@ public sealed class ProblemTests
         List();
 
         Assert.That((GC.GetAllocatedBytesForCurrentThread() - before) / Services, Is.LessThan(500));
+    }
+
+    [TestCase("", "node/n1", "shop_db, shop_web, shop_worker")]
+    [TestCase("blue", "service/blue/shop_db", "shop_web, shop_worker")]
+    public void A_dead_host_is_one_alert_that_stays_open_until_its_services_have_recovered(string ns, string cause, string affected)
+    {
+        var worker = AddShop(ns);
+        _plane.SetNodeState("n1", NodeState.Down);
+        Crash(worker, seconds: 300);
+        string[] alerts = [.. new[] { "node/n1", cause }.Distinct()];
+        Assert.That(Events, Is.EquivalentTo(alerts.Select(id => $"open {id}")));
+        Assert.That(_plane.State.All(StoredKinds.Problems)[cause].Attributes["affects"], Is.EqualTo(affected));
+        var effect = List().Single(problem => problem.Service?.Id == worker);
+        Assert.That((effect.CauseId, effect.Finding.Fix.Contains("rollback")), Is.EqualTo((cause, false)));
+
+        _plane.SetNodeState("n1", NodeState.Ready);
+        Crash(worker, seconds: 60);
+        Assert.That(Events, Does.Not.Contain($"resolve {cause}"));
+        Pass(400);
+        Assert.That(Events, Is.EquivalentTo(alerts.SelectMany(id => new[] { $"open {id}", $"resolve {id}" })));
+    }
+
+    [Test]
+    public void An_effect_that_outlasts_its_cause_is_announced_itself()
+    {
+        var worker = AddShop("");
+        _plane.SetNodeState("n1", NodeState.Down);
+        Crash(worker, seconds: 120);
+        _plane.SetNodeState("n1", NodeState.Ready);
+        Crash(worker, (int)ProblemEffects.RecoveryTime.TotalSeconds + 60);
+        Assert.That(Events, Is.EquivalentTo(["open node/n1", "open service/shop_worker", "resolve node/n1"]));
+    }
+
+    [Test]
+    public void A_dead_host_does_not_explain_the_crashes_of_an_unrelated_service()
+    {
+        AddShop("");
+        var other = _plane.AddService("other", 1, spec => On(spec, "n2"));
+        Pass(5);
+        _plane.SetNodeState("n1", NodeState.Down);
+        Crash(other, seconds: 120);
+        Assert.That(Events, Is.EquivalentTo(["open node/n1", "open service/other"]));
+    }
+
+    [Test]
+    public void A_filter_for_a_service_matches_the_problem_that_affects_it([Values("shop_db", "shop")] string name)
+    {
+        AddShop("");
+        _plane.SetNodeState("n1", NodeState.Down);
+        Pass(60);
+        var opened = _plane.State.Events.After(EventCursor.Start).Single(one => one.Type == ProblemEvents.Type);
+        var filter = WebhookChannel.FilterOf(new() { Id = new("h"), Name = "h", Url = "", Events = ["problem.*"], Filters = [$"service={name}"] });
+        Assert.That(filter(opened), Is.EqualTo(name == "shop_db"));
+    }
+
+    [TestCase(1, true)]
+    [TestCase(61, false)]
+    public void A_rollback_is_advised_only_after_a_recent_change(int minutes, bool isAdvised)
+    {
+        var web = _plane.AddService("web", 1);
+        Pass(10);
+        _plane.UpdateService(web, spec => spec, template: true);
+        Pass(60);
+        _plane.Advance(TimeSpan.FromMinutes(minutes));
+        Crash(web, seconds: 100);
+        Assert.That(List().Single().Finding.Fix.Contains("swarmnet service rollback web"), Is.EqualTo(isAdvised));
+    }
+
+    [TestCase(null, null, "run swarmnet service update --init shop_web")]
+    [TestCase("shop", null, "set \"init: true\" for service web in the Compose file of stack shop, and deploy again")]
+    [TestCase("shop", "Deployment/web", "set a field in the manifest of Deployment/web, and deploy again")]
+    public void A_fix_changes_the_file_that_the_next_deployment_reads(string? stack, string? origin, string fix)
+    {
+        var labels = stack is null ? StringMap.Empty : StringMap.Empty.Add(StackLabels.Namespace, stack);
+        var web = _plane.AddService("shop_web", 1, spec => spec with { Labels = origin is null ? labels : labels.Add(WorkloadLabels.Origin, origin) });
+        Assert.That(ServiceAdvice.Set(_plane.State.Service(web)!, "--init", "\"init: true\"", "a field"), Is.EqualTo(fix));
+    }
+
+    private static ServiceSpec On(ServiceSpec spec, string node) =>
+        spec with { Template = spec.Template with { Placement = new() { Constraints = [$"node.id=={node}"] } } };
+
+    private static Node WithNamespaces(Node node) =>
+        ControlPlane.WithNetworks(node with { Description = node.Description with { Capabilities = AgentCapabilities.MultiTenancy } });
+
+    /// <summary>The site declares that it needs the database on n1, and the worker does not.</summary>
+    /// <returns>the worker</returns>
+    private ServiceId AddShop(string ns)
+    {
+        if (ns.Length > 0)
+            _plane.Apply(Change.Create(new ClusterNamespace { Name = ns, Meta = ObjectMeta.New(_plane.Now) }));
+        _plane.ChangeNode("n1", node => WithNamespaces(node) with { Number = 1 });
+        _plane.ChangeNode("n2", node => WithNamespaces(node) with { Number = 2 });
+        var labels = StringMap.Empty.Add(StackLabels.Namespace, "shop");
+        _plane.AddService("shop_db", 1, spec => On(spec, "n1") with { Labels = labels, Namespace = ns });
+        _plane.AddService("shop_web", 1, spec => On(spec, "n2") with
+        {
+            Labels = labels.Add(ServiceOptions.DependsOn.Label, "shop_db"), Namespace = ns,
+        });
+        var worker = _plane.AddService("shop_worker", 1, spec => On(spec, "n2") with { Labels = labels, Namespace = ns });
+        Pass(10);
+        Assert.That(List().Select(problem => problem.Finding.Detail), Is.Empty);
+        return worker;
+    }
+
+    private void Crash(ServiceId service, int seconds)
+    {
+        for (var second = 0; second < seconds; second++)
+        {
+            foreach (var task in _plane.Running(service))
+                _plane.Report(task, TaskState.Failed, "exit 1");
+            Pass(1);
+        }
     }
 
     private ImmutableArray<Problem> List() => ClusterProblems.Of(_plane.State, _group, _plane.Now);

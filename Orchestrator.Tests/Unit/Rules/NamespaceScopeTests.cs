@@ -21,6 +21,7 @@ public sealed class NamespaceScopeTests
         ["Doctor/DoctorEndpoints.cs"] = "needs a permission that only cluster-wide roles have",
         ["Doctor/ProblemView.cs"] = "filters each problem by its namespace",
         ["Events/EventStream.cs"] = "filters each event by its namespace attribute",
+        ["Webhooks/EventWebhookEndpoints.cs"] = "a test message finds its sink plugin; webhooks and plugins belong to no namespace",
         ["Events/WatchEndpoint.cs"] = "scopes each snapshot and filters the changed keys",
         ["Images/BuiltImages.cs"] = "checks whether other namespaces use a tag, and names none",
         ["Images/DeclaredVolumes.cs"] = "reads only nodes",

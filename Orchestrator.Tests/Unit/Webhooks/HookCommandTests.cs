@@ -52,6 +52,15 @@ public sealed class HookCommandTests
     }
 
     [Test]
+    public async Task A_test_prints_the_body_of_a_rejection_as_inert_text()
+    {
+        await using var daemon = (await FakeDaemon.StartAsync()).On("GET /hooks/chat", """{"ID":"h1"}""")
+            .On("POST /hooks/h1/test", """{"Status":404,"Body":"\u001b[31mno_service","Error":"the receiver rejected the request"}""");
+        var outcome = await CliRun.RunAsync(daemon, "webhook", "test", "chat");
+        Assert.That((outcome.ExitCode, outcome.Out), Is.EqualTo((1, "HTTP 404\nno_service\n")), outcome.Error);
+    }
+
+    [Test]
     public async Task Deliveries_are_shown_in_a_table()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /hooks/alarm/deliveries", """

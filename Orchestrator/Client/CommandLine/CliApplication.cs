@@ -99,16 +99,13 @@ public static class CliApplication
         return MultiContextRun.RunAsync(
             names, options, context, (globals, runContext) => RunOnceAsync(globals, runContext, needsDaemon: true));
 
-        bool ActsOnOneHost(Invocation cli) =>
-            command.ActsOnOneHost || (words[0] == "node" && cli.Arguments.Contains("self"));
-
         async Task<int> RunOnceAsync(GlobalOptions globals, CliContext runContext, bool needsDaemon)
         {
             using var invocation = new Invocation(command, parsed, runContext, globals);
-            if (needsDaemon && invocation.Address.Target is { Hosts: [var first, _, ..] } && ActsOnOneHost(invocation))
+            if (needsDaemon && invocation.Address.FirstOfSeveral is { } first && invocation.ActsOnOneHost)
                 throw CliException.Usage(
                     $"\"swarmnet {command.Path}\" acts on one host, but several managers are selected", null,
-                    $"Use --context default for this host, or name a manager: --context NAME --host tcp://{first}");
+                    $"Use --context default for this host, or name a manager: --context NAME --host {first}");
             try
             {
                 return NamespacedLists.Contains(command.Path) && invocation.IsOn(NamespacedLists.FlagName)
@@ -117,7 +114,8 @@ public static class CliApplication
             }
             catch (CliException e)
             {
-                throw invocation.Hints.Apply(e);
+                var hinted = await NameSearch.WithStackHintAsync(invocation, invocation.Arguments, e, ct);
+                throw invocation.Hints.Apply(hinted);
             }
         }
     }

@@ -25,7 +25,11 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     public TextWriter Error => Context.Error;
 
     /// <summary>Selected lazily, so that a damaged context does not block the commands that repair it.</summary>
-    public ApiAddress Address => _address ??= new AddressSelection(globals, context).Select();
+    public ApiAddress Address =>
+        _address ??= new AddressSelection(globals, context) { HostChoice = HostChoice }.Select();
+
+    public bool ActsOnOneHost =>
+        command.ActsOnOneHost || (command.Path.Split(' ')[0] == "node" && Arguments.Contains("self"));
 
     public GlobalOptions Globals => globals;
 
@@ -81,6 +85,9 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     /// <summary>The same command with another standard output. The caller disposes it.</summary>
     public Invocation WritingTo(TextWriter output) =>
         new(command, parsed, context with { Out = output }, globals) { _address = Address, _sharesTransport = true };
+
+    /// <summary>The kind of the objects that the arguments name; null if they name none.</summary>
+    public ArgumentKind? ArgumentKind => command.Completes;
 
     public IReadOnlyList<string> Arguments => parsed.GetValue<string[]>(CliCommand.ArgumentsName) ?? [];
 
@@ -159,6 +166,13 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
                 $"invalid {flag}: {e.Message}", $"in {flag} {text}", $"See: swarmnet {command.Path} --help");
         }
     }
+
+    private HostChoice HostChoice => command.Path switch
+    {
+        _ when ActsOnOneHost => HostChoice.FirstOnly,
+        "info" or "version" or "doctor" => HostChoice.FirstResponding,
+        _ => HostChoice.HealthyManager,
+    };
 
     private bool IsReport => command.Path.Split(' ') switch
     {

@@ -15,7 +15,8 @@ internal static class BatchRun
             catch (CliException e) when (e.ExitCode is not ExitCode.Unreachable)
             {
                 await cli.Out.FlushAsync();
-                cli.Hints.Apply(e).WriteTo(cli.Error);
+                cli.Hints.Apply(await NameSearch.WithStackHintAsync(cli, [name], e, CancellationToken.None))
+                    .WriteTo(cli.Error);
                 exitCode = exitCode == ExitCode.Ok ? e.ExitCode : exitCode;
             }
         }

@@ -208,6 +208,7 @@ internal static class Catalog
                     new("create", "Create a webhook") { Build = EventWebhookCreate.Build },
                     new("ls", "List the webhooks") { Aliases = ["list"], Build = EventWebhookListCommand.Build },
                     new("inspect", "Show the details of webhooks") { Build = EventWebhookCommands.BuildInspect },
+                    new("test", "Send a test message") { Build = EventWebhookCommands.BuildTest },
                     new("deliveries", "Show recent event deliveries") { Build = EventWebhookDeliveries.Build },
                     new("redeliver", "Send events again") { Build = EventWebhookDeliveries.BuildRedeliver },
                     new("rm", "Remove webhooks") { Aliases = ["remove"], Build = EventWebhookCommands.BuildRemove },

@@ -9,6 +9,8 @@ internal static class NameSearch
 {
     public const string Self = "self";
 
+    private const int MaxSuggestions = 3;
+
     public static Task<ServiceDto> ServiceAsync(Invocation cli, string name, CancellationToken ct) =>
         WithHintAsync(cli, ServiceClient.Kind, name, cli.Api.GetServiceAsync, ct);
 
@@ -47,9 +49,34 @@ internal static class NameSearch
         {
             var names = await kind.ListNamesAsync(cli.Api, ct);
             throw new CliException(
-                e.ExitCode, $"there is no {kind.Name} \"{name}\"", e.Where, Suggestions.DidYouMean(name, names)
-                    ?? $"List them: swarmnet {kind.Name} ls");
+                e.ExitCode, $"there is no {kind.Name} \"{name}\"", e.Where,
+                StackHint(name, names) ?? Suggestions.DidYouMean(name, names) ?? $"List them: swarmnet {kind.Name} ls");
         }
+    }
+
+    /// <summary>If an argument was not found because it lacks its stack's prefix, suggests the full name.</summary>
+    public static async Task<CliException> WithStackHintAsync(
+        Invocation cli, IReadOnlyList<string> arguments, CliException error, CancellationToken ct)
+    {
+        if (cli.ArgumentKind is not { } kind || error.ExitCode != ExitCode.NotFound || arguments.Count == 0)
+            return error;
+        // A name may continue with a slot, a path or a number: db.1, db:/tmp, web=3.
+        var typed = arguments
+            .Where((argument, index) => index == 0 || argument.Contains(':', StringComparison.Ordinal))
+            .Select(argument => (Whole: argument, Start: argument.Split('.', ':', '=')[0])).ToList();
+        if (await OptionalCall.TryAsync(() => kind.ListNamesAsync(cli.Api, ct), _ => true) is not { } known)
+            return error;
+        var names = known.ToHashSet(StringComparer.Ordinal);
+        var hints = typed.Where(name => !names.Contains(name.Whole) && !names.Contains(name.Start))
+            .Select(name => StackHint(name.Whole, names) ?? StackHint(name.Start, names));
+        return hints.OfType<string>().FirstOrDefault() is { } fix ? error.WithFix(fix) : error;
+    }
+
+    private static string? StackHint(string typed, IEnumerable<string> names)
+    {
+        var prefixed = names.Where(name => name.EndsWith($"_{typed}", StringComparison.Ordinal))
+            .Order(StringComparer.Ordinal).Take(MaxSuggestions).ToList();
+        return prefixed.Count == 0 ? null : $"Did you mean {string.Join(" or ", prefixed)}?";
     }
 
     public static Task WithHintAsync(

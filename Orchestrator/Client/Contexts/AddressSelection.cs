@@ -15,6 +15,8 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext cli)
     /// <summary>False where the process may exit before a renewed login is saved, which would lose it.</summary>
     public bool RenewsLogin { get; init; } = true;
 
+    public HostChoice HostChoice { get; init; }
+
     /// <returns>one name or a comma-separated list; <see cref="ContextStore.Default"/> if a host is given</returns>
     public string ContextName()
     {
@@ -80,7 +82,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext cli)
             CredentialFile.ReadText(cli, Path.Combine(certificates!, $"{name}.pem"), $"the TLS files for {flag}");
     }
 
-    /// <summary>A comma separates TCP addresses, but may be part of a socket's path.</summary>
+    /// <summary>A comma separates addresses, but may be part of a socket's path.</summary>
     public static string[] SplitHosts(string text) =>
         text.StartsWith('/') || text.StartsWith("unix:", StringComparison.Ordinal)
             ? [text]
@@ -128,12 +130,24 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext cli)
                 : $"Set {ApiAddress.Variable} to tcp://MANAGER:2376 and {CaVariable} to the CA certificate's path,\n"
                     + "or unset these variables.");
         }
-        if (settings.CaCertificate is not null)
-            return TlsAddress(WithCredential(TargetOf(context is null ? null : name, settings), settings), cli.Clock);
         var address = ApiAddress.Parse(settings.Hosts[0]);
-        return address.Ssh is { } ssh
-            ? address with { Transport = ApiConnection.OverStream(() => cli.StartSsh(ssh.Arguments)) }
-            : address;
+        if (settings.CaCertificate is not null)
+        {
+            var target = TargetOf(context is null ? null : name, settings);
+            return TlsAddress(WithCredential(target, settings), cli.Clock) with
+            {
+                FirstOfSeveral = target.Hosts.Count > 1 ? address.ToString() : null,
+            };
+        }
+        if (address.Ssh is null)
+            return address;
+        var isOfContext = context is not null && hosts is null;
+        var managers = new SshManagers(
+            cli, isOfContext ? name : null, isOfContext ? settings : new() { Hosts = settings.Hosts }, HostChoice);
+        return address with
+        {
+            Transport = managers.Connect(), FirstOfSeveral = settings.Hosts.Count > 1 ? address.ToString() : null,
+        };
     }
 
     /// <summary>A variable must not override a context's setting: it may be meant for another cluster.</summary>

@@ -27,6 +27,14 @@ internal sealed record ClusterContext
 
     public SavedLogin? Login { get; set; }
 
+    /// <summary>Only with ssh addresses, as is <see cref="LastFailover"/>.</summary>
+    public IReadOnlyList<KnownManager>? Managers { get; set; }
+
+    public LastFailover? LastFailover { get; set; }
+
+    [JsonIgnore]
+    public bool UsesSsh => Hosts.All(host => ApiAddress.Parse(host ?? "").Ssh is not null);
+
     [JsonIgnore]
     public bool HasCredential => (Certificate ?? Key ?? Token) is not null || Login is not null;
 
@@ -46,9 +54,11 @@ internal sealed record ClusterContext
         if (Hosts.Count is 0 or > MaxHosts)
             throw new FormatException($"from 1 to {MaxHosts} hosts are needed");
         var isTcp = Hosts.Select(host => ApiAddress.Parse(host ?? "").IsTcp).ToList().TrueForAll(tcp => tcp);
-        if (!isTcp && (Hosts.Count > 1 || HasCredential || CaCertificate is not null))
-            throw new FormatException("a unix:// or ssh:// address takes no credential, CA or further host");
-        if (CaCertificate is null && (HasCredential || Hosts.Count > 1 || ApiAddress.RequiresTls(Hosts[0])))
+        if (!isTcp && (HasCredential || CaCertificate is not null))
+            throw new FormatException("a unix:// or ssh:// address takes no credential or CA");
+        if (!isTcp && Hosts.Count > 1 && !UsesSsh)
+            throw new FormatException("several hosts must all have tcp:// addresses, or all ssh:// addresses");
+        if (isTcp && CaCertificate is null && (HasCredential || Hosts.Count > 1 || ApiAddress.RequiresTls(Hosts[0])))
             throw new FormatException(HasCredential
                 ? "a credential is only sent over TLS, which needs the cluster's CA certificate"
                 : "tls:// and several hosts need the cluster's CA certificate");

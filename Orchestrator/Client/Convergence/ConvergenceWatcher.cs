@@ -45,10 +45,11 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
         async Task<bool> PollAsync(CancellationToken token)
         {
             _last = reader.Read(await observer.ReadAsync(service, token), cli.Now);
-            printer?.Show(_last.State, _last.Progress, _last.Rollout);
             await failures.ReportAsync([_last], token);
+            var shown = failures.WithoutReported(_last);
+            printer?.Show(shown.State, shown.Progress, shown.Rollout);
             if (_last.HasFailed)
-                throw Failed(_last);
+                throw Failed(shown);
             return _last.IsConverged;
         }
     }
@@ -72,13 +73,13 @@ internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printe
         {
             // Its rollback would run the earlier version on the data that this one has changed.
             RolloutPhase.Paused or RolloutPhase.Ended when service.HasFailedAsOneShot =>
-                $"See the task logs: swarmnet service logs {service.Name}\n"
-                + $"Run it again: swarmnet service run {service.Name}",
+                $"Correct the cause, and run it again: swarmnet service run {service.Name}",
             RolloutPhase.RolledBack => $"See why the new tasks failed: swarmnet service ps {service.Name}",
-            RolloutPhase.Ended => $"See the task logs: swarmnet service logs {service.Name}\n"
-                + $"Run it again: swarmnet service update --force {service.Name}",
+            RolloutPhase.Ended =>
+                $"Correct the cause, and run it again: swarmnet service update --force {service.Name}",
             RolloutPhase.CrashLoop => $"The tasks are still restarted. See: swarmnet service logs {service.Name}",
-            _ => $"See why: swarmnet service ps {service.Name}\nRoll back: swarmnet service rollback {service.Name}",
+            _ when service.UpdateState == "rollback_paused" => $"See why: swarmnet service ps {service.Name}",
+            _ => $"Correct the cause and update again, or roll back: swarmnet service rollback {service.Name}",
         };
         return new CliException(ExitCode.NotConverged, message, Reasons(progress), hint);
     }

@@ -35,6 +35,32 @@ internal sealed class FailureReporter(Invocation cli, ProgressPrinter? printer)
         }
     }
 
+    /// <summary>Removes the errors of tasks that have been printed from the texts that describe the service.</summary>
+    public ObservedService WithoutReported(ObservedService service)
+    {
+        var errors = ErrorsOf(_fetched.Where(failure => failure.Service == service.State.Name));
+        if (errors.Count == 0)
+            return service;
+        var slots = service.Progress.Slots.Select(slot => slot with
+        {
+            Reason = errors.Contains(SanitizedText.Of(slot.Reason))
+                ? ""
+                : Without(errors, slot.Reason).Replace(" times, last", " times", StringComparison.Ordinal),
+        });
+        return new(
+            service.State with { UpdateMessage = Without(errors, service.State.UpdateMessage) },
+            service.Progress with { Slots = [.. slots] },
+            service.Rollout with { Message = Without(errors, service.Rollout.Message) });
+    }
+
+    public string WithoutReported(string message) => Without(ErrorsOf(_fetched), message);
+
+    private static List<string> ErrorsOf(IEnumerable<TaskFailureDto> failures) =>
+        [.. failures.Select(failure => SanitizedText.Of(failure.Err)).Where(error => error.Length > 0).Distinct()];
+
+    private static string Without(List<string> errors, string text) => errors.OrderByDescending(error => error.Length)
+        .Aggregate(text, (rest, error) => rest.Replace($": {error}", "", StringComparison.Ordinal));
+
     /// <summary>A deployment without problems makes no additional requests.</summary>
     private static bool MayBeFailing(ObservedService service) => service.HasFailed
         || (service.Rollout.Kind == RolloutPhase.Waiting

@@ -67,9 +67,15 @@ internal sealed class StackWatcher(Invocation cli, string stack)
                 throw new CliException(ExitCode.NotFound, $"service {removedName} was removed during the deployment");
             _last = [.. readers.Where(pair => observed.ContainsKey(pair.Key))
                 .Select(pair => Evaluate(observed[pair.Key], pair.Value))];
-            printer?.Show(_last);
             await failures.ReportAsync(_last, token);
-            return _leaderStatus is null ? AreServicesDone() : IsDoneByLeader(_leaderStatus);
+            var shown = _last.Select(failures.WithoutReported).ToList();
+            printer?.Show(shown);
+            if (_leaderStatus is null ? _last.Any(service => service.HasFailed) : HasLeaderFailed)
+                throw Failed(shown, failures);
+            cli.Warn(_leaderStatus?.Warnings);
+            return _leaderStatus is null
+                ? _last.All(service => service.IsConverged)
+                : _leaderStatus.State != DeploymentStatusDto.Running;
         }
     }
 
@@ -77,20 +83,7 @@ internal sealed class StackWatcher(Invocation cli, string stack)
         ? _last.Count > 0 && _last.All(service => service.HasReadyTasks)
         : _leaderStatus?.Code == RolloutDto.Monitoring;
 
-    private bool AreServicesDone()
-    {
-        if (_last.Any(service => service.HasFailed))
-            throw Failed();
-        return _last.All(service => service.IsConverged);
-    }
-
-    private bool IsDoneByLeader(DeploymentStatusDto status)
-    {
-        if (status.State == DeploymentStatusDto.Failed)
-            throw Failed();
-        cli.Warn(status.Warnings);
-        return status.State != DeploymentStatusDto.Running;
-    }
+    private bool HasLeaderFailed => _leaderStatus?.State == DeploymentStatusDto.Failed;
 
     private async Task<DeploymentStatusDto> ReadStatusAsync(ulong number, CancellationToken ct) =>
         await OptionalCall.TryAsync(() => cli.Api.GetDeploymentAsync(stack, number, ct), e => e.Status == 404)
@@ -115,20 +108,44 @@ internal sealed class StackWatcher(Invocation cli, string stack)
         && (_leaderStatus is null || (service.Rollout.Kind != RolloutPhase.CrashLoop && !service.State.IsScheduled));
 
     /// <summary>A failed service ends the wait: the others continue, but may wait for it forever.</summary>
-    private CliException Failed()
+    private CliException Failed(List<ObservedService> services, FailureReporter failures)
     {
-        var failed = _last.Where(ExplainsFailure).Select(ConvergenceWatcher.Failed).ToArray();
-        var undo = $"Undo the whole deployment: swarmnet stack rollback {stack}";
-        if (failed.Length == 0)
+        var failed = services.FindAll(ExplainsFailure);
+        if (failed.Count == 0)
             return new CliException(
-                ExitCode.NotConverged, SanitizedText.Of(_leaderStatus!.Message ?? ""), null,
-                _leaderStatus.Hint ?? $"See why: swarmnet stack ps {stack}{(IsDeployment ? $"\n{undo}" : "")}");
-        foreach (var failure in failed[..^1])
-            cli.Hints.Apply(failure).WriteTo(cli.Error);
-        var last = failed[^1];
-        if (!IsDeployment || !_last.Any(item => item.Rollout.Kind is RolloutPhase.Paused or RolloutPhase.RolledBack))
-            return last;
-        return new CliException(last.ExitCode, last.Message, last.Where, $"{last.Fix}\n{undo}");
+                ExitCode.NotConverged, failures.WithoutReported(SanitizedText.Of(_leaderStatus!.Message ?? "")), null,
+                _leaderStatus.Hint ?? DeploymentHint ?? $"See why: swarmnet stack ps {stack}");
+        // A service without a failed task is only paused by the one-shot that it awaits.
+        var causes = failed.Exists(HasFailedItself) ? failed.FindAll(HasFailedItself) : failed;
+        var errors = causes.ConvertAll(ConvergenceWatcher.Failed);
+        var waiting = string.Join(", ", failed.Except(causes).Select(service => service.State.Name));
+        string?[] details =
+        [
+            errors[0].Where, .. errors.Skip(1).SelectMany(error => new[] { error.Message, error.Where }),
+            waiting.Length > 0 ? $"Not updated as a result: {waiting}" : null,
+        ];
+        return new CliException(
+            ExitCode.NotConverged, errors[0].Message, string.Join('\n', details.OfType<string>()),
+            DeploymentHint ?? errors[0].Fix);
+    }
+
+    private static bool HasFailedItself(ObservedService service) => service.Rollout.Kind != RolloutPhase.Paused
+        || service.State.HasFailedAsOneShot
+        || service.State.Tasks.Any(task => task.HasExited || task.Reason.Length > 0);
+
+    /// <summary>Managers before version 0.6 do not report whether a rollback is possible.</summary>
+    private string? DeploymentHint
+    {
+        get
+        {
+            if (!IsDeployment)
+                return null;
+            var canRollBack = _leaderStatus?.CanRollBack ?? (Revision > 1
+                || _last.Any(service => service.Rollout.Kind is RolloutPhase.Paused or RolloutPhase.RolledBack));
+            return canRollBack
+                ? $"Correct the cause and deploy again, or undo the deployment: swarmnet stack rollback {stack}"
+                : "Correct the cause, and deploy again.";
+        }
     }
 
     private CliException TimedOut(TimeSpan timeout)

@@ -23,6 +23,12 @@ public sealed record ApiAddress(string? SocketPath, string Authority)
 
     internal SshAddress? Ssh { get; private init; }
 
+    /// <summary>The host that ssh reaches now, which differs from <see cref="Ssh"/> after a failover.</summary>
+    internal SshAddress? CurrentSsh => (Transport as SshFailover)?.Current ?? Ssh;
+
+    /// <summary>The first address, if the user has stated several.</summary>
+    internal string? FirstOfSeveral { get; init; }
+
     /// <summary>The connections over TLS or ssh, which all clients of a command share.</summary>
     internal HttpMessageHandler? Transport { get; init; }
 
@@ -31,7 +37,7 @@ public sealed record ApiAddress(string? SocketPath, string Authority)
 
     internal bool IsTcp => SocketPath is null && Ssh is null;
 
-    public override string ToString() => (Transport as FailoverHandler)?.ToString() ?? Ssh?.ToString()
+    public override string ToString() => (Transport as FailoverHandler)?.ToString() ?? CurrentSsh?.ToString()
         ?? (SocketPath is null ? Tcp + Authority : Unix + SocketPath);
 
     /// <summary>A <c>tcp://</c> address uses TLS only if a CA certificate is given.</summary>

@@ -175,6 +175,8 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     /// <summary>Applies <see cref="Timeout"/>, and translates transport errors.</summary>
     private async Task<T> GuardAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken ct)
     {
+        if (address.Transport is SshFailover failover) // each host that is tried has its own timeout
+            await failover.SelectAsync(ct);
         using var deadline = new Deadline(Timeout, clock, ct);
         try
         {

@@ -11,6 +11,10 @@ internal static class ApiConnection
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>The kernel accepts a connection also for a slow daemon, so only a wrong address or a dead host takes
+    /// this long. The TLS handshake has the time of a whole request.</summary>
+    private static readonly TimeSpan TcpTimeout = TimeSpan.FromSeconds(8);
+
     public static HttpMessageInvoker Open(ApiAddress address)
     {
         if (address.Transport is { } shared)
@@ -37,6 +41,7 @@ internal static class ApiConnection
     public static HttpMessageHandler OverTls(TlsTarget target, TimeProvider clock)
     {
         var handler = NewHandler((request, ct) => ConnectAsync(request.DnsEndPoint, ct));
+        handler.ConnectTimeout = FailoverHandler.ProbeTimeout;
         handler.SslOptions.CertificateChainPolicy = TrustPolicy(target.CaCertificate);
         handler.SslOptions.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
             errors == SslPolicyErrors.None ? true : throw Untrusted(chain, errors);
@@ -115,9 +120,10 @@ internal static class ApiConnection
     private static async ValueTask<Stream> ConnectAsync(DnsEndPoint manager, CancellationToken ct)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        using var deadline = new Deadline(TcpTimeout, TimeProvider.System, ct);
         try
         {
-            await socket.ConnectAsync(manager, ct);
+            await socket.ConnectAsync(manager, deadline.Token);
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 10);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 2);
@@ -127,6 +133,8 @@ internal static class ApiConnection
         catch
         {
             socket.Dispose();
+            if (deadline.HasExpired)
+                throw new SocketException((int)SocketError.TimedOut);
             throw;
         }
     }
@@ -179,7 +187,9 @@ internal static class ApiConnection
         Unresponsive(address, $"the daemon accepted no connection within {ConnectTimeout.TotalSeconds:0} seconds");
 
     private static CliException Unresponsive(ApiAddress address, string message) => CliException.Transient(
-        ExitCode.NotConverged, message, $"at {address}", "Check the daemon's log: journalctl -u swarmnet");
+        ExitCode.NotConverged, message, $"at {address}", address.Transport is null
+            ? "Check the daemon's log: journalctl -u swarmnet"
+            : "The host may be down or overloaded. If you can log in to it, see: journalctl -u swarmnet");
 
     /// <summary>The runtime reports a missing socket file as "cannot assign requested address".</summary>
     private static string ReasonOf(ApiAddress address, SocketException cause) =>

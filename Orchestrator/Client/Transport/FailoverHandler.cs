@@ -13,8 +13,8 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
     /// <summary>Marks a streaming read. Other responses are buffered, so that their requests can be retried.</summary>
     public static readonly HttpRequestOptionsKey<bool> IsStream = new(nameof(IsStream));
 
-    /// <summary>Longer than a manager waits for a leader.</summary>
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(7);
+    /// <summary>Almost the time of a request: probes run concurrently, so a slow manager delays no other.</summary>
+    public static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(25);
 
     /// <summary>A read that takes this long triggers a health probe, which has the same timeout.</summary>
     private static readonly TimeSpan SlowRead = TimeSpan.FromSeconds(2);
@@ -100,7 +100,7 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
         }
     }
 
-    /// <summary>Sends a read, and cancels it if the manager fails a health probe (frozen or unreachable).</summary>
+    /// <summary>Sends a read, and cancels it if the manager fails a health probe that another one passes.</summary>
     private async Task<HttpResponseMessage> FetchWithWatchdogAsync(
         HttpRequestMessage request, string host, string? token, CancellationToken ct)
     {
@@ -125,9 +125,15 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
         while (true)
         {
             await Task.Delay(SlowRead, clock, ct);
-            using var deadline = new Deadline(SlowRead, clock, ct);
-            if (await ProbeAsync(host, token, deadline.Token) is not null)
+            if (await AreAllUnhealthyAsync([host]) && !await AreAllUnhealthyAsync(target.Hosts.Except([host])))
                 return;
+        }
+
+        async Task<bool> AreAllUnhealthyAsync(IEnumerable<string> hosts)
+        {
+            using var deadline = new Deadline(SlowRead, clock, ct);
+            var failures = await Task.WhenAll(hosts.Select(other => ProbeAsync(other, token, deadline.Token)));
+            return Array.TrueForAll(failures, failure => failure is not null);
         }
     }
 

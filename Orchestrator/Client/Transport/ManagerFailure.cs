@@ -12,12 +12,16 @@ internal sealed record ManagerFailure(string Host, string Reason)
 
     public bool IsUntrusted { get; init; }
 
+    /// <summary>The host has accepted the connection, but the daemon has not responded in time.</summary>
+    public bool IsSlow { get; init; }
+
     public static bool IsTransportError(Exception error) => error is IOException or OperationCanceledException
         or HttpRequestException { HttpRequestError: not HttpRequestError.ConfigurationLimitExceeded };
 
     public static ManagerFailure Of(string host, Exception error) =>
         new(host, error is OperationCanceledException ? "no response" : error.GetBaseException().Message)
         {
+            IsSlow = error is OperationCanceledException,
             IsUntrusted = error.GetBaseException() is CryptographicException,
             HadNoEffect = error is OperationCanceledException { InnerException: TimeoutException } // while connecting
                 or HttpRequestException
@@ -63,6 +67,8 @@ internal sealed record ManagerFailure(string Host, string Reason)
 
     private static string ConnectionHint(TlsTarget target, IReadOnlyList<ManagerFailure> failures)
     {
+        if (failures.Any(failure => failure.IsSlow))
+            return "A manager accepts connections, but is overloaded or frozen. Try again, or check that host.";
         if (!failures.Any(failure => failure.IsUntrusted))
             return "Check the addresses, and that the managers run with --host tcp://0.0.0.0:2376.";
         return "Check that the host is a manager of this cluster. If it is locked, unlock it on that host.\n"

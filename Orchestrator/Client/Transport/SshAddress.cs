@@ -30,6 +30,13 @@ internal sealed record SshAddress(string? User, string Host, string? Port, strin
         "--", Host.Trim('[', ']'),
     ];
 
+    /// <summary>The command with which a user forwards a local port to the same port of this host.</summary>
+    /// <param name="target">an address of this host, such as <c>127.0.0.1</c></param>
+    public string TunnelCommand(string target, int port) => string.Join(' ', [
+        "ssh", "-L", $"{port}:{target}:{port}", "-N", .. Option("-p", Port),
+        (User is null ? "" : $"{User}@") + Host.Trim('[', ']'),
+    ]);
+
     public override string ToString() => Scheme + Destination;
 
     /// <summary>The part of ssh's arguments that selects the account: the user, the port and the host.</summary>
@@ -49,15 +56,17 @@ internal sealed record SshAddress(string? User, string Host, string? Port, strin
         var colon = host.LastIndexOf(':');
         if (colon > host.LastIndexOf(']'))
             (host, port) = (host[..colon], host[(colon + 1)..]);
-        var isHost = host is ['[', .. var literal, ']'] ? IsSafe(literal, ":") : IsSafe(host, "");
         // The text is not repeated, because it may hold a password.
-        if (!isHost || (user is not null && !IsSafe(user, "@")) || (path is not null && !IsSafe(path, "/")))
+        if (!IsHost(host) || (user is not null && !IsSafe(user, "@")) || (path is not null && !IsSafe(path, "/")))
             throw new FormatException("the ssh address is not valid: use ssh://[USER@]HOST[:PORT][/SOCKET] with "
                 + "letters, digits and . _ - only, and without a password");
         return new SshAddress(
             user, host, port is null ? null : PublishSyntax.ParsePort(port).ToString(CultureInfo.InvariantCulture),
             path);
     }
+
+    public static bool IsHost(string text) =>
+        text is ['[', .. var literal, ']'] ? IsSafe(literal, ":") : IsSafe(text, "");
 
     private static bool IsSafe(string text, string extra) => text is [not '-', ..] && text.All(c =>
         char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' || extra.Contains(c, StringComparison.Ordinal));

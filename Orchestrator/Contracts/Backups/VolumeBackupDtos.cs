@@ -47,8 +47,19 @@ public sealed record BackupPolicyDto
     /// <summary>Write-only, for the cluster state. If absent, the stored passphrase is kept.</summary>
     public string? Passphrase { get; set; }
 
+    /// <summary>Read-only, and only for a single policy: the last check of the repository with its backups.</summary>
+    public RepositoryCheckDto? LastCheck { get; set; }
+
     /// <summary>Read-only: the volumes that the policy covers.</summary>
     public IReadOnlyList<BackupStatusDto>? Status { get; set; }
+}
+
+public sealed record RepositoryCheckDto
+{
+    public DateTimeOffset Time { get; set; }
+
+    /// <summary>Absent if the repository is intact.</summary>
+    public string? Error { get; set; }
 }
 
 public sealed record BackupRepositoryDto

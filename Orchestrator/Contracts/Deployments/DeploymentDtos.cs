@@ -123,6 +123,9 @@ public sealed record DeploymentStatusDto
     /// <summary>How to remedy the failure, if its cause is known.</summary>
     public string? Hint { get; set; }
 
+    /// <summary>After a failure: whether the stack has a revision to roll back to. Absent before version 0.6.</summary>
+    public bool? CanRollBack { get; set; }
+
     /// <summary>The number of the revision that has superseded this one.</summary>
     public ulong? Successor { get; set; }
 

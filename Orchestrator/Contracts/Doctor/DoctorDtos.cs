@@ -45,6 +45,16 @@ public sealed record ProblemDto
     [JsonPropertyName("NodeID")]
     public string? NodeId { get; set; }
 
+    public string? Stack { get; set; }
+
+    public string? Volume { get; set; }
+
+    /// <summary>The ID of the problem that explains this one, and is announced in its place.</summary>
+    public string? CausedBy { get; set; }
+
+    /// <summary>The names of the other services and volumes that it affects.</summary>
+    public IReadOnlyList<string>? Affects { get; set; }
+
     /// <summary>The time of its <c>problem.open</c> event; absent before that.</summary>
     public DateTimeOffset? OpenedAt { get; set; }
 }

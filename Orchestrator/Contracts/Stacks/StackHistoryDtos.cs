@@ -70,7 +70,7 @@ public sealed record StackChangeDto
     /// <summary><c>create</c>, <c>update</c> or <c>remove</c>.</summary>
     public string Action { get; set; } = "";
 
-    /// <summary>Only in the history.</summary>
+    /// <summary>Only in the history, and in the plan of a rollback.</summary>
     public IReadOnlyList<SpecChangeDto>? Fields { get; set; }
 
     /// <inheritdoc cref="DeploymentResultDto.Deferred"/>

@@ -107,6 +107,19 @@ public sealed record HookDeliveryDto
     public string? Error { get; set; }
 }
 
+/// <summary>The outcome of a test message to an event webhook.</summary>
+public sealed record HookTestDto
+{
+    /// <summary>The HTTP status code; absent if there was no HTTP response.</summary>
+    public int? Status { get; set; }
+
+    /// <summary>The first 512 bytes of the response; absent if it is empty.</summary>
+    public string? Body { get; set; }
+
+    /// <summary>Absent if the receiver has accepted the message.</summary>
+    public string? Error { get; set; }
+}
+
 /// <summary>The webhook payload: a CloudEvent 1.0.</summary>
 public sealed record CloudEventDto
 {

@@ -33,12 +33,15 @@ internal sealed class SnapshotPruning(
         var snapshots = _history.SnapshotsOf(member.Volume);
         if (OutdatedNode is { } node && ExpiredOf(member).Any())
             result = result with { Warning = $"old snapshots are kept until node {node.Hostname} is upgraded" };
-        var created = snapshots.Where(item => SnapshotNames.BelongsTo(item, member));
-        if (created.Any(item => _history.AcceptanceOf(member.Volume).IsEmptied(item)))
-            result = result with { Warning = EmptiedWarning(member) };
         var removed = snapshots.Where(item => call.Request.Forget.Contains(item.Id));
-        return result with { Snapshots = result.Snapshots.AddRange(removed) };
+        return WarnIfEmptied(result, member) with { Snapshots = result.Snapshots.AddRange(removed) };
     }
+
+    public ResticResult WarnIfEmptied(ResticResult result, BackupRun member) =>
+        _history.SnapshotsOf(member.Volume).Where(item => SnapshotNames.BelongsTo(item, member))
+            .Any(item => _history.AcceptanceOf(member.Volume).IsEmptied(item))
+            ? result with { Warning = EmptiedWarning(member) }
+            : result;
 
     private static string EmptiedWarning(BackupRun member) =>
         $"volume {member.Volume} has no files, so its earlier snapshots are kept. Restore one with --snapshot, or "

@@ -151,8 +151,6 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     private IEnumerable<StepCall> Prune()
     {
-        if (!_groupRuns.All(member => BackupPlanner.MayPrune(state, member)))
-            throw StorageException.Conflict("a restore is reading the repository");
         // Snapshots are listed only to apply a retention policy, or to detect that a volume has become empty.
         if (_groupRuns.Any(member => !member.Settings.Retention.KeepsAll || member.BytesDone == 0))
             foreach (var call in ListGroup(ResticOperation.List).Concat(ListSiblings()))
@@ -160,6 +158,14 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         if (HasFailed)
             yield break;
         var pruning = new SnapshotPruning(state, run, _groupRuns, _listings);
+        if (!_groupRuns.All(member => BackupPlanner.MayPrune(state, member)))
+        {
+            Result = _groupRuns.Aggregate(Result, pruning.WarnIfEmptied) with
+            {
+                Note = "the next backup removes old snapshots, because a restore is reading the repository",
+            };
+            yield break;
+        }
         foreach (var member in _groupRuns)
         {
             var call = pruning.CallFor(member);

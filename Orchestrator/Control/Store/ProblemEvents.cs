@@ -10,10 +10,15 @@ public static class ProblemEvents
     public const string Resolve = "resolve";
     public const string Cause = "cause";
     public const string Fix = "fix";
+    public const string Affects = "affects";
 
     internal static EventRule Rule { get; } = new([Open, Resolve], Emit);
 
     public static Attributes OfResolved(Attributes opened) => opened.Remove(Cause).Remove(Fix);
+
+    /// <summary>The names of the services and volumes that a problem affects, besides its own subject.</summary>
+    public static string[] AffectedOf(IReadOnlyDictionary<string, string> attributes) =>
+        attributes.GetValueOrDefault(Affects)?.Split(", ") ?? [];
 
     private static void Emit(EventBatch batch, Change change)
     {

@@ -24,19 +24,20 @@ public sealed class AccessRole(params IEnumerable<Permission>[] grants)
     /// <summary>A read-only web UI token.</summary>
     public static AccessRole WebUiViewer { get; } = new(Grant(
         Verb.Read, "config", "diagnosis", "event", "identity", "info", "log", "log-level", "namespace", "network",
-        "node", "overview", "route", "secret", "service", "task", "usage", "volume", "web-ui-session",
-        "web-ui-token"));
+        "node", "overview", "route", "secret", "service", "task", "usage", "volume", "volume-backup",
+        "web-ui-session", "web-ui-token"));
 
-    /// <summary>A writable web UI token in the browser, which makes changes through commands and terminals.</summary>
+    /// <summary>A writable web UI token in the browser, which makes changes through commands and terminals. The
+    /// preview of a rollback needs the permission for the rollback.</summary>
     public static AccessRole WebUiEditor { get; } =
-        new(WebUiViewer._grants, Grant(Verb.Create, "command", "exec"), HostAccess);
+        new(WebUiViewer._grants, Grant(Verb.Create, "command", "exec"), Grant(Verb.Rollback, "service"), HostAccess);
 
     /// <summary>A command that runs for a writable web UI token.</summary>
     public static AccessRole WebUiCommand { get; } = new(
         WebUiViewer._grants,
         Grant(Verb.Read, "api", "image"),
-        Grant(Verb.Create, "config", "network", "secret", "service"),
-        Grant(Verb.Update, "config", "node", "secret", "service"),
+        Grant(Verb.Create, "config", "exec", "network", "secret", "service", "volume-backup"),
+        Grant(Verb.Update, "config", "node", "secret", "service", "volume", "volume-backup"),
         Grant(Verb.Delete, "config", "network", "node", "secret", "service"),
         Grant(Verb.Plan, "service"),
         Grant(Verb.Rollback, "service"),

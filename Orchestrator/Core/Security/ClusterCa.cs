@@ -8,14 +8,15 @@ namespace Orchestrator.Core.Security;
 /// <summary>Bootstraps trust in the cluster's CA from a join token.</summary>
 public static class ClusterCa
 {
+    private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(40);
+
     /// <summary>Fetches the CA certificate from an unverified manager, and checks it against the digest in the token,
     /// which is not sent. Later requests need a new connection, verified against this CA.</summary>
     /// <param name="manager"><c>https://ip:port</c></param>
     /// <exception cref="PeerException">unreachable, not a manager, or not the token's cluster</exception>
     public static async Task<X509Certificate2> FetchAsync(Uri manager, JoinToken token, CancellationToken ct)
     {
-        using var client = ClusterConnector.Unverified().CreateClient(
-            ClusterConnector.ConnectTimeout + TimeSpan.FromSeconds(1), PemText.MaxLength);
+        using var client = ClusterConnector.ForFetchingCa().CreateClient(FetchTimeout, PemText.MaxLength);
         client.BaseAddress = manager;
         var ca = await GetAsync(client, ct);
         if (token.IsFor(ca))

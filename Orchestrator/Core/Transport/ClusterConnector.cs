@@ -14,6 +14,9 @@ public sealed class ClusterConnector
     /// <summary>For the TCP connection and the handshake together.</summary>
     public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(4);
 
+    /// <summary>A user waits for a join, and no loop retries it.</summary>
+    private static readonly TimeSpan JoinHandshakeTimeout = TimeSpan.FromSeconds(30);
+
     private static readonly TimeSpan MinPing = TimeSpan.FromSeconds(1);
 
     private readonly Func<Action<PeerException>, SslClientAuthenticationOptions> _createOptions;
@@ -22,6 +25,9 @@ public sealed class ClusterConnector
         _createOptions = createOptions;
 
     private Action<Socket>? OnConnected { get; init; }
+
+    /// <summary>The time for the handshake alone, after the TCP connection; null if both share one timeout.</summary>
+    private TimeSpan? HandshakeTimeout { get; init; }
 
     public static ClusterConnector ForNode(LiveIdentity identity, TimeProvider clock) => new(onRejected =>
     {
@@ -37,7 +43,11 @@ public sealed class ClusterConnector
 
     /// <summary>Connects as a joining host, which knows the CA but has no certificate.</summary>
     public static ClusterConnector ForJoining(X509Certificate2 ca, TimeProvider clock) =>
-        new(onRejected => TlsPolicy.ForJoining(ca, clock, onRejected));
+        new(onRejected => TlsPolicy.ForJoining(ca, clock, onRejected)) { HandshakeTimeout = JoinHandshakeTimeout };
+
+    /// <summary>Connects as a joining host that does not know the CA yet.</summary>
+    public static ClusterConnector ForFetchingCa() =>
+        new(_ => TlsPolicy.Unverified()) { HandshakeTimeout = JoinHandshakeTimeout };
 
     public static ClusterConnector Unverified() => new(_ => TlsPolicy.Unverified());
 
@@ -51,7 +61,7 @@ public sealed class ClusterConnector
         UseProxy = false,
         UseCookies = false,
         AllowAutoRedirect = false,
-        ConnectTimeout = ConnectTimeout + TimeSpan.FromSeconds(1),
+        ConnectTimeout = ConnectTimeout + (HandshakeTimeout ?? TimeSpan.Zero) + TimeSpan.FromSeconds(1),
         // The handler takes a connected SslStream as it is.
         ConnectCallback = async (context, ct) => await ConnectAsync(
             context.DnsEndPoint, connectTimeout ?? ConnectTimeout, ct),
@@ -112,9 +122,15 @@ public sealed class ClusterConnector
         PeerException? rejection = null;
         var options = _createOptions(problem => rejection = problem);
         var peer = $"{manager.Host}:{manager.Port}";
+        var isConnected = false;
         try
         {
-            return await HandshakeAsync(manager, options, timeout.Token);
+            var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+            await socket.ConnectOrDisposeAsync(manager, timeout.Token);
+            isConnected = true;
+            if (HandshakeTimeout is { } handshakeLimit)
+                timeout.CancelAfter(limit = handshakeLimit);
+            return await HandshakeAsync(socket, options, timeout.Token);
         }
         catch (SocketException e)
         {
@@ -122,9 +138,10 @@ public sealed class ClusterConnector
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
+            var cause = isConnected ? "it accepts connections, but may be overloaded: " : "";
             throw new PeerException(
                 PeerProblem.Unreachable,
-                $"cannot reach the manager at {peer}: no response within {limit.TotalSeconds:0.#} s", e);
+                $"cannot reach the manager at {peer}: {cause}no response within {limit.TotalSeconds:0.#} s", e);
         }
         catch (Exception e) when (e is AuthenticationException or IOException)
         {
@@ -136,10 +153,8 @@ public sealed class ClusterConnector
     }
 
     private async Task<SslStream> HandshakeAsync(
-        DnsEndPoint manager, SslClientAuthenticationOptions options, CancellationToken ct)
+        Socket socket, SslClientAuthenticationOptions options, CancellationToken ct)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        await socket.ConnectOrDisposeAsync(manager, ct);
         var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
         try
         {

@@ -127,7 +127,7 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
         Folder = Folder,
         AllowsTemplates = false,
         FixedAddress = connection.Address,
-        ReadFile = path => files.TryGetValue(path, out var content)
+        ReadFile = path => files.TryGetValue(Path.GetFullPath(path, Folder), out var content)
             ? content
             : throw new FileNotFoundException($"{path.TrimStart('/')} is missing: add it to the files"),
         Clock = time,

@@ -26,10 +26,11 @@ internal sealed class EventFilter(FilterSet filters, bool tasks)
         && Kinds.All(kind => filters.Any(kind, value => MatchesObject(dto, kind, value)));
 
     /// <summary>Matches a filter such as <c>service=web</c>. It selects the events of that service, and the task and
-    /// problem events whose attribute <c>service</c> names it.</summary>
+    /// problem events whose attribute <c>service</c> or <c>affects</c> names it.</summary>
     private static bool MatchesObject(EventDto dto, string kind, string value) => kind == dto.Type
         ? MatchesName(value, dto.Actor)
-        : dto.Type is TaskType or ProblemEvents.Type && dto.Actor.Attributes.GetValueOrDefault(kind) == value;
+        : dto.Type is TaskType or ProblemEvents.Type && (dto.Actor.Attributes.GetValueOrDefault(kind) == value
+            || (kind == "service" && ProblemEvents.AffectedOf(dto.Actor.Attributes).Contains(value)));
 
     private static bool MatchesName(string value, EventActorDto actor) =>
         actor.Id.StartsWith(value, StringComparison.Ordinal)

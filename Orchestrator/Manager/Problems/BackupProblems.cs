@@ -15,7 +15,7 @@ internal static class BackupProblems
         var catalog = new BackupCatalog(state);
         var restoreProblems = catalog.Runs.Select(runs => OfRestore([.. runs], now)).OfType<Problem>();
         var repositoryProblems = RepositoryChecks.All(state).Select(OfRepository).OfType<Problem>();
-        return OfPolicies(catalog, now).Concat(restoreProblems).Concat(repositoryProblems);
+        return OfPolicies(state, catalog, now).Concat(restoreProblems).Concat(repositoryProblems);
     }
 
     /// <param name="runs">the backups and restores of one volume, oldest first</param>
@@ -47,6 +47,7 @@ internal static class BackupProblems
         return new Problem(ProblemKind.Backup, subject, finding)
         {
             Namespace = failed.Namespace, MayBeTransient = false, IsCritical = partialImport is not null,
+            Volume = failed.Volume,
         };
     }
 
@@ -64,10 +65,11 @@ internal static class BackupProblems
         return new Problem(ProblemKind.Backup, subject, finding)
         {
             Namespace = policy.IsCluster ? null : policy.Namespace, MayBeTransient = false, IsCritical = true,
+            Volume = policy.IsCluster ? null : volume,
         };
     }
 
-    private static IEnumerable<Problem> OfPolicies(BackupCatalog catalog, DateTimeOffset now)
+    private static IEnumerable<Problem> OfPolicies(StateSnapshot state, BackupCatalog catalog, DateTimeOffset now)
     {
         foreach (var policy in catalog.Policies)
             foreach (var status in catalog.StatusOf(policy, now))
@@ -78,9 +80,16 @@ internal static class BackupProblems
                 yield return new Problem(ProblemKind.Backup, subject, finding)
                 {
                     Namespace = policy.IsCluster ? null : policy.Namespace, MayBeTransient = false,
+                    Volume = policy.IsCluster ? null : status.Volume,
+                    LostNode = policy.IsCluster ? null : LostNodeOf(state, policy.Namespace, status.Volume),
                 };
             }
     }
+
+    private static NodeId? LostNodeOf(StateSnapshot state, string ns, string volume) =>
+        BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] && state.Node(copy.NodeId) is { IsReady: false }
+            ? copy.NodeId
+            : null;
 
     private static Finding? FindingOf(BackupPolicy policy, BackupStatus status)
     {

@@ -16,11 +16,11 @@ internal static class ClusterProblems
             CredentialProblems.OfCa(state, now), BackupProblems.Of(state, now), TrafficProblems.Of(state),
             KillProblems.Of(state, now), PlacementProblems.Of(state, now), WebhookProblems.Of(state, now),
         ];
-        return
-        [
-            .. parts.SelectMany(part => part).OrderByDescending(problem => problem.IsCritical)
-                .ThenBy(problem => problem.Kind).ThenBy(problem => problem.Subject, StringComparer.Ordinal)
-                .DistinctBy(problem => problem.Id),
-        ];
+        var problems = InOrder(parts.SelectMany(part => part)).DistinctBy(problem => problem.Id).ToList();
+        return [.. InOrder(ProblemCauses.Link(state, problems))];
     }
+
+    private static IEnumerable<Problem> InOrder(IEnumerable<Problem> problems) => problems
+        .OrderByDescending(problem => problem.IsCritical).ThenBy(problem => problem.Kind)
+        .ThenBy(problem => problem.Subject, StringComparer.Ordinal);
 }

@@ -22,14 +22,17 @@ internal static class KillProblems
             && MemoryOf(state.SpecOf(task).Template.Resources) == MemoryOf(resources));
         if (killed is null)
             return null;
-        var (limit, arguments) = (MemoryOf(resources).Limit, ServiceProblems.ArgumentsOf(service));
+        var limit = MemoryOf(resources).Limit;
+        var doubled = 2 * (limit >> 20); // MiB
         var finding = new Finding(Severity.Warn, ServiceProblems.Check,
             $"a process of service {ServiceProblems.NameOf(service)} was killed for lack of memory",
             limit > 0
                 ? $"{state.NameOf(killed)} has a limit of {Amounts.OfBytes(limit)}"
                 : $"the node of {state.NameOf(killed)} ran out of memory",
             limit > 0
-                ? $"run swarmnet service update --limit-memory {2 * (limit >> 20)}m {arguments}"
+                ? ServiceAdvice.Set(
+                    service, $"--limit-memory {doubled}m", $"\"deploy.resources.limits.memory: {doubled}M\"",
+                    $"\"resources.limits.memory: {doubled}Mi\"")
                 : "see swarmnet top -A, and set --reserve-memory and --limit-memory for the largest services");
         return Problem.Of(ProblemKind.OutOfMemory, service, finding) with { MayBeTransient = false };
 
@@ -48,12 +51,14 @@ internal static class KillProblems
             grace <= TimeSpan.Zero || container.StopSignal.ToUpperInvariant() is "SIGKILL" or "KILL" or "9";
         if (isKillIntended || SettingsOf(state.SpecOf(last.Task).Template.Container) != SettingsOf(container))
             return null;
-        var (init, arguments) = (container.Init == true ? "" : " --init", ServiceProblems.ArgumentsOf(service));
+        var (initFlag, initKey) = container.Init == true ? ("", "") : ("--init ", "\"init: true\" and ");
+        var seconds = $"{Math.Max(60, 2 * grace.TotalSeconds):0}";
         var finding = new Finding(Severity.Warn, ServiceProblems.Check,
             $"a task of service {ServiceProblems.NameOf(service)} was killed at the end of its stop grace period",
             $"{state.NameOf(last.Task)} did not exit within {grace.TotalSeconds:0} s, so it may have lost work",
-            "make the program exit on its stop signal, or run swarmnet service update"
-            + $"{init} --stop-grace-period {Math.Max(60, 2 * grace.TotalSeconds):0}s {arguments}");
+            "make the program exit on its stop signal, or " + ServiceAdvice.Set(
+                service, $"{initFlag}--stop-grace-period {seconds}s", $"{initKey}\"stop_grace_period: {seconds}s\"",
+                $"\"terminationGracePeriodSeconds: {seconds}\""));
         return Problem.Of(ProblemKind.GracePeriod, service, finding) with { MayBeTransient = false };
 
         static (TimeSpan?, string, bool?) SettingsOf(ContainerSpec spec) =>

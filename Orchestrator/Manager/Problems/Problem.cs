@@ -33,14 +33,9 @@ internal enum ProblemKind
 /// <param name="Finding">the description; its severity decides the exit code of <c>doctor</c></param>
 internal sealed record Problem(ProblemKind Kind, string Subject, Finding Finding)
 {
-    public string Id => $"{KindName}/{Subject}";
+    public string Id => IdOf(Kind, Subject);
 
-    public string KindName => Kind switch
-    {
-        ProblemKind.OutOfMemory => "out-of-memory",
-        ProblemKind.GracePeriod => "grace-period",
-        _ => Kind.ToString().ToLowerInvariant(),
-    };
+    public string KindName => NameOf(Kind);
 
     /// <summary>True for a current outage, false for a risk.</summary>
     public bool IsCritical { get; init; } = Finding.Severity == Severity.Error;
@@ -57,6 +52,25 @@ internal sealed record Problem(ProblemKind Kind, string Subject, Finding Finding
 
     public Node? Node { get; init; }
 
+    public string? Stack { get; init; }
+
+    public string? Volume { get; init; }
+
+    /// <summary>The unavailable node that the problem's service or volume waits for.</summary>
+    public NodeId? LostNode { get; init; }
+
+    /// <summary>The outage of another service can cause such a problem.</summary>
+    public bool MayBeEffect { get; init; } = Kind is ProblemKind.Service or ProblemKind.Job;
+
+    /// <summary>The problem that explains this one, and is announced in its place.</summary>
+    public string? CauseId { get; init; }
+
+    /// <summary>The names of other services and volumes. They are in the problem's namespace, or the default one.
+    /// </summary>
+    public ImmutableArray<string> Affects { get; init; } = [];
+
+    public static string IdOf(ProblemKind kind, string subject) => $"{NameOf(kind)}/{subject}";
+
     public static string SeverityOf(bool isCritical) => isCritical ? "critical" : "warning";
 
     public static Problem Of(ProblemKind kind, Node node, Finding finding) =>
@@ -64,4 +78,11 @@ internal sealed record Problem(ProblemKind Kind, string Subject, Finding Finding
 
     public static Problem Of(ProblemKind kind, Service service, Finding finding) =>
         new(kind, service.UniqueName!, finding) { Service = service, Namespace = service.Namespace };
+
+    private static string NameOf(ProblemKind kind) => kind switch
+    {
+        ProblemKind.OutOfMemory => "out-of-memory",
+        ProblemKind.GracePeriod => "grace-period",
+        _ => kind.ToString().ToLowerInvariant(),
+    };
 }

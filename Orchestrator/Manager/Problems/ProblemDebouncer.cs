@@ -14,8 +14,10 @@ internal sealed class ProblemDebouncer
 
     private const int MaxChanges = 100;
     private const int MaxTextLength = 600;
+    private const int MaxAffected = 200;
 
     private readonly Dictionary<string, Observation> _observed = new(StringComparer.Ordinal);
+    private readonly ProblemEffects _effects = new();
 
     /// <returns>the changes to the stored problems, and when the next delay ends</returns>
     public (ImmutableArray<Change> Changes, DateTimeOffset? Due) Decide(
@@ -23,21 +25,24 @@ internal sealed class ProblemDebouncer
     {
         var stored = state.All(StoredKinds.Problems);
         var (changes, delays) = (new List<Change?>(), new List<DateTimeOffset>());
+        _effects.Observe(state, problems, now);
         foreach (var problem in problems)
             changes.Add(ObservePresent(problem, stored.GetValueOrDefault(problem.Id), now, delays));
-        foreach (var id in _observed.Keys.Union(stored.Keys).Except(problems.Select(problem => problem.Id)).ToList())
+        var present = problems.Select(problem => problem.Id).Concat(_effects.UnresolvedCauses());
+        foreach (var id in _observed.Keys.Union(stored.Keys).Except(present).ToList())
             changes.Add(ObserveAbsent(id, stored.GetValueOrDefault(id), now, delays));
         return ([.. changes.OfType<Change>().Take(MaxChanges)], delays.Count > 0 ? delays.Min() : null);
     }
 
     private Change? ObservePresent(Problem problem, OpenProblem? open, DateTimeOffset now, List<DateTimeOffset> delays)
     {
-        var isNew = open is null || (problem.IsCritical && !open.IsCritical);
+        var isNew = open is null || (problem.IsCritical && !open.IsCritical) || AffectsMore(problem, open);
         var since = isNew ? _observed.GetValueOrDefault(problem.Id)?.NewSince ?? now : (DateTimeOffset?)null;
         _observed[problem.Id] = new Observation(since, AbsentSince: null);
-        if (since is null)
+        if (since is null || _effects.IsExplained(problem))
             return null;
-        var due = since.Value + (problem.MayBeTransient ? OpenDelay : TimeSpan.Zero);
+        var mayBeTransient = problem.MayBeTransient || (open is not null && !problem.Affects.IsEmpty);
+        var due = since.Value + (mayBeTransient ? OpenDelay : TimeSpan.Zero);
         if (due <= now)
             return open is null
                 ? Change.Create(RowOf(problem, ObjectMeta.New(now)))
@@ -45,6 +50,9 @@ internal sealed class ProblemDebouncer
         delays.Add(due);
         return null;
     }
+
+    private static bool AffectsMore(Problem problem, OpenProblem open) =>
+        problem.Affects.Take(MaxAffected).Except(ProblemEvents.AffectedOf(open.Attributes)).Any();
 
     private Change? ObserveAbsent(string id, OpenProblem? open, DateTimeOffset now, List<DateTimeOffset> delays)
     {
@@ -70,7 +78,10 @@ internal sealed class ProblemDebouncer
             ("service", problem.Service?.Spec.Name), ("node", problem.Node?.Description.Hostname),
             (ClusterEvent.NamespaceAttribute, problem.Namespace),
         ];
-        return StringMap.Empty.AddRange(attributes.Where(pair => pair.Value is { Length: > 0 }).Select(pair =>
+        var affected = problem.Affects.IsEmpty
+            ? StringMap.Empty
+            : StringMap.Empty.Add(ProblemEvents.Affects, string.Join(", ", problem.Affects.Take(MaxAffected)));
+        return affected.AddRange(attributes.Where(pair => pair.Value is { Length: > 0 }).Select(pair =>
             KeyValuePair.Create(
                 pair.Name, pair.Value!.Length > MaxTextLength ? pair.Value[..MaxTextLength] + "…" : pair.Value)));
     }
@@ -80,6 +91,6 @@ internal sealed class ProblemDebouncer
         Id = problem.Id, Meta = meta, IsCritical = problem.IsCritical, Attributes = AttributesOf(problem),
     };
 
-    /// <param name="NewSince">since when the problem has been new, or newly critical</param>
+    /// <param name="NewSince">since when the problem has been new, newly critical, or has affected more</param>
     private sealed record Observation(DateTimeOffset? NewSince, DateTimeOffset? AbsentSince);
 }

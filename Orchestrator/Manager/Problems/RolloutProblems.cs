@@ -43,7 +43,7 @@ internal static class RolloutProblems
             + (canRollBack ? $", or run swarmnet stack rollback {stack}{flag}" : ""));
         return new Problem(ProblemKind.Deployment, Namespaces.Qualify(revision.Namespace, stack), finding)
         {
-            Namespace = revision.Namespace, MayBeTransient = false,
+            Namespace = revision.Namespace, Stack = stack, MayBeTransient = false,
         };
     }
 

@@ -38,7 +38,9 @@ internal sealed class RouteHealth(StateSnapshot state, Service service, DateTime
 
     private string Name => ServiceProblems.ArgumentsOf(service);
 
-    private string SetPortRemedy => $"set the port with swarmnet service update --domain-port PORT {Name}";
+    private string SetPortRemedy => ServiceAdvice.Set(
+        service, $"{GatewayOptions.Port.Flag} PORT", $"the label \"{GatewayOptions.Port.Label}: PORT\"",
+        "a containerPort");
 
     public int[] PortsOf(HttpRoute route)
     {
@@ -96,7 +98,8 @@ internal sealed class RouteHealth(StateSnapshot state, Service service, DateTime
             return new(RouteDto.PortUnknown, "the image determines no port, and no task was seen listening on an "
                 + "address other than loopback", $"let the program listen on 0.0.0.0, or {SetPortRemedy}");
         return state.ScaledSpecOf(service).Mode is { Kind: ModeKind.Replicated, Replicas: 0 }
-            ? new(RouteDto.NoReadyTask, "the service has 0 replicas", $"swarmnet service update --replicas 1 {Name}")
+            ? new(RouteDto.NoReadyTask, "the service has 0 replicas",
+                ServiceAdvice.Set(service, "--replicas 1", "\"deploy.replicas: 1\"", "\"replicas: 1\""))
             : new(RouteDto.NoReadyTask, "no task is running and ready", $"see swarmnet service ps {Name}");
     }
 
@@ -141,9 +144,8 @@ internal sealed class RouteHealth(StateSnapshot state, Service service, DateTime
         string[] hosts = [.. reports[GatewayOptions.NameOf(route)]];
         return hosts.Length == 0 ? null : new(
             RouteDto.Failing, $"the latest requests through {RouteProblems.Names(hosts)} have all failed or timed out",
-            $"see swarmnet service logs {Name}" + (service.PreviousRevision is null
-                ? ""
-                : $"; to undo the last update, run swarmnet service rollback {Name}"));
+            $"see swarmnet service logs {Name}"
+            + (ServiceAdvice.Rollback(state, service, now) is { } rollback ? $"; {rollback}" : ""));
     }
 
     /// <summary>Version 0.2 stored the domain label without moving the tasks to the ingress network.</summary>

@@ -23,7 +23,8 @@ internal static class RouteProblems
                 var backend = gateway.Value.HasNodes ? health.OfBackend(route) : gateway.Value.Of(service, route);
                 if (backend is { Status: not (RouteDto.NoReadyTask or RouteDto.Maintenance) })
                     yield return Problem.Of(
-                        ProblemKind.Route, service, OfBackend([GatewayOptions.NameOf(route)], service, backend));
+                        ProblemKind.Route, service, OfBackend([GatewayOptions.NameOf(route)], service, backend))
+                        with { MayBeEffect = backend.Status == RouteDto.Failing };
                 if (health.OfCertificate(route) is { Status: RouteDto.CertificateFailed } certificate)
                     yield return new Problem(
                         ProblemKind.Certificate, route.Host, OfCertificate(route, certificate))
@@ -35,7 +36,7 @@ internal static class RouteProblems
     }
 
     public static Finding OfBackend(string[] routes, Service service, RouteProblem problem) => new(
-        problem.Status is RouteDto.Maintenance or RouteDto.Failing ? Severity.Warn : Severity.Error, Check,
+        problem.Status is RouteDto.Maintenance ? Severity.Warn : Severity.Error, Check,
         $"{Names(routes)} of service {service.UniqueName}: {problem.Status}", problem.Cause, problem.Remedy);
 
     public static Finding OfCertificate(HttpRoute route, RouteProblem problem) => new(

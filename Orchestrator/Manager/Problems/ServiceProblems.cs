@@ -84,7 +84,22 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
                 SanitizedText.Of(crashLoop), DebugHint(service));
         if (finding is null)
             return null;
-        return Problem.Of(ProblemKind.Service, service, finding) with { IsCritical = ready == 0 };
+        return Problem.Of(ProblemKind.Service, service, finding) with
+        {
+            IsCritical = ready == 0, LostNode = crashLoop is null ? LostNodeOf(service, slots) : null,
+        };
+    }
+
+    /// <returns>null unless each unready replica is on a lost node, or has found no node since it was</returns>
+    private NodeId? LostNodeOf(Service service, List<IGrouping<TaskSlot, ServiceTask>> slots)
+    {
+        var placed = state.TasksOf(service.Id).Values.Where(task => task.NodeId is not null)
+            .ToLookup(task => task.SlotKey);
+        var last = slots.Where(slot => !slot.Any(IsReady))
+            .Select(slot => placed[slot.Key].MaxBy(task => task.Meta.CreatedAt)).ToList();
+        return last.TrueForAll(task => task is not null && state.Node(task.NodeId) is { IsReady: false })
+            ? last.FirstOrDefault()?.NodeId
+            : null;
     }
 
     /// <returns>null unless an unready replica is stuck, or has had no task for too long</returns>
@@ -104,7 +119,9 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private Finding? OfUnmetConstraint(Service service, IEnumerable<ServiceTask> tasks) =>
         tasks.Select(UnmetConstraintOf).FirstOrDefault(reason => reason is not null) is { } unmet
             ? new(Severity.Warn, Check, $"service {NameOf(service)} could not start again",
-                SanitizedText.Of(unmet), $"change the constraint with swarmnet service update {ArgumentsOf(service)}")
+                SanitizedText.Of(unmet), ServiceAdvice.Set(
+                    service, "--constraint-rm CONSTRAINT", "other \"deploy.placement.constraints\"",
+                    "another nodeSelector or affinity"))
             : null;
 
     /// <summary>For a task with data that keeps running only because no other node could take it. Its node no longer
@@ -227,9 +244,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private static string ExplainHint(Service service) => $"see swarmnet explain service {ArgumentsOf(service)}";
 
-    private static string DebugHint(Service service) =>
+    private string DebugHint(Service service) =>
         $"see the task's last output: swarmnet explain service {ArgumentsOf(service)}"
-        + (service.PreviousRevision is null
-            ? ""
-            : $"\nto undo the last update, run swarmnet service rollback {ArgumentsOf(service)}");
+        + (ServiceAdvice.Rollback(state, service, now) is { } rollback ? $"\n{rollback}" : "");
 }

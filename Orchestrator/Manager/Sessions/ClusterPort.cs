@@ -13,7 +13,7 @@ public static partial class ClusterPort
 {
     private const int StreamsPerNode = 1000;
 
-    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(15);
 
     public static void Listen(ListenOptions listen, LiveIdentity identity, TimeProvider clock, ILogger logger)
     {

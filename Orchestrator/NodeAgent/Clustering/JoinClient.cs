@@ -17,7 +17,7 @@ public sealed class JoinClient(TimeProvider clock)
 
     /// <summary>A join needs two connections and a Raft commit, and no loop retries it. An unreachable manager still
     /// fails sooner, by the connect timeout.</summary>
-    private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromMinutes(1);
 
     private const int MaxResponseBytes = 64 * 1024;
 

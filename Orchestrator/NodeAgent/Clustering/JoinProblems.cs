@@ -19,7 +19,7 @@ internal static class JoinProblems
         OperationCanceledException => new JoinException(
             JoinFailure.Unreachable,
             $"the manager at {manager} did not respond within {waited.TotalSeconds:0} s: "
-            + "check the address, the port and the firewalls between the hosts",
+            + "it may be overloaded, so try again, and see its log",
             error),
         HttpRequestException or IOException or InvalidDataException => new JoinException(
             JoinFailure.NotAManager, $"the server at {manager} did not respond as a manager: {error.Message}", error),

@@ -277,6 +277,10 @@ internal static class DocumentedRoutes
         {
             Parameters = [WebhookId], Response = RouteBody.Of(WireJson.Default.IReadOnlyListHookDeliveryDto), Errors = [404],
         },
+        new("POST /hooks/{id}/test", "testEventWebhook", "Send a test message to an event webhook")
+        {
+            Parameters = [WebhookId], Response = RouteBody.Of(WireJson.Default.HookTestDto), Errors = [404],
+        },
         new("POST /hooks/{id}/redeliver", "redeliverEvents", "Send events to an event webhook again")
         {
             Description = "Exactly one of `place` and `from` is required.",

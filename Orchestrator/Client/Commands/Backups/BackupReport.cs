@@ -1,4 +1,5 @@
 using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Backups;
 
@@ -64,14 +65,21 @@ internal static class BackupReport
         string?[] secrets = [repository.PasswordSecret, repository.AccessKeySecret, repository.SecretKeySecret];
         text.List("Secrets", secrets.OfType<string>());
         text.Line("Consistency", policy.Consistency);
-        text.Line("Command", policy.Command is { } words ? Quoted(words) : null);
-        text.Line("Restore command", policy.RestoreCommand is [_, ..] restore ? Quoted(restore) : null);
+        if (DumpPreset.NameOf(policy.Command, policy.RestoreCommand) is { } preset)
+            text.Line("Dump", preset);
+        else
+        {
+            text.Line("Command", policy.Command is { } words ? Quoted(words) : null);
+            text.Line("Restore command", policy.RestoreCommand is [_, ..] restore ? Quoted(restore) : null);
+        }
         text.Line("Members", policy.Members == "one" ? "one that is ready" : null);
         text.Line("Max downtime", policy.MaxDowntime is { } limit ? DurationSyntax.Format(limit) : null);
         text.Line("Schedule", policy.Schedule is { } cron ? $"{cron} ({policy.TimeZone ?? "UTC"})" : "manual");
         text.Line("Keep", rules.Length > 0 ? rules : "all snapshots");
         if (policy.Status is [{ NextBackup: { } next }, ..])
             text.Line("Next backup", $"in {Ages.Describe(next - now).ToLowerInvariant()}");
+        if (policy.LastCheck is { } check)
+            text.Line("Last check", $"{Ages.Ago(check.Time, now)}: {check.Error ?? "intact"}");
         foreach (var status in policy.Status ?? [])
             text.Line("Last backup",
                 Summary(status, now) + (status.Volume == policy.Volume ? "" : $": {status.Volume}"));

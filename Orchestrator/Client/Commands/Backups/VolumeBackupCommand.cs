@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Orchestrator.Client.Commands.Recovery;
 using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Backups;
 
@@ -17,6 +18,7 @@ internal static class VolumeBackupCommand
         Examples =
         [
             "swarmnet volume backup --repository /mnt/backups --password-secret restic --schedule @daily shop_data",
+            "swarmnet volume backup --dump postgres shop_data",
             "swarmnet volume backup shop_data",
             "swarmnet volume backup --cluster --like shop_data --passphrase-file /root/passphrase",
         ],
@@ -40,6 +42,7 @@ internal static class VolumeBackupCommand
         Flag.Text("--schedule", "Cron expression, such as '30 2 * * *' or @daily; '' for manual backups only", "cron"),
         Flag.Text("--time-zone", "Time zone of the schedule (default UTC)", "zone"),
         Flag.Text("--consistency", "stop the tasks (default), run a dump command, or copy live", "stop|command|live"),
+        Flag.Text("--dump", "Dump and restore this database with the tools of its image", "postgres|mariadb|mongodb"),
         Flag.Text("--command", "Dump command that runs in the task and writes to standard output", "command"),
         Flag.Text("--restore-command", "Command that reads a dump from standard input; '' removes it", "command"),
         Flag.Text("--members", "Dump all members of a slot template (default), or one that is ready", "all|one"),
@@ -110,6 +113,21 @@ internal static class VolumeBackupCommand
                 + "outside the cluster. To test the policy, run this command again without its flags.");
     }
 
+    /// <returns>null for a command that no flag sets</returns>
+    private static (IReadOnlyList<string>? Dump, IReadOnlyList<string>? Restore) CommandsOf(Invocation cli)
+    {
+        var restore = cli.Text("--restore-command") is { } text
+            ? cli.Read("--restore-command", text, ShellWords.SplitPosix)
+            : null;
+        var command = RepositoryFlags.Command(cli);
+        if (cli.Choice("--dump", DumpPreset.Names) is not { } name)
+            return (command, restore);
+        if ((command ?? restore) is not null)
+            throw CliException.Usage("--dump replaces --command and --restore-command: remove either it or them");
+        var preset = DumpPreset.Find(name)!;
+        return (preset.Command, preset.RestoreCommand);
+    }
+
     /// <summary>A setting without a flag keeps its old value. With <c>--like</c>, the repository, schedule and
     /// retention come from the other volume's policy instead.</summary>
     private static async Task<BackupPolicyDto> ApplyFlagsAsync(
@@ -119,16 +137,13 @@ internal static class VolumeBackupCommand
         if (like is "")
             throw CliException.Usage("--like is empty");
         var basePolicy = like is null ? old : await cli.Api.GetBackupPolicyAsync(like, ct);
-        var command = RepositoryFlags.Command(cli);
+        var (command, restore) = CommandsOf(cli);
         var consistency = cli.Choice("--consistency", "stop", "command", "live")
             ?? (command is null ? old.Consistency : "command");
         var schedule = cli.Text("--schedule") ?? basePolicy.Schedule;
         var members = cli.Choice("--members", "all", "one");
         if (members == "one")
             await cli.Api.RequireBackupFeatureAsync("--members one", ct);
-        var restore = cli.Text("--restore-command") is { } text
-            ? cli.Read("--restore-command", text, ShellWords.SplitPosix)
-            : null;
         if (restore is [_, ..])
             await cli.Api.RequireBackupFeatureAsync("--restore-command", ct);
         // The manager keeps a stored command that the request omits. But a volume such as db-1 that only inherits the

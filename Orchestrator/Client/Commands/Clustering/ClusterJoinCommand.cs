@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Commands.Clustering;
 internal static class ClusterJoinCommand
 {
     /// <summary>A joining manager waits for a leader that has registered it.</summary>
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(2);
 
     public static CliCommand Build() => new("join", "Join this host to a cluster.", RunAsync)
     {

@@ -46,7 +46,7 @@ internal static class ContextChanges
 
     private static Option[] Settings() =>
     [
-        Flag.List("--host", "Manager as tcp://HOST:PORT (repeat for failover), ssh:// or unix://", "address"),
+        Flag.List("--host", "Manager as tcp://HOST:PORT or ssh:// (repeat for failover), or unix://", "address"),
         Flag.Text("--ca-cert", "CA certificate of the cluster's API, in PEM format", "file"),
         Flag.Text("--cert", "Client certificate in PEM format; needs --key", "file"),
         Flag.Text("--key", "Private key of the client certificate", "file"),
@@ -105,6 +105,8 @@ internal static class ContextChanges
             throw CliException.Usage("a context has one credential: use either --token-file, or --cert and --key");
         if ((certificate ?? key ?? token) is not null)
             saved = saved.WithoutCredential() with { Certificate = certificate, Key = key, Token = token };
+        if (cli.Has("--host")) // the new hosts may belong to another cluster
+            saved = saved with { Managers = null, LastFailover = null };
         try
         {
             return (saved with

@@ -59,22 +59,28 @@ internal static class ContextListing
     {
         var names = cli.Arguments.Count > 0 ? cli.Arguments : Current(cli).Split(',');
         ObjectView.Write(
-            cli.Out, [.. names.Select(name => Describe(name, Read(cli, name)))], TemplateSchema.Open,
+            cli.Out, [.. names.Select(name => Describe(cli, name, Read(cli, name)))], TemplateSchema.Open,
             cli.Text("--format"));
         return Task.FromResult(ExitCode.Ok);
     }
 
-    private static JsonObject Describe(string name, ClusterContext saved) => new()
+    private static JsonObject Describe(Invocation cli, string name, ClusterContext saved) => new()
     {
         ["Name"] = name,
         ["Description"] = saved.Description ?? "",
         ["Hosts"] = new JsonArray([.. saved.Hosts.Select(host => JsonValue.Create(host))]),
+        ["SshManagers"] = new JsonArray([.. SshManagersOf(cli, name, saved).Select(host => JsonValue.Create(host))]),
         ["Namespace"] = saved.Namespace ?? "",
         ["Credential"] = CredentialOf(saved),
         ["ExpiresAt"] = (saved.Login?.ExpiresAt ?? saved.CertificateExpiry())?.UtcDateTime
             .ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) ?? "",
         ["CaCertificate"] = saved.CaCertificate ?? "",
     };
+
+    private static IEnumerable<string> SshManagersOf(Invocation cli, string name, ClusterContext saved) =>
+        name != ContextStore.Default && saved.UsesSsh
+            ? new SshManagers(cli.Context, name, saved, default).Addresses.Select(address => address.ToString())
+            : [];
 
     private static string CredentialOf(ClusterContext saved) => saved switch
     {

@@ -2,6 +2,7 @@ using System.Net;
 using Orchestrator.Client.Commands.Clustering;
 using Orchestrator.Client.Commands.Info;
 using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Contexts;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
 
@@ -72,11 +73,38 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
         await CheckFirewallsAsync(existingCluster, nodes, planner, ct);
         var manager = namedManager ?? bootstrapHost; // null if the selected context already reaches the cluster
         var context = manager is null || cli.IsOn(NoContext) ? null : ContextFor(manager, nodes.Count);
+        var sshContext = context?.Name ?? SelectedSshContext(selected);
+        var managers = sshContext is null ? [] : group.Working.Where(one => one == manager || IsManager(one)).ToList();
         if (group.IsDryRun)
+        {
             group.PrintSteps(group.Working, machine => _plans[machine].Describe(machine.Facts)
+                .Concat(managers.Contains(machine) ? SocketAccess.Describe(machine) : [])
                 .Concat(machine == manager ? context?.Describe() ?? [] : []).DefaultIfEmpty("nothing to do"));
-        else
-            await ApplyAsync(existingCluster ?? bootstrapHost!.Api, manager, bootstrapHost, context, ct);
+            return;
+        }
+        var cluster = existingCluster ?? bootstrapHost!.Api;
+        await ApplyAsync(cluster, manager, bootstrapHost, context, ct);
+        await group.InOrderAsync(managers.Except([manager!]), machine => SocketAccess.GrantAsync(machine, ct));
+        if (sshContext is not null && manager?.Failure is null)
+            await LearnManagersAsync(sshContext, cluster, manager?.Address ?? cli.Address.CurrentSsh!, ct);
+    }
+
+    private bool IsManager(Machine machine) => machine.Info?.Swarm.ControlAvailable == true
+        || _plans[machine].Membership is MembershipStep.JoinAsManager or MembershipStep.Promote;
+
+    private string? SelectedSshContext(ApiClient? selected)
+    {
+        if (selected is null || cli.IsOn(NoContext) || cli.Address.Ssh is null || cli.Globals.Host is not null)
+            return null;
+        var name = new AddressSelection(cli.Globals, cli.Context).ContextName();
+        return name == ContextStore.Default ? null : name;
+    }
+
+    /// <summary>The context must know the new managers even if its first host dies before the next command.</summary>
+    private async Task LearnManagersAsync(string name, ApiClient cluster, SshAddress reached, CancellationToken ct)
+    {
+        var managers = new SshManagers(cli.Context, name, ContextStore.Of(cli.Context).Read(name), default);
+        await managers.LearnAsync(cluster, reached, (await cluster.GetInfoAsync(ct)).Swarm, ct);
     }
 
     private Machine? FindManager() => group.All.Take(cli.Has(NewCluster) ? 1 : group.All.Count)
@@ -128,7 +156,10 @@ internal sealed class MachineAdd(Invocation cli, MachineGroup group)
                 group.ThrowIfFailed("No host has joined, because the first one did not create the cluster. "
                     + "Fix the error above and run the same command again.");
             if (context is not null)
+            {
+                await group.TryAsync(manager, () => SocketAccess.GrantAsync(manager, ct));
                 await group.TryAsync(manager, () => context.CreateAsync(ct));
+            }
         }
         // Managers join one at a time: each must become a voter before the next one is added.
         var byIsManager = group.Working.Where(machine => machine != manager).ToLookup(machine =>

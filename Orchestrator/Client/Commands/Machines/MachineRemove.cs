@@ -94,7 +94,7 @@ internal sealed class MachineRemove(
         return node.Id == connectedNodeId && !plan.DeletesCluster
             ? throw new CliException(
                 ExitCode.Conflict, "this command reaches the cluster through this manager", null,
-                "Select another manager. To create a context for one: swarmnet --context default machine add USER@HOST")
+                "Select another manager for this command, as with --host ssh://USER@HOST")
             : plan;
     }
 

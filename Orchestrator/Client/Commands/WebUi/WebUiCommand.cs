@@ -5,7 +5,8 @@ namespace Orchestrator.Client.Commands.WebUi;
 /// <summary>Creates, lists and revokes the web UI's access tokens (<see cref="PageTokenDto"/>).</summary>
 internal static class WebUiCommand
 {
-    public static CliCommand Build() => new("ui", "Open the cluster's web UI in a browser.", RunAsync)
+    public static CliCommand Build() => new("ui",
+        "Open the cluster's web UI in a browser. Through ssh, it keeps a tunnel open until Ctrl-C.", RunAsync)
     {
         Examples =
         [
@@ -16,7 +17,7 @@ internal static class WebUiCommand
         [
             Flag.Text("--for", "Lifetime of the access token (default 12h)", "duration"),
             Flag.Switch("--read-only", "Create a token that can view everything but change nothing", "--look-only"),
-            Flag.Switch("--no-open", "Print the URL without opening a browser"),
+            Flag.Switch("--no-open", "Print the URL without opening a browser or a tunnel"),
             Flag.Switch("--ls", "List the web UI tokens, without their secrets"),
             Flag.Quiet("Only print IDs with --ls"),
             Flag.Text("--format", "Output format of --ls: table, json, or a template like '{{.ID}}'", "format"),
@@ -59,8 +60,32 @@ internal static class WebUiCommand
         var isReadOnly = cli.IsOn("--read-only");
         var seconds = cli.Parse("--for", ParseSeconds) ?? 0;
         var token = await cli.Api.CreateTokenAsync(new() { Seconds = seconds, LooksOnly = isReadOnly }, ct);
-        var url = token.Address!;
-        var isOpen = cli.Context.OutIsTerminal && !cli.IsOn("--no-open") && cli.Context.OpenInBrowser(url);
+        var url = new Uri(token.Address!);
+        var isInteractive = cli.Context.OutIsTerminal && !cli.IsOn("--no-open");
+        if (isInteractive && url.IsLoopback && cli.Address.CurrentSsh is not null)
+        {
+            await RunTunnelAsync(cli, token, url, ct);
+            return;
+        }
+        await PrintAsync(cli, token, token.Address!, isInteractive, ct);
+        if (url.IsLoopback && TunnelCommand(cli, url) is { } command)
+            cli.Error.WriteLine(
+                $"\nThe web UI listens on localhost only. On your own machine, first run:\n    {command}");
+    }
+
+    private static async Task RunTunnelAsync(Invocation cli, PageTokenDto token, Uri url, CancellationToken ct)
+    {
+        using var tunnel = new SshTunnel(cli, url);
+        await tunnel.CheckAsync(ct);
+        await PrintAsync(cli, token, tunnel.LocalUrl.AbsoluteUri, opensBrowser: true, ct);
+        cli.Error.WriteLine($"\nThe tunnel to {cli.Address} stays open until you press Ctrl-C.");
+        await tunnel.RunAsync(ct);
+    }
+
+    private static async Task PrintAsync(
+        Invocation cli, PageTokenDto token, string url, bool opensBrowser, CancellationToken ct)
+    {
+        var (isOpen, isReadOnly) = (opensBrowser && cli.Context.OpenInBrowser(url), token.LooksOnly);
         cli.Error.WriteLine($"{(isOpen ? "Opening" : "Open")} this URL in a browser. Anyone with the URL "
             + $"can {(isReadOnly ? "view" : "change")} the cluster until {token.ExpiresAt:yyyy-MM-dd HH:mm} UTC:");
         cli.Error.WriteLine();
@@ -70,9 +95,6 @@ internal static class WebUiCommand
         if (token.Fingerprint is { } fingerprint)
             cli.Error.WriteLine(
                 $"\nThe browser will warn about an untrusted certificate. SHA-256 fingerprint:\n{fingerprint}");
-        if (PortToForward(cli, url) is { } port)
-            cli.Error.WriteLine($"\nThe web UI listens on localhost only. On your own machine, first run:\n"
-                + $"    ssh -L {port}:127.0.0.1:{port} {cli.Context.SshDestination()}");
     }
 
     /// <summary>Rejects 0, which the API would treat as the default lifetime.</summary>
@@ -80,7 +102,13 @@ internal static class WebUiCommand
         DurationSyntax.ParseNanoseconds(text) / 1_000_000_000 is > 0 and var seconds
             ? seconds : throw new FormatException("the lifetime must be at least 1s");
 
-    private static string? PortToForward(Invocation cli, string url) =>
-        !string.IsNullOrEmpty(cli.Context.Variable("SSH_CONNECTION"))
-            && new Uri(url) is { IsLoopback: true } uri ? Numbers.Text(uri.Port) : null;
+    /// <returns>null if the browser is on the manager itself, as far as the command can tell</returns>
+    private static string? TunnelCommand(Invocation cli, Uri url)
+    {
+        if (cli.Address.CurrentSsh is { } manager)
+            return manager.TunnelCommand(url.Host, url.Port);
+        return string.IsNullOrEmpty(cli.Context.Variable("SSH_CONNECTION"))
+            ? null
+            : $"ssh -L {url.Port}:127.0.0.1:{url.Port} {cli.Context.SshDestination()}";
+    }
 }

@@ -28,6 +28,9 @@ internal static class EventWebhookClient
         api.GetAsync(
             ApiQuery.Path("hooks", name, "/deliveries"), () => WireJson.Default.IReadOnlyListHookDeliveryDto, ct);
 
+    public static Task<HookTestDto> TestEventWebhookAsync(this ApiClient api, string id, CancellationToken ct) =>
+        api.PostAsync(ApiQuery.Path("hooks", id, "/test"), body: null, WireJson.Default.HookTestDto, ct);
+
     /// <summary>Resends the event at <paramref name="cursor"/>, or all starting at <paramref name="from"/>.</summary>
     public static Task RedeliverEventsAsync(
         this ApiClient api, string name, string? cursor, string? from, CancellationToken ct) =>

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Legacy;
 using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Webhooks;
@@ -23,6 +24,32 @@ internal static class EventWebhookCommands
         Examples = ["swarmnet webhook rm alarm"],
         Names = EventWebhookClient.Kind,
     };
+
+    public static CliCommand BuildTest() => new(
+        "webhook test", "Send a test message to an event webhook, and print the receiver's response.", TestAsync)
+    {
+        Examples = ["swarmnet webhook test chat"],
+        NameArgument = EventWebhookClient.Kind,
+    };
+
+    private static async Task TestAsync(Invocation cli, CancellationToken ct)
+    {
+        var name = cli.Arguments[0];
+        var webhook = await NameSearch.WithHintAsync(
+            cli, EventWebhookClient.Kind, name, cli.Api.InspectEventWebhookAsync, ct);
+        var result = await OptionalCall.TryAsync(
+                () => cli.Api.TestEventWebhookAsync(webhook.Read().Id, ct), LegacyErrors.IsUnknownRoute)
+            ?? throw new CliException(
+                ExitCode.Failed, "webhook test requires version 0.6", null, "Upgrade the managers.");
+        if (result.Status is { } status)
+            cli.Out.WriteLine($"HTTP {Numbers.Text(status)}");
+        if (result.Body is { } body)
+            cli.Out.WriteLine(SanitizedText.Of(body));
+        await cli.Out.FlushAsync(ct);
+        if (result.Error is { } error)
+            throw new CliException(ExitCode.Failed, $"the message was not delivered: {SanitizedText.Of(error)}");
+        cli.Error.WriteLine($"The receiver of {name} accepted the message.");
+    }
 
     private static void Write(Invocation cli, HookDto webhook)
     {

@@ -19,7 +19,13 @@ internal sealed class BackupSection(
 
     public BackupPolicyDto Read(string volume, string stack)
     {
-        var command = Command("command");
+        var (command, restoreCommand) = (Command("command"), Command("restore-command"));
+        if (Preset() is { } preset)
+        {
+            if (command.Count + restoreCommand.Count > 0)
+                section.Error("dump replaces command and restore-command: remove either it or them");
+            (command, restoreCommand) = (preset.Command, preset.RestoreCommand);
+        }
         var policy = new BackupPolicyDto
         {
             Volume = SlotTemplates.Normalize(volume),
@@ -35,7 +41,7 @@ internal sealed class BackupSection(
             },
             // Commands and Members are always sent, because a manager keeps the stored value of an omitted one.
             Command = command,
-            RestoreCommand = Command("restore-command"),
+            RestoreCommand = restoreCommand,
             Members = Text("members") ?? "all",
             Consistency = Text("consistency") ?? (command.Count > 0 ? "command" : "stop"),
             MaxDowntime = Text("max-downtime") is null ? null : section.Duration("max-downtime"),
@@ -59,6 +65,15 @@ internal sealed class BackupSection(
     private string? Secret(string key) => Text(key) is null ? null : secretOf(key);
 
     private int Count(string key) => Text(key) is null ? 0 : int.CreateSaturating(section.Integer(key) ?? 0);
+
+    private DumpPreset? Preset()
+    {
+        var name = Text("dump");
+        var preset = name is null ? null : DumpPreset.Find(name);
+        if (name is not null && preset is null)
+            section.Error("dump", $"\"{Excerpt.Of(name)}\": expected one of {string.Join(", ", DumpPreset.Names)}");
+        return preset;
+    }
 
     private IReadOnlyList<string> Command(string key) => section.Find(key) is YamlText
         ? section.Read(key, text => ShellWords.SplitPosix(text).ToImmutableArray()) ?? []

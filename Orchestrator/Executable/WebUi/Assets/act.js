@@ -14,6 +14,8 @@ export const finishedActs = () => finished;
  * @param offer.title, offer.text what it is about
  * @param offer.permission one or several, without which there is no button
  * @param offer.fields {name, label, value, type, hint, options}; options are pairs of a value and its label
+ * @param offer.details() draws what would change
+ * @param offer.files(values) the blobs, by name, that the command finds in its folder
  * @param offer.command(values) words of the command; null while something is missing
  * @param offer.preview(values) the same for one that only tells what would come of it
  * @param offer.request(values) calls the API instead of the command; resolves to a function that draws the result
@@ -40,7 +42,7 @@ function act(offer) {
     document.body.append(dialog);
     drawAct();
     dialog.showModal();
-    const first = dialog.querySelector('input, select');
+    const first = dialog.querySelector('input, select, textarea');
     first?.focus();
     first?.select?.();
 }
@@ -79,7 +81,9 @@ function content(one) {
         },
         h('h2', { id: 'act' }, offer.title),
         offer.text && h('p', null, offer.text),
-        state === 'asks' && (offer.fields ?? []).map(field => fieldOf(one, field)),
+        state === 'asks' && offer.details?.(),
+        // The fields stay during a preview, because a script cannot select a file again.
+        (state === 'asks' || one.isPreview) && (offer.fields ?? []).map(field => fieldOf(one, field)),
         state === 'asks'
             && offer.danger
             && h(
@@ -138,7 +142,7 @@ function fieldOf(one, field) {
         name: field.name,
         value: one.values[field.name],
         oninput: event => {
-            one.values[field.name] = event.target.value;
+            one.values[field.name] = field.type === 'file' ? (event.target.files[0] ?? '') : event.target.value;
             // What a preview has said was about other values.
             Object.assign(one, { output: [], problem: '' });
             drawAct();
@@ -148,22 +152,29 @@ function fieldOf(one, field) {
         'label',
         { class: 'field' },
         h('span', null, field.label),
-        field.options
-            ? h(
-                  'select',
-                  props,
-                  field.options.map(([value, label]) => h('option', { value }, label)),
-              )
-            : h('input', {
-                  ...props,
-                  type: field.type ?? 'text',
-                  min: field.type === 'number' ? 0 : null,
-                  // Browsers fill a saved password into a password field despite 'off'.
-                  autocomplete: field.type === 'password' ? 'new-password' : 'off',
-                  spellcheck: 'false',
-              }),
+        inputOf(field, props),
         field.hint && h('small', null, field.hint),
     );
+}
+
+function inputOf(field, props) {
+    if (field.options)
+        return h(
+            'select',
+            props,
+            field.options.map(([value, label]) => h('option', { value }, label)),
+        );
+    if (field.type === 'textarea')
+        return h('textarea', { ...props, rows: 6, autocomplete: 'off', spellcheck: 'false' });
+    if (field.type === 'file') return h('input', { type: 'file', name: props.name, oninput: props.oninput });
+    return h('input', {
+        ...props,
+        type: field.type ?? 'text',
+        min: field.type === 'number' ? 0 : null,
+        // Browsers fill a saved password into a password field despite 'off'.
+        autocomplete: field.type === 'password' ? 'new-password' : 'off',
+        spellcheck: 'false',
+    });
 }
 
 /** What a command has said. */
@@ -188,13 +199,14 @@ function wordsFor(one) {
 }
 
 async function start(one, command, onlyTells = false) {
-    Object.assign(one, { state: 'runs', output: [], problem: '' });
+    Object.assign(one, { state: 'runs', output: [], problem: '', isPreview: onlyTells });
     drawAct();
     // The field where people were has gone.
     if (!one.dialog.contains(document.activeElement)) one.dialog.querySelector('.buttons button').focus();
     if (one.offer.request) await request(one);
     else {
-        const code = await perform(command, new Map(), one.output, one.stop.signal, drawAct);
+        const files = one.offer.files?.(one.values) ?? new Map();
+        const code = await perform(command, files, one.output, one.stop.signal, drawAct);
         if (typeof code === 'string') one.problem = code;
         else if (code !== 0) one.problem = `The command failed with exit code ${code}.`;
         one.state = onlyTells ? 'asks' : one.problem ? 'failed' : 'done';

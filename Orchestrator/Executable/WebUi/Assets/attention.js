@@ -2,14 +2,16 @@
 import { abort, promote, rollBack } from './acts.js';
 import { actButton } from './act.js';
 import { Answer } from './answer.js';
-import { cluster, tasksOf } from './cluster.js';
+import { cluster, serviceNamed, tasksOf } from './cluster.js';
 import { Growth } from './controls.js';
+import { stackFailures } from './failures.js';
 import { lastWords } from './lastwords.js';
 import { problems } from './problems.js';
 import { refusalsOf } from './refusals.js';
 import { link } from './route.js';
 import { can, now, read } from './server.js';
-import { isBad, kindOf, nodeName } from './states.js';
+import { rollBackStack } from './stackhistory.js';
+import { isBad, kindOf, nodeName, stackOf } from './states.js';
 import { h } from './view.js';
 import { lasting } from './words.js';
 
@@ -20,6 +22,8 @@ export class Attention {
     /** On a phone the map below is to be in reach. */
     growth = new Growth(innerWidth < 760 ? 3 : 8);
     explanations = new Map();
+    /** By stack: draws the tasks that have failed its deployment. */
+    failures = new Map();
 
     /** @param isQuiet nothing to say when all is well */
     draw(fits, isQuiet = false) {
@@ -27,7 +31,10 @@ export class Attention {
         if (error && !isQuiet)
             return h('section', { class: 'attention' }, h('p', { class: 'why' }, `Cannot list the problems: ${error}`));
         if (!list) return null;
-        const all = list.map(one => withObjects(one)).filter(one => fits(one));
+        const fitting = list.map(one => withObjects(one)).filter(one => fits(one));
+        // A cause names what it affects.
+        const ids = new Set(fitting.map(one => one.ID));
+        const all = fitting.filter(one => !ids.has(one.CausedBy));
         const shown = new Set(all.slice(0, this.growth.limit).map(one => one.ID));
         for (const key of this.explanations.keys()) if (!shown.has(key)) this.explanations.delete(key);
         if (all.length === 0 && isQuiet) return null;
@@ -62,14 +69,24 @@ export class Attention {
             h(
                 'div',
                 { class: 'what' },
-                one.service && [link(['services', one.service.Spec.Name], { class: 'name' }, one.service.Spec.Name), ' '],
-                one.node && [link(['nodes', one.node.ID], { class: 'name' }, nodeName(one.node)), ' '],
+                objectsOf(one).map(([to, name]) => [link(to, { class: 'name' }, name), ' ']),
                 one.Summary,
                 one.OpenedAt && h('span', { class: 'soft' }, ` · ${lasting(now() - Date.parse(one.OpenedAt))}`),
             ),
             this.placement(one) ?? [h('p', { class: 'why' }, one.Cause), h('p', { class: 'soft' }, `Fix: ${one.Fix}`)],
+            one.Affects && h('p', null, 'Affects ', one.Affects.map(affected)),
             one.service && actions(one),
+            one.Stack && this.deployment(one),
         );
+    }
+
+    deployment({ Stack: stack, Fix: fix }) {
+        if (!this.failures.has(stack)) this.failures.set(stack, stackFailures(stack));
+        return [
+            this.failures.get(stack)(),
+            fix.includes('swarmnet stack rollback')
+                && h('p', { class: 'help' }, actButton('Roll back', () => rollBackStack(stack))),
+        ];
     }
 
     /** As swarmnet explain has it: why each kind of node refuses, and what would make one fit. */
@@ -86,13 +103,31 @@ export class Attention {
     }
 }
 
+/** Pairs of a path and a name. */
+const objectsOf = ({ ID: id, Kind: kind, Stack: stack, Volume: volume, service, node }) =>
+    [
+        stack && [['stacks', stack], stack],
+        service && [['services', service.Spec.Name], service.Spec.Name],
+        volume && !volume.includes('{{') && [['volumes', volume], volume],
+        node && [['nodes', node.ID], nodeName(node)],
+        kind === 'credential' && can('read user') && [['users'], id.slice(kind.length + 1)],
+    ].filter(Boolean);
+
+const affected = (name, i) => [i > 0 && ', ', link([serviceNamed(name) ? 'services' : 'volumes', name], null, name)];
+
+/** The managers advise a rollback only after a recent change. */
+function rollBackButton(service, fix) {
+    if (fix.includes('swarmnet stack rollback')) return actButton('Roll back', () => rollBackStack(stackOf(service)));
+    return fix.includes('swarmnet service rollback') && actButton('Roll back', () => rollBack(service));
+}
+
 function withObjects(problem) {
     const service = cluster.services.get(problem.ServiceID);
     const tasks = service ? [...tasksOf(service.ID)] : [];
     return { ...problem, service, tasks, node: cluster.nodes.get(problem.NodeID) };
 }
 
-function actions({ Kind: kind, service, tasks }) {
+function actions({ Kind: kind, Fix: fix, service, tasks }) {
     if (!['service', 'job', 'update', 'out-of-memory'].includes(kind)) return null;
     const failed = tasks.filter(task => isBad(task)).reduce((a, b) => (b.time > (a?.time ?? 0) ? b : a), null);
     const isPaused = kind === 'update' && service.UpdateStatus?.State.endsWith('paused');
@@ -104,10 +139,7 @@ function actions({ Kind: kind, service, tasks }) {
             { class: 'help' },
             failed && link(['tasks', failed.ID], { class: 'button' }, 'View task'),
             can('read log') && link(['services', service.Spec.Name, 'logs'], { class: 'button' }, 'Logs'),
-            kind === 'service'
-                && failed.Revision === service.TemplateRevision
-                && service.PreviousSpec
-                && actButton('Roll back', () => rollBack(service)),
+            kind === 'service' && failed.Revision === service.TemplateRevision && rollBackButton(service, fix),
             isPaused && [
                 actButton('Continue update', () => promote(service)),
                 actButton('Abort update', () => abort(service)),

@@ -4,8 +4,9 @@ import { commandLine, copy, wasCopied } from './commands.js';
 import { Main, draft, filesToSend, isStackName, missingFiles, takeFiles } from './draft.js';
 import { filesOf, hasFiles } from './dropped.js';
 import { quotaSummary } from './namespaces.js';
+import { link } from './route.js';
 import { can, canDeploy } from './server.js';
-import { stackList, stacks } from './stacks.js';
+import { stacks } from './stacks.js';
 import { h, redraw } from './view.js';
 import { bytes } from './words.js';
 
@@ -176,8 +177,8 @@ function draw() {
                     ),
                 h('p', { role: 'status', class: `end ${last.state}` }, last.words),
                 last.output.length > 0 && outputOf(last.output),
-                h('h2', null, 'Stacks'),
-                stackList(),
+                stacks().some(([name]) => name === stack)
+                    && h('p', null, link(['stacks', stack], null, `Open the stack ${stack}`)),
             ),
         ),
     );

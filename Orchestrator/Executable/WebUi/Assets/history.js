@@ -8,6 +8,15 @@ import { ago, fullMoment, imageOf } from './words.js';
 /** Longer values are cut. */
 const Longest = 400;
 
+export const fieldChange = (change, i) =>
+    h(
+        'li',
+        { key: i },
+        h('span', { class: 'field' }, change.Subject ?? change.Field.replace(/^TaskTemplate\.(ContainerSpec\.)?/, '')),
+        change.Before !== undefined && h('del', null, change.Before.slice(0, Longest)),
+        change.After !== undefined && h('ins', null, change.After.slice(0, Longest)),
+    );
+
 export function history(service, revisions, problem) {
     if (!revisions) return h('p', { class: 'empty' }, problem || 'Loading…');
     return h(
@@ -32,19 +41,7 @@ export function history(service, revisions, problem) {
                     ? h(
                           'ul',
                           { class: 'changes' },
-                          revision.Changes.map((change, i) =>
-                              h(
-                                  'li',
-                                  { key: i },
-                                  h(
-                                      'span',
-                                      { class: 'field' },
-                                      change.Subject ?? change.Field.replace(/^TaskTemplate\.(ContainerSpec\.)?/, ''),
-                                  ),
-                                  change.Before !== undefined && h('del', null, change.Before.slice(0, Longest)),
-                                  change.After !== undefined && h('ins', null, change.After.slice(0, Longest)),
-                              ),
-                          ),
+                          revision.Changes.map(fieldChange),
                           revision.Changes.length === 0 && h('li', { class: 'soft' }, 'The tasks were restarted.'),
                       )
                     : h('p', { class: 'soft' }, `Oldest stored revision, with image ${imageOf(revision.Image)}`),

@@ -14,11 +14,14 @@ import { can, lacks, now, openSession, session, showsDeploy } from './server.js'
 import { serviceView } from './service.js';
 import { servicesView } from './services.js';
 import { askToSignIn, base, removeFromUrl, signIn, storedToken, tokenInUrl } from './signin.js';
+import { stackView } from './stack.js';
+import { stacksView } from './stacks.js';
 import { taskView } from './task.js';
 import { configsView, networksView, secretsView } from './things.js';
 import { trafficView } from './traffic.js';
 import { usersView } from './users.js';
 import { draw, h, painter, redraw } from './view.js';
+import { volumeView } from './volume.js';
 import { volumesView } from './volumes.js';
 import { capital, fullMoment, number } from './words.js';
 
@@ -32,6 +35,7 @@ const SessionInterval = 30_000;
 const Views = {
     __proto__: null,
     '': mapView,
+    stacks: stacksView,
     services: servicesView,
     traffic: trafficView,
     nodes: nodesView,
@@ -45,9 +49,17 @@ const Views = {
     users: usersView,
     audit: auditView,
 };
-const Single = { __proto__: null, services: serviceView, nodes: nodeView, tasks: taskView };
+const Single = {
+    __proto__: null,
+    stacks: stackView,
+    services: serviceView,
+    nodes: nodeView,
+    tasks: taskView,
+    volumes: volumeView,
+};
 const Menu = [
     ['', 'Map'],
+    ['stacks', 'Stacks'],
     ['services', 'Services'],
     ['traffic', 'Traffic'],
     ['nodes', 'Nodes'],

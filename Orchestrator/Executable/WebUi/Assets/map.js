@@ -2,7 +2,7 @@
 import { Attention } from './attention.js';
 import { ageOf, cluster, kept } from './cluster.js';
 import { createServiceLine } from './commands.js';
-import { badge, filterField } from './controls.js';
+import { badge, filterField, sign } from './controls.js';
 import { nodeFilter, taskFilter } from './filter.js';
 import { quotaSummary } from './namespaces.js';
 import { addressOf, link, remember, remembered } from './route.js';
@@ -20,6 +20,9 @@ const Meanings = {
     stopping: 'Still running, but being stopped',
     ended: 'Finished or replaced',
 };
+
+/** Up to this many tasks are shown with their names. */
+const MaxNamed = 60;
 
 export function mapView() {
     const attention = new Attention();
@@ -42,12 +45,15 @@ export function mapView() {
         return () => observer.unobserve(element);
     };
 
+    let showsNames = false;
+
     function draw() {
         const filter = remembered('filter');
         const hide = remembered('hide') || 'ended';
         const hidden = new Set(hide.split(' '));
         const fits = taskFilter(filter);
         const { groups, counts } = grouped(filter, hide);
+        showsNames = [...groups.values()].reduce((sum, tasks) => sum + tasks.length, 0) <= MaxNamed;
         const fitsNode = nodeFilter(filter);
         const nodes = [...cluster.nodes.values()]
             .sort((a, b) => byName(nodeName(a), nodeName(b)))
@@ -152,14 +158,14 @@ export function mapView() {
         const stop = tasks.find(task => task.ID === stops.get(group)) ?? tasks[0];
         return h(
             'div',
-            { class: 'cells', role: 'group', 'aria-label': 'Tasks', onkeydown: walk },
+            { class: showsNames ? 'cells named' : 'cells', role: 'group', 'aria-label': 'Tasks', onkeydown: walk },
             tasks.map(task => {
                 let cell = cells.get(task);
-                if (!cell || (cell.props.tabindex === 0) !== (task === stop)) {
+                if (!cell || (cell.props.tabindex === 0) !== (task === stop) || cell.showsName !== showsNames) {
                     const kind = kindOf(task);
-                    cell = h('a', {
+                    const props = {
                         key: task.ID,
-                        class: `cell ${kind}`,
+                        class: showsNames ? null : `cell ${kind}`,
                         href: addressOf('tasks', task.ID),
                         tabindex: task === stop ? 0 : -1,
                         'aria-label': `${task.Name}: ${task.State}${kind === 'stopping' ? ', stopping' : ''}`,
@@ -168,7 +174,9 @@ export function mapView() {
                             redraw();
                         },
                         onpointerenter: event => (event.target.title = titleOf(task, kind)),
-                    });
+                    };
+                    cell = h('a', props, showsNames && sign(kind, h('span', null, shortName(task))));
+                    cell.showsName = showsNames;
                     cells.set(task, cell);
                 }
                 return cell;
@@ -204,6 +212,9 @@ const grouped = kept((filter, hide) => {
         tasks.sort((a, b) => (a.Name < b.Name ? -1 : a.Name > b.Name ? 1 : a.time - b.time));
     return { groups, counts };
 });
+
+/** A global task is named after its node, whose card it is on. */
+const shortName = task => (task.NodeID ? task.Name.replace(`.${task.NodeID}`, '') : task.Name);
 
 /** More than its name and state. Made only for the one that somebody points at: there may be thousands. */
 function titleOf(task, kind) {

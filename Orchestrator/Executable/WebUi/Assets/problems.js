@@ -12,6 +12,10 @@ import { now, read } from './server.js';
  * @property {string} Fix
  * @property {string} [ServiceID]
  * @property {string} [NodeID]
+ * @property {string} [Stack]
+ * @property {string} [Volume]
+ * @property {string} [CausedBy]
+ * @property {string[]} [Affects]
  * @property {string} [OpenedAt]
  */
 

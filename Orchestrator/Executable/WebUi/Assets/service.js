@@ -12,7 +12,7 @@ import { Logs } from './logs.js';
 import { containerTable, membersOf } from './pod.js';
 import { here, link } from './route.js';
 import { can, lacks, now, read } from './server.js';
-import { tasksCell } from './services.js';
+import { stackLink, tasksCell } from './services.js';
 import { settings } from './settings.js';
 import { isJob, progressOf, stackOf, updateOf } from './states.js';
 import { taskTable } from './tasktable.js';
@@ -70,7 +70,7 @@ export function serviceView([name]) {
                     { class: 'sum' },
                     tasksCell(service),
                     h('span', { class: 'mono' }, imageOf(service.Spec.TaskTemplate?.ContainerSpec?.Image)),
-                    stackOf(service) && h('span', { class: 'soft' }, `stack ${stackOf(service)}`),
+                    stackOf(service) && h('span', { class: 'soft' }, 'stack ', stackLink(service)),
                 ),
                 h(
                     'div',

@@ -11,32 +11,41 @@ import { countOf, isAutoscaled, isJob, modeOf, progressOf, stackOf, updateOf } f
 import { h } from './view.js';
 import { ago, byName, imageOf } from './words.js';
 
+const columns = bad => [
+    {
+        title: 'Service',
+        cell: service => link(['services', service.Spec.Name], { class: 'name' }, service.Spec.Name),
+    },
+    { title: 'Tasks', cell: service => tasksCell(service) },
+    {
+        title: 'Image',
+        cell: service =>
+            h(
+                'span',
+                { class: 'mono cut', title: service.Spec.TaskTemplate?.ContainerSpec?.Image },
+                imageOf(service.Spec.TaskTemplate?.ContainerSpec?.Image),
+            ),
+    },
+    { title: 'State', cell: service => stateCell(service, bad) },
+    { title: 'Ports', isLong: true, cell: service => portsOf(service) },
+    { title: 'Stack', cell: service => stackLink(service) },
+    { title: 'Updated', cell: service => ago(service.UpdatedAt) },
+];
+
+export const stackLink = service => stackOf(service) && link(['stacks', stackOf(service)], null, stackOf(service));
+
+/** @param {string} [empty] what to say without rows; the table of one stack has none, and no column for it */
+export function serviceTable(rows, growth, empty) {
+    const bad = new Map((problems().list ?? []).toReversed().map(one => [one.ServiceID, one]));
+    const shown = columns(bad).filter(column => empty || column.title !== 'Stack');
+    return table('Services', shown, rows, service => service.ID, growth, empty);
+}
+
 export function servicesView() {
     const growth = new Growth();
-    const columns = bad => [
-        {
-            title: 'Service',
-            cell: service => link(['services', service.Spec.Name], { class: 'name' }, service.Spec.Name),
-        },
-        { title: 'Tasks', cell: service => tasksCell(service) },
-        {
-            title: 'Image',
-            cell: service =>
-                h(
-                    'span',
-                    { class: 'mono cut', title: service.Spec.TaskTemplate?.ContainerSpec?.Image },
-                    imageOf(service.Spec.TaskTemplate?.ContainerSpec?.Image),
-                ),
-        },
-        { title: 'State', cell: service => stateCell(service, bad) },
-        { title: 'Ports', isLong: true, cell: service => portsOf(service) },
-        { title: 'Stack', cell: service => stackOf(service) },
-        { title: 'Updated', cell: service => ago(service.UpdatedAt) },
-    ];
     return {
         title: 'Services',
         draw() {
-            const bad = new Map((problems().list ?? []).toReversed().map(one => [one.ServiceID, one]));
             const rows = [...cluster.services.values()]
                 .filter(serviceFilter(remembered('filter')))
                 .sort((a, b) => byName(a.Spec.Name, b.Spec.Name));
@@ -51,11 +60,8 @@ export function servicesView() {
                     filterField('web, label:tier=front', true),
                     showsDeploy() && link(['deploy'], { class: 'button' }, 'Deploy a stack'),
                 ),
-                table(
-                    'Services',
-                    columns(bad),
+                serviceTable(
                     rows,
-                    service => service.ID,
                     growth,
                     cluster.services.size > 0
                         ? 'No services match the filter.'

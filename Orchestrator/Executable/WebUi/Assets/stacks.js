@@ -1,12 +1,13 @@
 /** The stacks of the cluster, with how their services are. */
-import { actButton } from './act.js';
-import { removeStack } from './acts.js';
 import { cluster } from './cluster.js';
-import { link } from './route.js';
-import { tasksCell } from './services.js';
+import { Growth, badge, filterField, table } from './controls.js';
+import { textFilter } from './filter.js';
+import { problems } from './problems.js';
+import { link, remembered } from './route.js';
+import { showsDeploy } from './server.js';
 import { stackOf } from './states.js';
 import { h } from './view.js';
-import { byName, count } from './words.js';
+import { ago, byName, count } from './words.js';
 
 /** Services by the name of their stack, in order. */
 export function stacks() {
@@ -19,33 +20,57 @@ export function stacks() {
     return [...all].sort(([a], [b]) => byName(a, b));
 }
 
-export function stackList() {
-    const all = stacks();
-    if (all.length === 0) return h('p', { class: 'soft' }, 'There are no stacks yet.');
-    return h(
-        'ul',
-        { class: 'stacks' },
-        all.map(([name, services]) =>
+/** @returns {any[]} in the order of their names */
+export const servicesOf = stack =>
+    [...cluster.services.values()]
+        .filter(service => stackOf(service) === stack)
+        .sort((a, b) => byName(a.Spec.Name, b.Spec.Name));
+
+const Columns = [
+    { title: 'Stack', cell: ([name]) => link(['stacks', name], { class: 'name' }, name) },
+    { title: 'Services', cell: ([, services]) => count(services.length, 'service') },
+    { title: 'State', cell: ([name, services]) => stateOf(name, services) },
+    { title: 'Updated', cell: ([, services]) => ago(Math.max(...services.map(one => Date.parse(one.UpdatedAt)))) },
+];
+
+/** Critical problems are listed first. */
+function stateOf(name, services) {
+    const ids = new Set(services.map(service => service.ID));
+    const problem = problems().list?.find(one => one.Stack === name || ids.has(one.ServiceID));
+    if (problem)
+        return badge(
+            problem.Kind === 'deployment' ? 'deployment failed' : 'needs attention',
+            problem.Severity === 'critical' ? 'bad' : 'warn',
+        );
+    const isPending = ({ Rollout }) => Rollout?.State === 'pending' && !Rollout.Code;
+    return services.some(isPending) ? badge('converging', 'busy') : badge('OK', 'good');
+}
+
+export function stacksView() {
+    const growth = new Growth();
+
+    function draw() {
+        const all = stacks();
+        return h(
+            'div',
+            null,
+            h('h1', { tabindex: -1 }, 'Stacks'),
             h(
-                'li',
-                { key: name },
-                h('b', null, name),
-                h('span', { class: 'soft' }, ` ${count(services.length, 'service')} `),
-                actButton('Remove', () => removeStack(name), 'small danger', `Remove the stack ${name}`),
-                h(
-                    'ul',
-                    { class: 'plain' },
-                    services.map(service =>
-                        h(
-                            'li',
-                            { key: service.ID },
-                            link(['services', service.Spec.Name], null, service.Spec.Name),
-                            ' ',
-                            tasksCell(service),
-                        ),
-                    ),
-                ),
+                'div',
+                { class: 'tools' },
+                filterField('part of a name'),
+                showsDeploy() && link(['deploy'], { class: 'button' }, 'Deploy a stack'),
             ),
-        ),
-    );
+            table(
+                'Stacks',
+                Columns,
+                all.filter(([name]) => textFilter(remembered('filter'))(name)),
+                ([name]) => name,
+                growth,
+                all.length > 0 ? 'No stacks match the filter.' : 'There are no stacks yet.',
+            ),
+        );
+    }
+
+    return { title: 'Stacks', draw };
 }

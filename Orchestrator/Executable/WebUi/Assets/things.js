@@ -3,11 +3,11 @@ import { removeThing } from './acts.js';
 import { actButton } from './act.js';
 import { Answer } from './answer.js';
 import { cluster } from './cluster.js';
-import { commandLine } from './commands.js';
 import { Growth, badge, filterField, labelBadges, table } from './controls.js';
+import { createFile, rotateFile } from './fileacts.js';
 import { textFilter } from './filter.js';
 import { link, remembered } from './route.js';
-import { can, read, session } from './server.js';
+import { read } from './server.js';
 import { h, redraw } from './view.js';
 import { ago, byName, count } from './words.js';
 
@@ -28,7 +28,12 @@ function listView(kind, title, path, columns, nameOf, more) {
                 'div',
                 null,
                 h('h1', { tabindex: -1 }, title),
-                h('div', { class: 'tools' }, filterField('part of a name')),
+                h(
+                    'div',
+                    { class: 'tools' },
+                    filterField('part of a name'),
+                    kind !== 'network' && actButton(`Create a ${kind}`, () => createFile(kind)),
+                ),
                 !all
                     ? h('p', { class: 'empty' }, list.problem || 'Loading…')
                     : table(
@@ -41,19 +46,22 @@ function listView(kind, title, path, columns, nameOf, more) {
                               ...columns,
                               {
                                   title: '',
-                                  cell: one =>
+                                  cell: one => [
+                                      kind !== 'network' && rotateButton(kind, one),
+                                      ' ',
                                       !one.Ingress
-                                      && actButton(
-                                          'Remove',
-                                          () => removeThing(kind, nameOf(one), one.ID ?? one.Id),
-                                          'small danger',
-                                      ),
+                                          && actButton(
+                                              'Remove',
+                                              () => removeThing(kind, nameOf(one), one.ID ?? one.Id),
+                                              'small danger',
+                                          ),
+                                  ],
                               },
                           ],
                           rows,
                           one => one.ID ?? one.Id,
                           growth,
-                          all.length > 0 ? `No ${kind}s match the filter.` : empty(kind),
+                          all.length > 0 ? `No ${kind}s match the filter.` : `There are no ${kind}s.`,
                       ),
             );
         }
@@ -77,10 +85,18 @@ function listView(kind, title, path, columns, nameOf, more) {
     };
 }
 
-const empty = kind =>
-    kind === 'network' || (session.User && !can(`create ${kind}`))
-        ? `There are no ${kind}s.`
-        : `There are no ${kind}s. Create one: ${commandLine([kind, 'create', 'NAME', 'FILE'])}`;
+/** A plugin supplies the content of a secret with a driver. */
+const rotateButton = (kind, { Spec }) =>
+    !Spec.Driver
+    && actButton(
+        'Rotate',
+        () => rotateFile(kind, Spec.Name, () => editableText(Spec.Data)),
+        'small',
+        `Rotate ${Spec.Name}`,
+    );
+
+/** A text field would change binary data and carriage returns, so those start empty. */
+const editableText = data => (/[\ufffd\r\0]/.test(textOf(data)) ? '' : textOf(data));
 
 const usersOf = network =>
     [...cluster.services.values()].filter(service =>
@@ -168,7 +184,10 @@ export const secretsView = listView(
 );
 
 /** Data is sent as base64 of UTF-8. */
-const textOf = data => new TextDecoder().decode(Uint8Array.from(atob(data ?? ''), letter => letter.codePointAt(0)));
+const textOf = data =>
+    new TextDecoder('utf-8', { ignoreBOM: true }).decode(
+        Uint8Array.from(atob(data ?? ''), letter => letter.codePointAt(0)),
+    );
 
 export const configsView = listView(
     'config',

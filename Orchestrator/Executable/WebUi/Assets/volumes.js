@@ -19,14 +19,14 @@ import { ago, byName, bytes, capital, count, fullMoment, lasting } from './words
  */
 
 /** Milliseconds. The watch stream does not report volumes. */
-const Interval = 5_000;
+export const Interval = 5_000;
 
 /** @type {Record<string, string>} the badge's class for each state of a copy */
 const Kinds = { 'in use': 'good', missing: 'bad', incomplete: 'busy', removing: 'busy' };
 
 /** @type {{title: string, isLong?: boolean, cell: (row: Row) => unknown}[]} */
 const Columns = [
-    { title: 'Name', cell: row => h('span', { class: 'name' }, row.name) },
+    { title: 'Name', cell: row => link(['volumes', row.name], { class: 'name' }, row.name) },
     {
         title: 'Node',
         cell: ({ copy }) => [
@@ -69,7 +69,7 @@ function moveText({ To, Phase, Message, Bytes, TotalBytes }) {
 }
 
 /** @param {Backup | undefined} backup */
-function lastBackup(backup) {
+export function lastBackup(backup) {
     if (!backup) return h('span', { class: 'soft' }, 'no policy');
     return [
         backup.LastBackup ? ago(backup.LastBackup) : 'never',
@@ -80,8 +80,21 @@ function lastBackup(backup) {
 }
 
 /** @param {Backup} backup */
-const nextBackup = ({ NextBackup: next }) =>
+export const nextBackup = ({ NextBackup: next }) =>
     next ? h('span', { title: fullMoment(next) }, `in ${lasting(Math.max(0, Date.parse(next) - now()))}`) : 'manual';
+
+/**
+ * @param {Volume[]} volumes
+ * @param {Growth} growth
+ * @param {string} empty what to say without volumes
+ */
+export function copyTable(volumes, growth, empty) {
+    const rows = volumes.flatMap(({ Name, Copies, Backup, Move }) =>
+        Copies.map((copy, i) => ({ name: Name, copy, backup: Backup, move: Move, isCurrent: i === 0 })),
+    );
+    const key = (/** @type {Row} */ row) => `${row.copy.NodeID} ${row.copy.ID}`;
+    return table('Volumes', Columns, rows, key, growth, empty);
+}
 
 export function volumesView() {
     const growth = new Growth();
@@ -92,21 +105,15 @@ export function volumesView() {
         const all = list.get(Math.floor(now() / Interval));
         const rows = (all ?? [])
             .filter(volume => textFilter(remembered('filter'))(volume.Name))
-            .sort((a, b) => byName(a.Name, b.Name))
-            .flatMap(({ Name, Copies, Backup, Move }) =>
-                Copies.map((copy, i) => ({ name: Name, copy, backup: Backup, move: Move, isCurrent: i === 0 })),
-            );
+            .sort((a, b) => byName(a.Name, b.Name));
         return h(
             'div',
             null,
             h('h1', { tabindex: -1 }, 'Volumes'),
             h('div', { class: 'tools' }, filterField('part of a name')),
             all
-                ? table(
-                      'Volumes',
-                      Columns,
+                ? copyTable(
                       rows,
-                      (/** @type {Row} */ row) => `${row.copy.NodeID} ${row.copy.ID}`,
                       growth,
                       all.length > 0 ? 'No volumes match the filter.' : 'No service has used a named local volume.',
                   )

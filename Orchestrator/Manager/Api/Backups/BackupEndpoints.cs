@@ -76,6 +76,8 @@ internal sealed class BackupEndpoints(ApiContext context)
     {
         var subject = new BackupSubject(manager.State, manager.Namespace, name);
         var policy = BackupMapper.ToDto(subject.Policy, subject.Catalog, manager.Time.GetUtcNow());
+        if (subject.LastCheck is { } check)
+            policy.LastCheck = new() { Time = check.At, Error = Wire.OrNull(check.Error) };
         return Respond.JsonAsync(http, policy, VolumeBackupJson.Wire.BackupPolicyDto);
     }
 

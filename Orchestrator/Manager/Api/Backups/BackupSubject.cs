@@ -23,8 +23,13 @@ internal sealed class BackupSubject(StateSnapshot state, string ns, string name)
     /// runs under its template.</summary>
     public string RunVolume => field ??= Catalog.BackupNameOf(ns, name);
 
+    /// <summary>Null until the repository with the subject's last backup has been checked.</summary>
+    public RepositoryCheck? LastCheck => RepositoryChecks.All(state).FirstOrDefault(repository =>
+        repository.Backups.Any(run => run.Namespace == Policy.Namespace && Includes(run)))?.LastCheck;
+
     /// <summary>Oldest first. A template has the runs of all its volumes.</summary>
-    public IEnumerable<BackupRun> Runs => Catalog.Runs.SelectMany(runs => runs)
-        .Where(run => run.Volume == RunVolume || SlotTemplates.Matches(name, run.Volume))
+    public IEnumerable<BackupRun> Runs => Catalog.Runs.SelectMany(runs => runs).Where(Includes)
         .OrderBy(run => run.Meta.CreatedAt);
+
+    private bool Includes(BackupRun run) => run.Volume == RunVolume || SlotTemplates.Matches(name, run.Volume);
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
@@ -15,7 +16,7 @@ internal static class ProblemView
         [
             .. ClusterProblems.Of(state, manager.Group.Status, manager.Time.GetUtcNow())
                 .Where(problem => IsVisible(problem, manager.Caller, scope) && filter(problem)).Take(MaxListed)
-                .Select(problem => ToDto(problem, state)),
+                .Select(problem => ToDto(problem, state, scope)),
         ];
     }
 
@@ -27,7 +28,7 @@ internal static class ProblemView
         return caller.Has(new(Verb.Read, isNodeProblem && problem.Kind != ProblemKind.Proxy ? "node" : "diagnosis"));
     }
 
-    private static ProblemDto ToDto(Problem problem, StateSnapshot state) => new()
+    private static ProblemDto ToDto(Problem problem, StateSnapshot state, string? scope) => new()
     {
         Id = problem.Id,
         Kind = problem.KindName,
@@ -37,6 +38,10 @@ internal static class ProblemView
         Fix = problem.Finding.Fix,
         ServiceId = problem.Service?.Key,
         NodeId = problem.Node?.Key,
+        Stack = problem.Stack,
+        Volume = problem.Volume,
+        CausedBy = problem.CauseId,
+        Affects = scope is null || scope == (problem.Namespace ?? "") ? Wire.OrNull(problem.Affects) : null,
         OpenedAt = state.All(StoredKinds.Problems).GetValueOrDefault(problem.Id)?.Meta.CreatedAt,
     };
 }

@@ -107,8 +107,7 @@ internal static class DomainDiagnosis
         where problem is not null
         select new Finding(Severity.Error, Check, $"service {service.UniqueName}: {problem}",
             "requests may fail or reach another service",
-            "correct the labels with swarmnet service update --label-add KEY=VALUE "
-            + service.Spec.Name + Namespaces.Flag(service.Namespace));
+            ServiceAdvice.Set(service, "--label-add KEY=VALUE", "valid labels", "valid annotations"));
 
     private static IEnumerable<Finding> OfBackends(ServiceRoute[] routes) =>
         from route in routes

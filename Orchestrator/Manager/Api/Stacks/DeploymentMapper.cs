@@ -24,6 +24,7 @@ internal static class DeploymentMapper
             DeploymentState.Failed => new()
             {
                 State = DeploymentStatusDto.Failed, Message = deployment.Message, Hint = Wire.OrNull(deployment.Hint),
+                CanRollBack = new StackRevisions(context.State, revision.Stack).DefaultRollbackTarget is not null,
             },
             DeploymentState.Superseded => new()
             {

@@ -141,8 +141,10 @@ internal sealed class StackEndpoints(ApiContext context)
     private async Task PlanAsync(HttpContext http)
     {
         var (manager, stack) = ResolveStack(http);
-        var revision = RequireRevision(WithSyncedHistory(manager, stack), stack, http.Number("to", "revision"));
-        var plan = await RollbackOrder.PlanAsync(manager, revision, http.RequestAborted);
+        var state = WithSyncedHistory(manager, stack);
+        var revision = RequireRevision(state, stack, http.Number("to", "revision"));
+        var plan = StackRevisionMapper.WithFields(
+            await RollbackOrder.PlanAsync(manager, revision, http.RequestAborted), state, revision);
         await Respond.JsonAsync(http, plan, StackHistoryJson.Wire.StackRollbackDto);
     }
 

@@ -31,6 +31,16 @@ internal static class StackRevisionMapper
         }),
     ];
 
+    /// <summary>Adds the differences between the stack's present objects and those of the target.</summary>
+    public static StackRollbackDto WithFields(StackRollbackDto plan, StateSnapshot state, StackRevision target)
+    {
+        var present = new StackObjects(state, target.Stack).RecordIn(new() { Stack = target.Stack });
+        var fields = Between(state, present, target).ToDictionary(item => (item.Kind, item.Name), item => item.Fields);
+        var changes = plan.Changes.Select(
+            change => change with { Fields = fields.GetValueOrDefault((change.Kind, change.Name)) });
+        return plan with { Changes = [.. changes] };
+    }
+
     /// <summary>A deployment without a build has its own commit's files, but the images of an earlier one.</summary>
     private static GitCommit? ImageCommitOf(StackRevisions history, StackRevision revision)
     {

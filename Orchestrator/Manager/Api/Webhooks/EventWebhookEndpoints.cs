@@ -4,6 +4,7 @@ using Orchestrator.Core.Access;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Leader.Webhooks;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
@@ -17,6 +18,7 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
         routes.MapGet("/hooks/{id}", InspectAsync).Requires(Verb.Read, "event-webhook");
         routes.MapGet("/hooks/{id}/deliveries", DeliveriesAsync).Requires(Verb.Read, "event-webhook");
         routes.MapPost("/hooks/{id}/redeliver", RedeliverAsync).Requires(Verb.Update, "event-webhook");
+        routes.MapPost("/hooks/{id}/test", TestAsync).Requires(Verb.Update, "event-webhook");
         routes.MapDelete("/hooks/{id}", RemoveAsync).Requires(Verb.Delete, "event-webhook");
     }
 
@@ -59,6 +61,29 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
                 "specify either 'place' (the cursor of one event) or 'from' (the cursor to redeliver from)"),
         };
         return sending.ThenEmptyAsync(http);
+    }
+
+    /// <summary>This manager sends the message once, whatever the webhook's filters are, and stores nothing.</summary>
+    private async Task TestAsync(HttpContext http)
+    {
+        var (manager, webhook) = (context.RequireManager(http), Find(http));
+        using var sender =
+            WebhookSender.ForTest(manager.Group.Status.Members.Select(member => member.Address), manager.Time);
+        await using var channel = new WebhookChannel(
+            new WebhookContext(manager.Store, manager.Proposer, sender, manager.Time) { Plugins = manager.Plugins });
+        var message = new ClusterEvent
+        {
+            Cursor = EventCursor.After(manager.State.Index), At = manager.Time.GetUtcNow(), Type = "webhook",
+            Action = "test", Subject = webhook.Key, Attributes = StringMap.Empty.Add("name", webhook.Name),
+        };
+        var result = await channel.SendAsync(
+            webhook, message, manager.State.Cluster!.Id, http.RequestAborted, $"test-{manager.Ids.Next()}");
+        var outcome = new HookTestDto
+        {
+            Status = result.Status == 0 ? null : result.Status, Body = Wire.OrNull(result.Body),
+            Error = Wire.OrNull(result.Error),
+        };
+        await Respond.JsonAsync(http, outcome, WireJson.Default.HookTestDto);
     }
 
     private Task RemoveAsync(HttpContext http) => context.RequireManager(http).CommitAndRespondAsync(

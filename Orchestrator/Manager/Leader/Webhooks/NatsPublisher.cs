@@ -20,9 +20,10 @@ internal sealed class NatsPublisher(EventWebhook webhook, WebhookSender sender, 
     private NatsLink? _connection;
     private int _serverIndex;
 
-    public async Task<WebhookResult> PublishAsync(ClusterEvent evt, ClusterId cluster, CancellationToken ct)
+    public async Task<WebhookResult> PublishAsync(
+        ClusterEvent evt, ClusterId cluster, CancellationToken ct, string? eventId = null)
     {
-        var message = WebhookMessage.Of(evt, cluster);
+        var message = WebhookMessage.Of(evt, cluster, eventId);
         var subject = $"{webhook.Nats!.Subject}.{evt.Type}.{evt.Action}";
         // The deduplication ID. Webhooks may share a stream, and a cluster restored from a backup reuses event IDs.
         var id = $"{webhook.Id}:{message.Id}:{evt.At.ToUnixTimeMilliseconds()}";

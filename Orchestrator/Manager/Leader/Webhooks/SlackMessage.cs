@@ -33,14 +33,8 @@ internal static class SlackMessage
 
     /// <summary>Slack names the cause in the body, such as <c>channel_is_archived</c>.</summary>
     /// <returns>empty for any other body</returns>
-    public static async Task<string> ErrorCodeAsync(HttpResponseMessage response, CancellationToken ct)
-    {
-        await using var body = await response.Content.ReadAsStreamAsync(ct);
-        var buffer = new byte[MaxErrorCode];
-        var length = await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, ct);
-        var code = Encoding.ASCII.GetString(buffer, 0, length).TrimEnd();
-        return length < buffer.Length && code.All(letter => letter is (>= 'a' and <= 'z') or '_') ? code : "";
-    }
+    public static string ErrorCodeOf(string body) =>
+        body.Length < MaxErrorCode && body.All(letter => letter is (>= 'a' and <= 'z') or '_') ? body : "";
 
     private static string TextOf(ClusterEvent entry)
     {

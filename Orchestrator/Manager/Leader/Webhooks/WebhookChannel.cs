@@ -13,16 +13,18 @@ internal sealed class WebhookChannel(WebhookContext context) : IAsyncDisposable
             && (webhook.Filters.IsEmpty || filter.Matches(EventMapper.Write(evt)));
     }
 
+    /// <param name="id">replaces the event's cursor as the ID by which receivers deduplicate</param>
     public Task<WebhookResult> SendAsync(
-        EventWebhook webhook, ClusterEvent evt, ClusterId cluster, CancellationToken ct) =>
+        EventWebhook webhook, ClusterEvent evt, ClusterId cluster, CancellationToken ct, string? id = null) =>
         webhook.Target switch
         {
-            WebhookTarget.Http => context.Sender.SendAsync(webhook, WebhookMessage.Of(evt, cluster), ct),
+            WebhookTarget.Http => context.Sender.SendAsync(webhook, WebhookMessage.Of(evt, cluster, id), ct),
             WebhookTarget.Slack => context.Sender.SendAsync(webhook, SlackMessage.Of(evt), ct),
             // A webhook's URL and settings never change.
-            WebhookTarget.Nats => (_nats ??= new(webhook, context.Sender, context.Time)).PublishAsync(evt, cluster, ct),
+            WebhookTarget.Nats =>
+                (_nats ??= new(webhook, context.Sender, context.Time)).PublishAsync(evt, cluster, ct, id),
             WebhookTarget.Plugin =>
-                EventSink.SendAsync(context, webhook.PluginName, WebhookMessage.Of(evt, cluster), ct),
+                EventSink.SendAsync(context, webhook.PluginName, WebhookMessage.Of(evt, cluster, id), ct),
         };
 
     public ValueTask DisposeAsync() => _nats?.DisposeAsync() ?? ValueTask.CompletedTask;

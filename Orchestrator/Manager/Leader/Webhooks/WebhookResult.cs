@@ -8,6 +8,9 @@ internal sealed record WebhookResult(int Status, string Error)
 
     public bool IsAccepted => Error.Length == 0;
 
+    /// <summary>The start of the HTTP response; empty if it was not read. Never stored.</summary>
+    public string Body { get; init; } = "";
+
     public TimeSpan RetryAfter { get; init; }
 
     /// <summary>The failure is known to concern the receiver and not the event, so no event may overtake it.</summary>

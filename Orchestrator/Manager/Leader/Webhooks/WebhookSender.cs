@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using System.Text;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
 using Orchestrator.Raft;
@@ -17,6 +18,8 @@ internal sealed class WebhookSender(Func<IEnumerable<IPAddress>> managers, TimeP
     /// <summary>Only the status of a response is needed.</summary>
     private const int MaxResponseBytes = 16 * 1024;
 
+    private const int MaxBodyBytes = 512;
+
     /// <summary>The timeout of one attempt, from the DNS lookup to the response headers.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -24,11 +27,15 @@ internal sealed class WebhookSender(Func<IEnumerable<IPAddress>> managers, TimeP
     private readonly HttpMessageInvoker _restricted = CreateClient(name => ResolveAsync(name, managers));
     private readonly HttpMessageInvoker _unrestricted = CreateClient(name => Dns.GetHostAddressesAsync(name));
 
-    public static WebhookSender ForGroup(RaftNode node, TimeProvider time) => new(
-        () => node.Status.Membership.Members
-            .Select(member => IPEndPoint.TryParse(member.Address, out var known) ? known.Address : null)
-            .OfType<IPAddress>(),
-        time);
+    /// <summary>Also reads the body of a successful response, which a delivery does not wait for.</summary>
+    private bool ReadsBodies { get; init; }
+
+    public static WebhookSender ForGroup(RaftNode node, TimeProvider time) =>
+        new(() => AddressesOf(node.Status.Membership.Members.Select(member => member.Address)), time);
+
+    /// <param name="managers"><c>ip:port</c></param>
+    public static WebhookSender ForTest(IEnumerable<string> managers, TimeProvider time) =>
+        new(() => AddressesOf(managers), time) { ReadsBodies = true };
 
     public async Task<WebhookResult> SendAsync(EventWebhook webhook, WebhookMessage message, CancellationToken ct)
     {
@@ -38,7 +45,9 @@ internal sealed class WebhookSender(Func<IEnumerable<IPAddress>> managers, TimeP
         {
             using var response = await PostAsync(webhook, message, deadline.Token);
             var status = (int)response.StatusCode;
-            var code = isSlack && status >= 400 ? await SlackMessage.ErrorCodeAsync(response, deadline.Token) : "";
+            var hasErrorCode = isSlack && status >= 400;
+            var body = hasErrorCode || ReadsBodies ? await ReadBodyAsync(response, deadline.Token) : "";
+            var code = hasErrorCode ? SlackMessage.ErrorCodeOf(body) : "";
             return new WebhookResult(status, status switch
             {
                 >= 200 and < 300 => "",
@@ -47,6 +56,7 @@ internal sealed class WebhookSender(Func<IEnumerable<IPAddress>> managers, TimeP
                 _ => "the receiver rejected the request",
             })
             {
+                Body = body,
                 IsOutage = isSlack && status is not (400 or 413), // these two mean that the event itself is invalid
                 RetryAfter = response.Headers.RetryAfter is { } retryAfter
                     ? retryAfter.Delta ?? retryAfter.Date - time.GetUtcNow() ?? TimeSpan.Zero
@@ -74,6 +84,17 @@ internal sealed class WebhookSender(Func<IEnumerable<IPAddress>> managers, TimeP
     {
         _restricted.Dispose();
         _unrestricted.Dispose();
+    }
+
+    private static IEnumerable<IPAddress> AddressesOf(IEnumerable<string> endpoints) => endpoints
+        .Select(text => IPEndPoint.TryParse(text, out var known) ? known.Address : null).OfType<IPAddress>();
+
+    private static async Task<string> ReadBodyAsync(HttpResponseMessage response, CancellationToken ct)
+    {
+        await using var body = await response.Content.ReadAsStreamAsync(ct);
+        var buffer = new byte[MaxBodyBytes];
+        var length = await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, ct);
+        return Encoding.UTF8.GetString(buffer, 0, length).TrimEnd();
     }
 
     private async Task<HttpResponseMessage> PostAsync(

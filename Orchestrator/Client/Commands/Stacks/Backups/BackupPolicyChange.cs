@@ -21,7 +21,7 @@ internal sealed partial record BackupPolicyChange(
 
     private static (string Name, string? Text)[] Fields(BackupPolicyDto policy)
     {
-        var repository = policy.Repository;
+        var (repository, preset) = (policy.Repository, DumpPreset.NameOf(policy.Command, policy.RestoreCommand));
         var downtime = policy.MaxDowntime is { } limit ? DurationSyntax.Format(limit) : null;
         if (policy.Consistency == "stop")
             downtime ??= DurationSyntax.Format(BackupDefaults.MaxDowntime);
@@ -32,7 +32,8 @@ internal sealed partial record BackupPolicyChange(
             ("secret-key-secret", repository.SecretKeySecret), ("region", repository.Region),
             ("repository-ca", repository.CaCertificates is { } pem ? Fingerprint(pem) : null),
             ("schedule", policy.Schedule), ("time-zone", policy.TimeZone), ("consistency", policy.Consistency),
-            ("command", CommandText(policy.Command)), ("restore-command", CommandText(policy.RestoreCommand)),
+            ("dump", preset), ("command", preset is null ? CommandText(policy.Command) : null),
+            ("restore-command", preset is null ? CommandText(policy.RestoreCommand) : null),
             ("members", policy.Members), ("max-downtime", downtime),
             ("keep-last", Count(policy.KeepLast)), ("keep-hourly", Count(policy.KeepHourly)),
             ("keep-daily", Count(policy.KeepDaily)), ("keep-weekly", Count(policy.KeepWeekly)),

@@ -1,0 +1,185 @@
+/** One volume: its copies, its backup policy and snapshots, and the actions to back it up and restore it. */
+import { actButton, finishedActs } from './act.js';
+import { Answer } from './answer.js';
+import { Attention } from './attention.js';
+import { commandLine } from './commands.js';
+import { Growth, badge, facts, table } from './controls.js';
+import { link } from './route.js';
+import { can, lacks, now, read } from './server.js';
+import { h } from './view.js';
+import { Interval, copyTable, lastBackup, nextBackup } from './volumes.js';
+import { ago, bytes, capital, fullMoment } from './words.js';
+
+/**
+ * @typedef {import('./volumes.js').Volume} Volume
+ * @typedef {{Volume: string, Repository: {Location: string}, Consistency: string, Members?: string,
+ *     LastCheck?: {Time: string, Error?: string}}} Policy
+ * @typedef {{ID: string, Time: string, Kind: string, Bytes?: number, OtherCluster?: string, Replaced?: boolean,
+ *     BeforeRestore?: boolean, Together?: string[]}} Snapshot
+ * @typedef {{ID: string, Operation: string, Phase: string, UpdatedAt: string, Waiting?: string}} Run
+ */
+
+/** @type {Record<string, string>} */
+const Methods = { stop: 'files, while the tasks are stopped', live: 'files, while the tasks run', command: 'dump' };
+
+/** @param {Snapshot} snapshot */
+const idOf = snapshot => snapshot.ID.slice(0, 8);
+
+/** @param {Run} run */
+const hasEnded = run => run.Phase === 'succeeded' || run.Phase === 'failed';
+
+/** @param {string[]} parts of the path, after the view's name */
+export function volumeView([name]) {
+    const attention = new Attention();
+    const growth = new Growth(20);
+    const path = `api/swarmnet/v1/volume-backups/${encodeURIComponent(name)}`;
+    const volume = new Answer(() => read(`api/swarmnet/v1/volumes/${encodeURIComponent(name)}`));
+    const policy = new Answer(() => read(path));
+    const runs = new Answer(() => read(`${path}/runs`));
+    const snapshots = new Answer(() =>
+        read(
+            `api/swarmnet/v1/volume-backups/${encodeURIComponent(backupName())}/snapshots`,
+            {},
+            { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: '{}' },
+        ),
+    );
+
+    /** The dumps of a replicated database have the name of its slot template. */
+    const backupName = () => (policy.value?.Members === 'one' ? policy.value.Volume : name);
+
+    function draw() {
+        const mark = `${Math.floor(now() / Interval)} ${finishedActs()}`;
+        /** @type {Volume | undefined} */
+        const current = volume.get(mark);
+        return h(
+            'div',
+            { class: 'sections' },
+            h('p', { class: 'way' }, link(['volumes'], null, 'Volumes')),
+            h(
+                'header',
+                null,
+                h('h1', { tabindex: -1 }, name),
+                h('div', { class: 'buttons' }, current?.Backup && actButton('Back up now', () => backUp(name))),
+            ),
+            attention.draw((/** @type {{Volume?: string}} */ problem) => problem.Volume === name, true),
+            current
+                ? [copyTable([current], growth, ''), h('h2', null, 'Backups'), backups(current, mark)]
+                : h('p', { class: 'empty' }, capital(volume.problem) || 'Loading…'),
+        );
+    }
+
+    /**
+     * @param {Volume} current
+     * @param {string} mark
+     */
+    function backups(current, mark) {
+        if (!current.Backup)
+            return h('p', { class: 'soft' }, `No policy. To set one: ${commandLine(['volume', 'backup', '--help'])}`);
+        if (!can('read volume-backup')) return h('p', { class: 'empty' }, lacks('read volume-backup'));
+        /** @type {[Policy | undefined, Run[] | undefined]} */
+        const [settings, recent] = [policy.get(mark), runs.get(mark)];
+        if (!settings || !recent)
+            return h('p', { class: 'empty' }, capital(policy.problem || runs.problem) || 'Loading…');
+        const active = recent.findLast(run => !hasEnded(run));
+        // A listing runs restic, so only the end of a backup or restore repeats it.
+        /** @type {Snapshot[] | undefined} */
+        const all = snapshots.get(recent.findLast(hasEnded)?.ID ?? '');
+        return [
+            facts([
+                ['Repository', h('code', null, settings.Repository.Location)],
+                ['Method', Methods[settings.Consistency]],
+                ['Last backup', lastBackup(current.Backup)],
+                ['Next backup', nextBackup(current.Backup)],
+                ['Last verification', lastCheck(settings)],
+                ['In progress', active && `${active.Operation}: ${active.Waiting ?? active.Phase}`],
+            ]),
+            h('h2', null, 'Snapshots'),
+            all
+                ? table('Snapshots', columns(current), all.toReversed(), idOf, growth, 'There are no snapshots yet.')
+                : h('p', { class: 'empty' }, capital(snapshots.problem) || 'Reading the repository…'),
+        ];
+    }
+
+    /**
+     * @param {Volume} current
+     * @returns {{title: string, isLong?: boolean, cell: (snapshot: Snapshot) => unknown}[]}
+     */
+    const columns = current => [
+        { title: 'Snapshot', cell: snapshot => h('code', null, idOf(snapshot)) },
+        { title: 'Time', cell: ({ Time }) => [fullMoment(Time), h('span', { class: 'soft' }, ` ${ago(Time)}`)] },
+        { title: 'Kind', cell: ({ Kind }) => Kind },
+        { title: 'Size', cell: ({ Bytes }) => (Bytes ? bytes(Bytes) : '') },
+        { title: 'Note', isLong: true, cell: noteOf },
+        {
+            title: '',
+            cell: snapshot =>
+                actButton(
+                    'Restore',
+                    () => restore(current, backupName(), snapshot),
+                    'small danger',
+                    `Restore snapshot ${idOf(snapshot)}`,
+                ),
+        },
+    ];
+
+    return { title: name, draw };
+}
+
+/** @param {Policy} policy */
+function lastCheck({ LastCheck: check }) {
+    if (!check) return 'never';
+    return [
+        `${ago(check.Time)} `,
+        check.Error ? badge('failed', 'bad') : badge('intact', 'good'),
+        check.Error && h('div', { class: 'soft' }, capital(check.Error)),
+    ];
+}
+
+/** @param {Snapshot} snapshot */
+const noteOf = ({ BeforeRestore, Replaced, OtherCluster, Together }) =>
+    [
+        BeforeRestore && 'taken before a restore',
+        Replaced && 'the volume was replaced or emptied',
+        OtherCluster && 'taken by another cluster',
+        Together?.length && `saved with ${Together.join(', ')}`,
+    ]
+        .filter(Boolean)
+        .join('; ');
+
+/** @param {string} name */
+const backUp = name => ({
+    title: `Back up ${name}`,
+    permission: 'create volume-backup',
+    text: 'A policy that saves files consistently stops the tasks of the volume briefly.',
+    command: () => ['volume', 'backup', name],
+    verb: 'Back up',
+});
+
+/**
+ * @param {Volume} volume
+ * @param {string} target the name under which the snapshot is stored
+ * @param {Snapshot} snapshot
+ */
+function restore(volume, target, snapshot) {
+    const replaced = target === volume.Name ? [target, ...(snapshot.Together ?? [])] : [`all members of ${target}`];
+    const tasks = volume.Copies.flatMap(copy => copy.UsedBy ?? []);
+    const note = noteOf(snapshot);
+    return {
+        title: `Restore ${volume.Name}`,
+        permission: ['update volume-backup', 'update volume'],
+        details: () => [
+            h(
+                'p',
+                null,
+                `This replaces the contents of ${replaced.join(' and ')} with snapshot ${idOf(snapshot)} of `,
+                `${fullMoment(snapshot.Time)} (${ago(snapshot.Time)}). `,
+                h('b', null, 'Everything written since then is replaced.'),
+            ),
+            tasks.length > 0 && h('p', null, `The restore interrupts ${tasks.join(', ')}.`),
+            note && h('p', { class: 'warn' }, `About this snapshot: ${note}.`),
+        ],
+        danger: volume.Name,
+        command: () => ['volume', 'restore', `--snapshot=${idOf(snapshot)}`, target],
+        verb: 'Restore',
+    };
+}
