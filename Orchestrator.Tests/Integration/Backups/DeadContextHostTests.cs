@@ -16,7 +16,7 @@ internal sealed class DeadContextHostTests : ManualTests
         services:
           db:
             image: postgres:17
-            environment: {POSTGRES_PASSWORD: secret}
+            environment: {POSTGRES_PASSWORD_FILE: /etc/hostname}
             volumes: ["data:/var/lib/postgresql/data"]
             healthcheck: {test: pg_isready -h 127.0.0.1, interval: 3s, start_period: 3m}
             deploy: {placement: {constraints: [node.labels.db==true]}}
@@ -31,7 +31,7 @@ internal sealed class DeadContextHostTests : ManualTests
           worker:
             <<: *app
             command: sh -c 'while nc -w 2 db 5432 </dev/null; do sleep 3; done; exit 1'
-            deploy: {placement: {constraints: [node.hostname==host3]}}
+            deploy: {placement: {constraints: [node.hostname==host3]}, restart_policy: {delay: 15s}}
         configs:
           page:
             content: |
@@ -86,8 +86,8 @@ internal sealed class DeadContextHostTests : ManualTests
         Assert.That(await RunAsync(Query), Is.EqualTo("100"));
         await AwaitAsync(Visit, "open");
         await Eventually.Get(
-            "the end of all problems", () => RunAsync("swarmnet service ls"), _ => Problems("open").SequenceEqual(Problems("resolve")),
-            TimeSpan.FromMinutes(8), pauseMs: 5000);
+            "the end of all problems", () => Task.FromResult(Problems("open")), open => open.SequenceEqual(Problems("resolve")),
+            TimeSpan.FromMinutes(8), pauseMs: 250);
         await TestContext.Out.WriteLineAsync(await File.ReadAllTextAsync($"{Home}/chat"));
         Assert.That(Problems("open"), Has.Length.InRange(1, 2));
         Assert.That(await File.ReadAllTextAsync($"{Home}/chat"), Does.Not.Contain("rollback"));
@@ -117,7 +117,10 @@ internal sealed class DeadContextHostTests : ManualTests
             swarmnet context create prod --host ssh://root@{Lab.Address(1)}; swarmnet context use prod
             echo correct horse battery | tee restic-password.txt >passphrase.txt
             swarmnet node update --label-add db=true host1
-            swarmnet stack deploy -q --resolve-image never shop
+            swarmnet stack deploy -d --resolve-image never shop
+            """);
+        await AwaitAsync("swarmnet stack history shop", "deployed");
+        await RunEachAsync("""
             swarmnet node update --label-add db=true host2
             swarmnet exec shop_db psql -U postgres -c 'create table orders as select generate_series(1, 100)'
             """);

@@ -347,6 +347,18 @@ public sealed class ProblemTests
     }
 
     [Test]
+    public void A_cause_that_ends_right_after_its_alert_still_explains_its_effects()
+    {
+        var worker = AddShop("");
+        _plane.SetNodeState("n1", NodeState.Down);
+        for (var second = 0; second < 60 && Events.Length == 0; second++)
+            Crash(worker, seconds: 1);
+        _plane.SetNodeState("n1", NodeState.Ready);
+        Crash(worker, seconds: 60);
+        Assert.That(Events, Is.EqualTo(["open node/n1"]));
+    }
+
+    [Test]
     public void A_dead_host_does_not_explain_the_crashes_of_an_unrelated_service()
     {
         AddShop("");

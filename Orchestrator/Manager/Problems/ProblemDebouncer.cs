@@ -28,6 +28,9 @@ internal sealed class ProblemDebouncer
         _effects.Observe(state, problems, now);
         foreach (var problem in problems)
             changes.Add(ObservePresent(problem, stored.GetValueOrDefault(problem.Id), now, delays));
+        // The cause may be gone at the next evaluation, as when a script replaces a node at its alert.
+        var announced = changes.OfType<Change>().Select(change => change.Key).ToHashSet(StringComparer.Ordinal);
+        _effects.Record(state, problems, announced.Contains, now);
         var present = problems.Select(problem => problem.Id).Concat(_effects.UnresolvedCauses());
         foreach (var id in _observed.Keys.Union(stored.Keys).Except(present).ToList())
             changes.Add(ObserveAbsent(id, stored.GetValueOrDefault(id), now, delays));

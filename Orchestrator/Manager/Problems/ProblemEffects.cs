@@ -18,23 +18,30 @@ internal sealed class ProblemEffects
 
     public void Observe(StateSnapshot state, ImmutableArray<Problem> problems, DateTimeOffset now)
     {
-        var stored = state.All(StoredKinds.Problems);
         // The data of a lost node is restored after the node's removal, and its services wait without a problem.
         var isRestoring = _effects.Count > 0
             && state.All(StoredKinds.BackupRuns).Values.Any(run => run is { IsRestore: true, IsFinished: false });
-        foreach (var problem in problems)
-        {
-            var known = _effects.GetValueOrDefault(problem.Id);
-            var cause = problem.CauseId is { } id && stored.ContainsKey(id) ? id : known?.CauseId;
-            if (cause is not null && !stored.ContainsKey(problem.Id))
-                _effects[problem.Id] =
-                    new(cause, problem.IsCritical, problem.CauseId is null ? known!.ExplainedAt : now, SeenAt: now);
-        }
+        Record(state, problems, state.All(StoredKinds.Problems).ContainsKey, now);
         foreach (var (id, effect) in _effects.ToList())
             if (isRestoring)
                 _effects[id] = effect with { ExplainedAt = now, SeenAt = now };
             else if (now - effect.ExplainedAt >= RecoveryTime || now - effect.SeenAt >= ProblemDebouncer.ResolveDelay)
                 _effects.Remove(id);
+    }
+
+    /// <summary>Remembers the effects of the causes that are announced, or are being announced.</summary>
+    public void Record(
+        StateSnapshot state, ImmutableArray<Problem> problems, Func<string, bool> isAnnounced, DateTimeOffset now)
+    {
+        var stored = state.All(StoredKinds.Problems);
+        foreach (var problem in problems)
+        {
+            var known = _effects.GetValueOrDefault(problem.Id);
+            var cause = problem.CauseId is { } id && isAnnounced(id) ? id : known?.CauseId;
+            if (cause is not null && !stored.ContainsKey(problem.Id))
+                _effects[problem.Id] =
+                    new(cause, problem.IsCritical, problem.CauseId is null ? known!.ExplainedAt : now, SeenAt: now);
+        }
     }
 
     private sealed record Effect(string CauseId, bool IsOutage, DateTimeOffset ExplainedAt, DateTimeOffset SeenAt);
