@@ -57,7 +57,7 @@ internal sealed class DumpRecipeTests : ManualTests
             + $"src={Programs.RepositoryRoot}/samples/postgres-ha/scripts/dump-app postgres:17");
         await AwaitAsync("swarmnet exec db pg_isready -h 127.0.0.1", "accepting");
         const string Policy = """
-            swarmnet volume backup --command /dump-app --restore-command 'sh -c "psql -c \"create database app\"; psql -q app"' data
+            swarmnet volume backup --command /dump-app --restore-command 'sh -c "psql -c \"create database app\" 2>/dev/null; psql -q app"' data
             """;
         await ProveAsync(Policy, Schema, Migration, Orders, $"{Psql} later -c 'select 1'");
     }

@@ -8,7 +8,10 @@ internal sealed record DumpPreset(string Name, ImmutableArray<string> Command, I
 {
     /// <summary>Prints a variable of the image, or the file that the variable with the suffix _FILE names.</summary>
     private const string Setting = """
-        setting() { if file=$(printenv "$1_FILE") && [ -n "$file" ]; then cat "$file"; else printenv "$1"; fi; }
+        setting() {
+          eval "file=\$$1_FILE value=\$$1"
+          if [ -n "$file" ]; then cat "$file"; else printf %s "$value"; fi
+        }
 
         """;
 
@@ -33,7 +36,8 @@ internal sealed record DumpPreset(string Name, ImmutableArray<string> Command, I
         """;
 
     private const string MariaDbLogin = Setting + """
-        password=$(setting MARIADB_ROOT_PASSWORD || setting MYSQL_ROOT_PASSWORD)
+        password=$(setting MARIADB_ROOT_PASSWORD)
+        password=${password:-$(setting MYSQL_ROOT_PASSWORD)}
         export MYSQL_PWD="${password:-$MYSQL_PWD}"
 
         """;
