@@ -307,12 +307,12 @@ public sealed class ServiceReconcilerTests
     }
 
     [Test]
-    public void Old_revisions_are_pruned_unless_in_use()
+    public void Old_revisions_are_pruned_unless_in_use([Values(1, 2)] int replicas)
     {
         var id = Converged("web", 1);
         for (var i = 0; i < 20; i++)
             plane.UpdateService(id, spec => spec with { Labels = spec.Labels.SetItem("n", $"{i}") }, template: false);
-        plane.Scale(id, 2);
+        plane.Scale(id, replicas); // with 1, no task changes
         plane.Converge();
         var numbers = plane.State.RevisionsOf(id).Select(revision => revision.Number).ToArray();
         Assert.That(numbers, Does.Contain(1UL).And.Contain(22UL));

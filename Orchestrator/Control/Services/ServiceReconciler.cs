@@ -18,7 +18,11 @@ public static class ServiceReconciler
         if (OneShotHistory.Unstored(context.State, service) is { } record)
             return new Decision([record], null);
         isSteady = SteadyService.IsSteady(context.State, service, HistoryLimitOf(context.State));
-        return isSteady ? Decision.Nothing : Reconcile(context, service);
+        var decision = isSteady ? Decision.Nothing : Reconcile(context, service);
+        // Revisions also accumulate while no task changes, as in a stopped service.
+        return decision.Changes.IsEmpty && Revisions.PruneHistory(context, service).ToList() is [_, ..] expired
+            ? decision with { Changes = [Change.Precondition(service), .. expired] }
+            : decision;
     }
 
     /// <summary>The full reconciliation, without the fast path for a service that needs no changes.</summary>
