@@ -4,7 +4,7 @@
 #   scripts/bench.sh                 everything but fleet and micro
 #   scripts/bench.sh NAME…           some of: start, lifecycle, network, overlay, access, images, activation, failover,
 #                                    compose, footprint, move (these need root and dockerd), api, autoscale, daemon,
-#                                    gateway, metrics, page, raft, scheduler, stack, fleet, micro
+#                                    gateway, growth, metrics, page, raft, scheduler, stack, fleet, micro
 #   scripts/bench.sh --smoke [NAME…] every benchmark, or the named ones, once at a small size, as a check
 #
 # access: exec and cp through a follower to a third node, against the node's own engine. Needs 4 GB of free disk space.
@@ -14,6 +14,8 @@
 #
 # stack: deploys 300 services with managed builds of this version and of version 0.3. With SWARMNET_BENCH_BASELINE,
 # it compares the native binary with that one.
+#
+# growth: a manager's CPU time for a new stack beside 3,000 services, and for the 1,000th deployment of a stack.
 #
 # compose: stack deploy --build and a reboot, beside Docker Compose. Compose and BuildKit come from conda-forge and need
 # micromamba.
@@ -54,12 +56,12 @@ declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=Lifecy
   [access]=TaskAccessBenchmark [images]=ImagePushBenchmark [stack]=StackDeployBenchmark [compose]=ComposeBenchmark
   [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
   [autoscale]=AutoscaleBenchmark [activation]=ActivationBenchmark [overlay]=OverlayBenchmark [failover]=FailoverBenchmark
-  [footprint]=FootprintBenchmark [move]=VolumeMoveBenchmark [creates]=RaftGroupCreates
+  [footprint]=FootprintBenchmark [growth]=GrowthBenchmark [move]=VolumeMoveBenchmark [creates]=RaftGroupCreates
   [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark UsagePlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
 names=(start lifecycle network overlay access images activation api autoscale daemon gateway metrics page raft
-  scheduler stack compose failover footprint move)
+  scheduler stack growth compose failover footprint move)
 all=("${names[@]}" fleet micro)
 if [ "${1:-}" = --smoke ]; then
   shift

@@ -41,6 +41,40 @@ internal sealed class ComposeBenchmark
         Figures.Report($"compose.sites_{sites}.unchanged_to_compose", medians["unchanged"] / medians["unchanged_compose"], "ratio");
     }
 
+    [Test]
+    public async Task Four_services_from_one_Dockerfile()
+    {
+        await using var cluster = await StartAsync(hosts: 1);
+        var (folder, environment) = (cluster.Manager.Scratch, await EnvironmentAsync(cluster.Lab));
+        await File.WriteAllTextAsync($"{folder}/Dockerfile", "FROM busybox:local\nCOPY compose.yaml /\nCMD [\"sleep\", \"99999\"]\n");
+        await File.WriteAllTextAsync($"{folder}/.dockerignore", "*\n!compose.yaml\n");
+        await File.WriteAllTextAsync($"{folder}/compose.yaml", """
+            services:
+              migrate: {build: ., command: "true", restart: "no"}
+              web: &app {build: ., init: true, depends_on: {migrate: {condition: service_completed_successfully}}}
+              worker: *app
+              cron: {build: ., command: "true", deploy: {mode: replicated-job, labels: {swarmnet.schedule: "0 3 1 1 *"}}}
+            """);
+        string[] own = [cluster.Manager.Program, "--host", $"unix://{cluster.Manager.Socket}", "stack", "deploy", "--build", "own"];
+        string[] peer = [await LabTools.RequireAsync("docker-compose"), "--project-name", "peer", "up", "--build", "--detach"];
+        foreach (var (name, command) in new[] { ("swarmnet", own), ("compose", peer) })
+        {
+            var first = await RunAsync(command);
+            Figures.Report($"compose.shared.{name}.builds", first.Lines.Count(line => line.Contains("load build definition")), "builds");
+            var unchanged = await RunAsync(command);
+            Figures.Report($"compose.shared.{name}.unchanged_lines", unchanged.Lines.Length, "lines");
+            Figures.Report($"compose.shared.{name}.unchanged_s", unchanged.Took.TotalSeconds, "s");
+        }
+
+        async Task<(string[] Lines, TimeSpan Took)> RunAsync(string[] command)
+        {
+            var start = new ProcessStartInfo("/usr/bin/env", [.. environment, .. command]) { WorkingDirectory = folder };
+            var result = await Programs.RunAsync(start, TimeSpan.FromMinutes(5));
+            result.Succeeded();
+            return ((result.Errors + result.Output).TrimEnd().Split('\n'), result.Took);
+        }
+    }
+
     /// <summary>On separate hosts, because an engine restores all its containers before it responds.</summary>
     [Test]
     public async Task A_reboot()

@@ -197,6 +197,42 @@ public sealed class PushedImageLabTests
         Assert.That(await TagsAsync(2), Is.EquivalentTo(new[] { "busybox:local", "nginx:latest" }));
     }
 
+    /// <param name="builder">1 has the containerd image store, and 2 the classic one</param>
+    [Test]
+    public async Task Services_share_a_build_that_is_sent_only_if_a_node_lacks_it([Values(1, 2)] int builder)
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(_cluster.Manager.Scratch, $"shared{builder}")).FullName;
+        await File.WriteAllTextAsync($"{folder}/Dockerfile", "FROM busybox:local\nCOPY version /\nRUN grep good /version\n");
+        await File.WriteAllTextAsync($"{folder}/compose.yml", """
+            services:
+              web: &app { build: { context: ., network: none }, network_mode: none, deploy: { replicas: 0 } }
+              worker: *app
+            """);
+        var environment = await LabTools.RequireBuildKitAsync(Directory.CreateDirectory($"{folder}-tools").FullName);
+
+        var first = await DeployAsync("good");
+        Assert.That(Lines(first).Where(line => line.Contains("building with")), Has.Exactly(1).Items);
+        Assert.That(first, Does.Match("host3: sent . of 3 layers of shop_web").And.Contain("host3: sent 0 of 3 layers of shop_worker"));
+        Assert.That(Lines(await DeployAsync("good")), Has.None.Contain("sent").And.Some.EqualTo("The stack is up to date."));
+
+        await _cluster.Lab.DockerAsync(3, ["rmi", .. (await TagsAsync(3)).Where(tag => tag.StartsWith("shop_web:", StringComparison.Ordinal))]);
+        Assert.That(await DeployAsync("good"), Does.Contain("layers of shop_web").And.Not.Contain("layers of shop_worker"));
+        Assert.That(await DeployAsync("bad", exitCode: 1), Does.Contain("grep good").And.Contain("building service web, worker failed"));
+        Assert.That(await TagsAsync(builder), Has.None.StartWith("swarmnet-build"));
+        await RemoveServicesAsync();
+        await _cluster.Lab.DockerAsync(builder, "rmi", "shop_web", "shop_worker");
+
+        async Task<string> DeployAsync(string version, int exitCode = 0)
+        {
+            await File.WriteAllTextAsync($"{folder}/version", version);
+            var result = await Programs.RunAsync(
+                "/usr/bin/env", [.. environment, $"DOCKER_HOST=unix://{_cluster.Lab.Socket(builder)}", _cluster.Manager.Program,
+                "--host", $"unix://{_cluster.Manager.Socket}", "stack", "deploy", "-d", "--build", "-c", $"{folder}/compose.yml", "shop"]);
+            Assert.That(result.ExitCode, Is.EqualTo(exitCode), result.Errors);
+            return result.Errors;
+        }
+    }
+
     [Test]
     public async Task Pruning_removes_a_pulled_image_once_no_revision_needs_it()
     {

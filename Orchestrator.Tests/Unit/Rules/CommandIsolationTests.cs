@@ -21,7 +21,7 @@ public sealed class CommandIsolationTests
         TestName = "Only_the_global_options_choose_the_daemon")]
     [TestCase("OfProcess|new CliContext", "CliApplication|CliContext", TestName = "Only_the_entry_point_creates_a_context")]
     // The others pace a display or a login, choose a manager or wait for a file lock.
-    [TestCase(@"Task\.Delay|Thread\.Sleep|PeriodicTimer|CreateTimer", "Poller|TopCommand|ContextLogin|FailoverHandler|ManagerSelector|ContextStore",
+    [TestCase(@"Task\.Delay|Thread\.Sleep|PeriodicTimer|CreateTimer", "Poller|TopCommand|ContextLogin|FailoverHandler|ManagerSelector|ContextStore|LocalBuilds",
         TestName = "Only_the_poller_waits_for_the_cluster")]
     public void Names_are_used_only_by_their_owners(string names, string owners)
     {

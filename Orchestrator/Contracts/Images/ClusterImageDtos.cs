@@ -60,6 +60,9 @@ public sealed record NodeImageResultDto
     /// <summary>The number of lowest layers that a push may omit.</summary>
     public int PresentLayers { get; set; }
 
+    /// <summary>In a plan: the same push has already set the tag on the node, so another changes nothing.</summary>
+    public bool? IsCurrent { get; set; }
+
     /// <summary>The push omitted layers and was rejected; repeat it with all layers.</summary>
     public bool NeedsAllLayers { get; set; }
 

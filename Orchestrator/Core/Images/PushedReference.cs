@@ -16,7 +16,10 @@ public static class PushedReference
     private const int ContentDigits = 48;
 
     public static string DigestOf(ReadOnlySpan<byte> config) =>
-        Algorithm + Convert.ToHexStringLower(SHA256.HashData(config))[..ContentDigits] + Marker;
+        Mark(Algorithm + Convert.ToHexStringLower(SHA256.HashData(config)));
+
+    /// <param name="digest">the whole digest of a configuration</param>
+    public static string Mark(string digest) => digest[..(Algorithm.Length + ContentDigits)] + Marker;
 
     /// <summary>Does not validate the reference, because the scheduler calls it for every node.</summary>
     public static bool IsPushed(string image) =>

@@ -61,7 +61,11 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
             case ImageOperation.Probe: // counts the layers that a transfer to this node can omit
                 // PeerTag is the local tag of a registry image that the nodes copy to each other.
                 var localName = request.PeerTag.Length > 0 ? request.PeerTag : request.Image;
-                return new() { PresentLayers = await images.CountPresentLayersAsync(localName, request.Layers, ct) };
+                return new()
+                {
+                    PresentLayers = await images.CountPresentLayersAsync(localName, request.Layers, ct),
+                    HasImage = await images.HasPushedAsync(localName, ct),
+                };
             case ImageOperation.Import:
                 if (!await images.ImportAsync(request, stream, HasSpace, ct))
                     return new ImageReply { Error = "the engine needs all layers", NeedsAllLayers = true };

@@ -67,6 +67,9 @@ public sealed record ImageReply
     [Key(3)] public bool NeedsAllLayers { get; init; }
 
     [Key(4)] public ImmutableArray<string> Removed { get; init; } = [];
+
+    /// <summary>For a probe: the engine has the pushed image itself. Nodes before version 0.6 never say so.</summary>
+    [Key(5)] public bool HasImage { get; init; }
 }
 
 /// <summary>The image references in the specs of all retained service revisions.</summary>

@@ -99,9 +99,19 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
             Nodes = await OnEachAsync(
                 NamedOrAllNodes(state, request.Nodes ?? []),
                 node => ImageCatalog.PushSkipReason(node, name) ?? ImageCatalog.SkipReason(node, platform),
-                (node, ct) => NodesOf(manager).RequestAsync(node.Id, probe, ct), http.RequestAborted),
+                ProbeAsync, http.RequestAborted),
         };
         await Respond.JsonAsync(http, plan, ClusterImageJson.Wire.ImagePushPlanDto);
+
+        async Task<ImageReply> ProbeAsync(Node node, CancellationToken ct)
+        {
+            var reply = await NodesOf(manager).RequestAsync(node.Id, probe, ct);
+            var hasTag = latest is not null && latest.Name.Digest == name.Digest
+                && latest.Image.Origin == (request.IsBuild ? TagOrigins.Build : TagOrigins.Push)
+                && PushedImage.On(node.Description).Any(
+                    copy => copy.Reference == latest.Image.Reference && copy.TaggedAt == latest.Image.TaggedAt);
+            return reply with { HasImage = reply.HasImage && hasTag };
+        }
     }
 
     private async Task PushAsync(HttpContext http)
@@ -228,6 +238,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         Hostname = node.Description.Hostname,
         Error = Wire.OrNull(reply.Error),
         PresentLayers = reply.PresentLayers,
+        IsCurrent = reply.HasImage ? true : null,
         NeedsAllLayers = reply.NeedsAllLayers,
         Removed = reply.Removed.IsEmpty ? null : [.. reply.Removed],
     };

@@ -73,6 +73,10 @@ public sealed class ImageStore
     public Task<int> CountPresentLayersAsync(string image, ImmutableArray<string> layers, CancellationToken ct) =>
         _loader.CountPresentLayersAsync(image, layers, ct);
 
+    /// <summary>Asks the engine, because the node's last report may precede a <c>docker image prune</c>.</summary>
+    public async Task<bool> HasPushedAsync(string image, CancellationToken ct) => PushedReference.IsPushed(image)
+        && await _engine.TryFindAsync(PushedReference.EngineNameOf(image), ct) is not null;
+
     /// <summary>Stores the whole image or nothing.</summary>
     /// <param name="hasSpace">called for each layer, with the bytes that the engine is still going to write</param>
     /// <returns>false if layers were omitted and the engine rejected the transfer</returns>

@@ -1,0 +1,139 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Orchestrator.Client.Stacks;
+
+namespace Orchestrator.Client.Commands.Stacks.Builds;
+
+/// <summary>Runs builds concurrently in the local Docker engine.</summary>
+/// <remarks>Each image also gets a temporary tag, because its name in the Compose file may refer to an earlier or a
+/// concurrent build.</remarks>
+internal sealed class LocalBuilds(Invocation cli)
+{
+    /// <summary>Docker Compose reads it too.</summary>
+    private const string LimitVariable = "COMPOSE_PARALLEL_LIMIT";
+
+    private const int DefaultLimit = 4;
+
+    /// <summary>A build that takes longer shows its output while it runs.</summary>
+    private static readonly TimeSpan SilentTime = TimeSpan.FromSeconds(10);
+
+    private readonly TextWriter _errors = TextWriter.Synchronized(cli.Error);
+    private readonly bool _isQuiet = cli.IsOn("--quiet");
+    private readonly ConcurrentQueue<string> _temporaryTags = new();
+
+    /// <summary>Receives a build while its temporary tag exists.</summary>
+    /// <param name="image">null if only an export can describe it</param>
+    /// <returns>whether the image is new to the cluster</returns>
+    public delegate Task<bool> Collector(BuildGroup group, string tag, BuiltImage? image, CancellationToken ct);
+
+    /// <summary>The first failure cancels the other builds.</summary>
+    public async Task RunAsync(
+        IEnumerable<(string Service, PlannedBuild Build)> services, Collector collect,
+        CancellationToken ct)
+    {
+        var groups = BuildGroup.Of(services, ReadText);
+        using var slots = new SemaphoreSlim(Limit());
+        using var failure = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        List<(BuildGroup Group, Task Run)> runs = [];
+        foreach (var group in groups)
+        {
+            var earlier = runs.Where(run => group.ConflictsWith(run.Group)).Select(run => run.Run).ToList();
+            runs.Add((group, RunAfterAsync(group, Task.WhenAll(earlier))));
+        }
+        try
+        {
+            await Task.WhenAll(runs.Select(run => run.Run));
+        }
+        finally
+        {
+            if (!_temporaryTags.IsEmpty)
+                await RunDockerAsync(new(["rmi", "--no-prune", .. _temporaryTags]), _ => { }, CancellationToken.None);
+        }
+
+        async Task RunAfterAsync(BuildGroup group, Task earlier)
+        {
+            await earlier;
+            await slots.WaitAsync(failure.Token);
+            try
+            {
+                await BuildAsync(group, groups.Count > 1 ? $"{group.Title} | " : "", collect, failure.Token);
+            }
+            catch
+            {
+                await failure.CancelAsync();
+                throw;
+            }
+            finally
+            {
+                slots.Release();
+            }
+        }
+    }
+
+    private async Task BuildAsync(BuildGroup group, string prefix, Collector collect, CancellationToken ct)
+    {
+        ct.ThrowIfCancellationRequested();
+        var tag = $"swarmnet-build:{IdSource.Secure.Next()}";
+        var log = new BuildLog(_errors, prefix);
+        _temporaryTags.Enqueue(tag);
+        if (!_isQuiet)
+            _errors.WriteLine($"Building {group.Title}");
+        await RunAsync([]);
+        // A builder outside the engine needs --load. It is not the default because the classic builder rejects it.
+        var inspection = await InspectAsync(tag, ct);
+        if (inspection is null)
+        {
+            if (group.HasBases)
+                throw new CliException(
+                    ExitCode.Failed, $"service {group.Title} has a service: context, which this builder cannot read",
+                    null, "Use the engine's own builder: BUILDX_BUILDER=default");
+            await RunAsync(["--load"]);
+            inspection = await InspectAsync(tag, ct);
+        }
+        var image = inspection is null ? null : BuiltImage.Parse(inspection, log.ConfigDigest);
+        if (await collect(group, tag, image, ct) && !_isQuiet)
+            log.Show();
+
+        async Task RunAsync(string[] flags)
+        {
+            await using var timer = cli.Context.Clock.CreateTimer(
+                _ => log.Show(), null, _isQuiet ? Timeout.InfiniteTimeSpan : SilentTime, Timeout.InfiniteTimeSpan);
+            var call = new DockerCall(["build", .. flags, $"--tag={tag}", .. group.Arguments], group.Variables);
+            if (await RunDockerAsync(call, log.Add, ct) == 0)
+                return;
+            log.Show();
+            throw new CliException(ExitCode.Failed, $"building service {group.Title} failed, so nothing was deployed");
+        }
+    }
+
+    /// <returns>null if the engine lacks the image</returns>
+    private async Task<string?> InspectAsync(string tag, CancellationToken ct)
+    {
+        var lines = new ConcurrentQueue<string>();
+        var exitCode = await RunDockerAsync(new(["image", "inspect", "--format={{json .}}", tag]), lines.Enqueue, ct);
+        return exitCode == 0 ? lines.FirstOrDefault(line => line.StartsWith('{')) ?? "" : null;
+    }
+
+    private Task<int> RunDockerAsync(DockerCall call, Action<string> onLine, CancellationToken ct) =>
+        cli.Context.RunDocker(call with { OnLine = onLine }, Stream.Null, ct);
+
+    private int Limit() => cli.Context.Variable(LimitVariable) switch
+    {
+        null or "" => DefaultLimit,
+        "-1" => int.MaxValue,
+        { } text when int.TryParse(text, out var limit) && limit > 0 => limit,
+        _ => throw CliException.Usage($"{LimitVariable}: expected a positive number of builds, or -1 for no limit"),
+    };
+
+    private string? ReadText(string path)
+    {
+        try
+        {
+            return Encoding.UTF8.GetString(cli.Context.ReadFile(path));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null; // the builder reports it
+        }
+    }
+}
