@@ -1,5 +1,6 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Services;
 
@@ -41,9 +42,13 @@ public sealed class ServiceController : IController
         Table.Services or Table.Autoscalers => [key.Key, .. DependentsOf(new ServiceId(key.Key), now, before)],
         Table.Tasks => AffectedByTask(key.Key, now, before),
         Table.Nodes => ServicesOn(new NodeId(key.Key), now, before),
-        Table.Clusters => now.ServicesWithHistory,
+        Table.Clusters when !HasOnlyNumberedNetwork(now.Cluster, before.Cluster) => now.ServicesWithHistory,
         _ => [],
     };
+
+    /// <summary>Each new network changes the cluster's row, which concerns no service.</summary>
+    private static bool HasOnlyNumberedNetwork(Cluster? cluster, Cluster? old) => cluster is not null && old is not null
+        && Canonical.Same(cluster, old with { Meta = cluster.Meta, LastNetwork = cluster.LastNetwork });
 
     private IEnumerable<string> AffectedByTask(string key, StateSnapshot now, StateSnapshot before)
     {

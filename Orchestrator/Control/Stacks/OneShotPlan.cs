@@ -1,4 +1,5 @@
 using Orchestrator.Control.Services;
+using Orchestrator.Core.Primitives.Collections;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Stacks;
@@ -13,7 +14,7 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
     /// <summary>Ordered by name.</summary>
     public IReadOnlyList<OneShotVerdict> Verdicts => field ??=
     [
-        .. after.Services.Values.Select(Decide).OfType<OneShotVerdict>()
+        .. Candidates().Select(Decide).OfType<OneShotVerdict>()
             .OrderBy(verdict => verdict.Service.Spec.Name, StringComparer.Ordinal),
     ];
 
@@ -41,6 +42,12 @@ public sealed class OneShotPlan(StateSnapshot before, StateSnapshot after, Relea
         OneShotAction.Continue => [],
         OneShotAction.Skip => Skip(verdict),
     };
+
+    /// <summary>The services that the release covers or changes.</summary>
+    private IEnumerable<Service> Candidates() => MapDifference
+        .Between(before.AllNamespaces.Services, after.AllNamespaces.Services)
+        .Select(change => after.Services.GetValueOrDefault(change.Key))
+        .Concat(release.Services.Select(after.ServiceNamed)).OfType<Service>().DistinctBy(service => service.Id);
 
     private OneShotVerdict? Decide(Service service)
     {

@@ -12,7 +12,7 @@ public sealed class StackObjects(StateSnapshot state, string stack)
     /// <summary>A deployment compares each spec several times.</summary>
     private static readonly ConditionalWeakTable<ServiceSpec, byte[]> Digests = [];
 
-    public IEnumerable<Service> Services => state.Services.Values.Where(Owns);
+    public IEnumerable<Service> Services => FeatureIndex.InStack(state, stack).Where(Owns);
 
     public IEnumerable<ServiceNameRecord> ServiceNames => state.All(StoredKinds.ServiceNames).Values.Where(Owns);
 

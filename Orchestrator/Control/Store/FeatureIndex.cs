@@ -14,6 +14,15 @@ public static class FeatureIndex
     private const string Canary = Prefix + "canary/";
     private const string OneOff = Prefix + "one-off/";
     private const string Pushed = Prefix + "pushed-image/";
+    private const string SingleWriter = Prefix + "single-writer/";
+    private const string Stack = Prefix + "stack/";
+
+    /// <summary>The services with that stack label, in each namespace of the view. Ordered by ID.</summary>
+    public static IEnumerable<Service> InStack(StateSnapshot state, string stack) =>
+        Find(state, state.Services, PrefixOfStack(stack));
+
+    public static IEnumerable<Service> WithStatedClaim(StateSnapshot state) =>
+        Find(state, state.Services, SingleWriter);
 
     public static IEnumerable<Service> WithAllowList(StateSnapshot state) => Find(state, state.Services, AllowList);
 
@@ -42,12 +51,19 @@ public static class FeatureIndex
             yield return OneOff + service.Key;
         if (service.UpdateStatus is { Canary: > 0 })
             yield return Canary + service.Key;
+        if (ServiceOptions.SingleWriter.IsSet(service.Spec))
+            yield return SingleWriter + service.Key;
+        if (service.Spec.Labels.TryGetValue(StackLabels.Namespace, out var stack))
+            yield return PrefixOfStack(stack) + service.Key;
     }
 
     public static string? IndexKeyOf(ServiceRevision revision) =>
         revision.Spec.Template.AnyContainer(container => PushedReference.IsPushed(container.Image))
             ? Pushed + revision.Key
             : null;
+
+    /// <summary>The length delimits the name, because a label may contain any character.</summary>
+    private static string PrefixOfStack(string stack) => $"{Stack}{stack.Length}/{stack}/";
 
     private static IEnumerable<T> Find<T>(StateSnapshot state, SortedMap<T> table, string prefix)
     {

@@ -43,15 +43,15 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var seesAll = manager.Caller.Has(new Permission(Verb.Read, "image"), Namespaces.All);
         var state = seesAll ? manager.State.AllNamespaces : manager.State;
-        var needed = ImageCatalog.NeededImages(state).Select(PushedReference.EngineNameOf)
-            .ToHashSet(StringComparer.Ordinal);
+        var needed = new Lazy<HashSet<string>>( // reads all services
+            () => [.. ImageCatalog.NeededImages(state).Select(PushedReference.EngineNameOf)]);
         var tags = ImageCatalog.Copies(state).GroupBy(copy => copy.Tag)
             .Where(tag => seesAll || PrivateImages.OwnerOf(tag.Key) == manager.Caller.Namespace || tag.Any(IsNeeded));
         var images = tags.SelectMany(tag => VersionsOf(state, tag, IsNeeded))
             .OrderByDescending(image => image.TaggedAt is not null);
         return Respond.JsonAsync(http, [.. images], ClusterImageJson.Wire.IReadOnlyListPushedImageDto);
 
-        bool IsNeeded(ImageCopy copy) => needed.Contains(PushedReference.EngineNameOf(copy.Image.Reference));
+        bool IsNeeded(ImageCopy copy) => needed.Value.Contains(PushedReference.EngineNameOf(copy.Image.Reference));
     }
 
     /// <summary>One entry per digest that was pushed under the tag. Only the latest has a tag time.</summary>

@@ -50,10 +50,10 @@ internal static class DefaultsAdmission
         IEnumerable<WriterClaim> candidates = server is null
             ? WritableMounts.Of(spec.Template.Container).Select(mount => new WriterClaim { Target = mount.Target })
             : [server];
+        var all = state.AllNamespaces;
         var copies =
-            from other in state.AllNamespaces.Services.Values
-            where other.Id != old?.Id && (server is not null || ServiceOptions.SingleWriter.IsSet(other.Spec))
-                && RunSameProgram(spec.Template.Container, other.Spec.Template.Container)
+            from other in server is null ? FeatureIndex.WithStatedClaim(all) : all.Services.Values
+            where other.Id != old?.Id && RunSameProgram(spec.Template.Container, other.Spec.Template.Container)
             from held in ClaimedFiles.Of(other.Spec, WriterClaims.Of(state, other))
             from candidate in candidates
             let owner = SecondWriters.NameOf(other, spec.Namespace)

@@ -41,7 +41,10 @@ internal sealed class ServiceEndpoints(ApiContext context)
     private static IEnumerable<Service> Filter(StateSnapshot state, HttpContext http)
     {
         var filters = ListFilters.Of(http, "id", "name", "label", "mode", "runtime");
-        return state.Services.Values.Where(service =>
+        const string OfStack = StackLabels.Namespace + "=";
+        var stack = filters["label"].FirstOrDefault(label => label.StartsWith(OfStack, StringComparison.Ordinal));
+        var candidates = stack is null ? state.Services.Values : FeatureIndex.InStack(state, stack[OfStack.Length..]);
+        return candidates.Where(service =>
             filters.AnyPrefix("id", service.Id.Value)
             && filters.AnyPrefix("name", service.Spec.Name)
             && filters.Labels("label", service.Spec.Labels)
