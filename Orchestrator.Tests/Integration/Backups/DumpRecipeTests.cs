@@ -65,10 +65,10 @@ internal sealed class DumpRecipeTests : ManualTests
     [Test]
     public async Task MariaDB_is_restored()
     {
-        const string Sql = "swarmnet exec db mariadb -uroot -psecret -Ne";
+        const string Sql = "swarmnet exec db mariadb --skip-ssl -uroot -psecret -Ne";
         await StartAsync("blog", "--mount src=data,dst=/var/lib/mysql -e MARIADB_DATABASE=app -e MARIADB_USER=app "
             + "-e MARIADB_PASSWORD_FILE=/run/secrets/pw -e MARIADB_ROOT_PASSWORD_FILE=/run/secrets/pw "
-            + "--health-cmd 'mariadb-admin ping' --health-interval 1s --health-start-period 3m lab/mariadb:11 --ssl");
+            + "--health-cmd 'mariadb-admin ping' --health-interval 1s --health-start-period 3m lab/mariadb:11");
         await ProveAsync(
             PolicyOf("mariadb"),
             $"""
@@ -78,8 +78,8 @@ internal sealed class DumpRecipeTests : ManualTests
             """,
             $"{Sql} 'create table shop.items (id int references shop.orders (id)); delete from shop.orders where id > 1; create database later'\n"
             + $"{Sql} 'alter user healthcheck@localhost identified by \"new\"'",
-            "swarmnet exec db mariadb -ureport -preport -Ne 'select count(*) from shop.orders'",
-            $"{Sql} 'use later'; swarmnet exec db mariadb -uhealthcheck -pnew -e 'select 1'");
+            "swarmnet exec db mariadb --skip-ssl -ureport -preport -Ne 'select count(*) from shop.orders'",
+            $"{Sql} 'use later'; swarmnet exec db mariadb --skip-ssl -uhealthcheck -pnew -e 'select 1'");
     }
 
     [Test]

@@ -42,6 +42,7 @@ public sealed class AuditTargetTests
             from route in _host.Endpoints
             where route.Metadata.GetMetadata<Permission>()!.Verb is not (Verb.Read or Verb.Plan)
                 && !WithoutTarget.IsMatch(route.RoutePattern.RawText!)
+                && !route.RoutePattern.RawText!.EndsWith("/plan-rollback", StringComparison.Ordinal)
             from method in route.Metadata.GetMetadata<HttpMethodMetadata>()!.HttpMethods
             where method != "GET" || route.Metadata.GetMetadata<Permission>()!.Kind != "node"
             select (Method: method, Pattern: route.RoutePattern.RawText!)).ToList();

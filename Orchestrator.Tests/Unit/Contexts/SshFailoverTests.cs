@@ -56,6 +56,22 @@ internal sealed class SshFailoverTests : IDisposable
     }
 
     [Test]
+    public async Task A_first_host_in_another_cluster_is_used_only_if_no_known_manager_responds()
+    {
+        await StartClusterAsync();
+        await StartAsync("host1", node: "x1", cluster: "x");
+        Assert.That((await RunAsync("secret", "rm", "key")).Error, Does.Contain("instead of ssh://admin@host1:2222, which is in another cluster"));
+        Assert.That((Removals("host1"), Removals("host2")), Is.EqualTo((0, 1)));
+
+        _daemons.Remove("host2");
+        _daemons.Remove("host3");
+        var outcome = await RunAsync("secret", "rm", "key");
+        Assert.That((outcome.ExitCode, Removals("host1")), Is.EqualTo((0, 1)));
+        Assert.That(outcome.Error, Does.Contain("host1:2222 is now in another cluster"));
+        Assert.That((await RunAsync("secret", "rm", "key")).Error, Is.Empty, "the context has learned the new cluster");
+    }
+
+    [Test]
     public async Task A_first_host_without_a_leader_is_skipped_but_still_describes_itself()
     {
         await StartClusterAsync();
@@ -108,10 +124,10 @@ internal sealed class SshFailoverTests : IDisposable
         Assert.That((first.ExitCode, first.Error), Is.EqualTo((0, "")));
     }
 
-    private async Task StartAsync(string host, string node, string error = "")
+    private async Task StartAsync(string host, string node, string error = "", string cluster = "n")
     {
         var numbers = Enumerable.Range(1, 3).ToList();
-        var members = string.Join(',', numbers.Select(number => $$"""{"NodeID":"n{{number}}","Addr":"10.0.0.{{number}}:2377"}"""));
+        var members = string.Join(',', numbers.Select(number => $$"""{"NodeID":"{{cluster}}{{number}}","Addr":"10.0.0.{{number}}:2377"}"""));
         var nodes = string.Join(',', numbers.Select(number => $$"""{"ID":"n{{number}}","Description":{"Hostname":"host{{number}}"} }"""));
         _started.Add(_daemons[host] = (await FakeDaemon.StartAsync())
             .On("GET /info", $$"""{"Swarm":{"NodeID":"{{node}}","ControlAvailable":true,"Error":"{{error}}","RemoteManagers":[{{members}}]} }""")

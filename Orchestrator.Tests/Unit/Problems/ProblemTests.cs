@@ -359,6 +359,21 @@ public sealed class ProblemTests
     }
 
     [Test]
+    public void A_service_that_is_down_for_lack_of_memory_is_one_critical_problem()
+    {
+        var web = _plane.AddService("web", 1);
+        Pass(5);
+        for (var second = 0; second < 120; second++)
+        {
+            foreach (var task in _plane.Running(web))
+                _plane.Report(task, TaskState.Failed, "task: non-zero exit (137): out of memory");
+            Pass(1);
+        }
+        Assert.That(Events.Distinct(), Is.EqualTo(["open out-of-memory/web"]));
+        Assert.That(_plane.State.All(StoredKinds.Problems)["out-of-memory/web"].IsCritical);
+    }
+
+    [Test]
     public void A_dead_host_does_not_explain_the_crashes_of_an_unrelated_service()
     {
         AddShop("");

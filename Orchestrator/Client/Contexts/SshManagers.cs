@@ -35,6 +35,10 @@ internal sealed class SshManagers(CliContext cli, string? name, ClusterContext s
 
     private readonly SshAddress[] _stated = [.. saved.Hosts.Select(SshAddress.Parse)];
 
+    /// <summary>The stated hosts that now manage a cluster without any known manager, as after a new installation.
+    /// </summary>
+    private readonly Dictionary<SshAddress, (ApiAddress Host, SwarmInfoDto Info)> _strangers = [];
+
     private SshAddress? RecentFailover => saved.LastFailover is { } last
         && (cli.Clock.GetUtcNow() - last.At).Duration() < FailoverPeriod
             ? Addresses.FirstOrDefault(address => address.ToString() == last.Address)
@@ -67,6 +71,12 @@ internal sealed class SshManagers(CliContext cli, string? name, ClusterContext s
         if (!_stated.Contains(address) && !Learned.Contains((info.NodeId, address)))
             throw new CliException(ExitCode.Unreachable, "the host is not the expected manager", $"at {host}");
         var isHealthy = info is { ControlAvailable: true, Error: null or "" };
+        _strangers.Remove(address);
+        if (isHealthy && saved.Managers is [_, ..] known && info.RemoteManagers is [_, ..] members
+            && !members.Any(member => known.Any(manager => manager.NodeId == member.NodeId)))
+            _strangers[address] = (host, info);
+        if (_strangers.ContainsKey(address))
+            return choice == HostChoice.FirstResponding;
         if (isHealthy)
             await LearnAsync(api, address, info, ct);
         return isHealthy || choice == HostChoice.FirstResponding;
@@ -74,8 +84,15 @@ internal sealed class SshManagers(CliContext cli, string? name, ClusterContext s
 
     public async Task SelectedAsync(SshAddress host, CancellationToken ct)
     {
+        var reason = _strangers.ContainsKey(_stated[0]) ? "is in another cluster" : "was unavailable";
         if (host != _stated[0])
-            await cli.Error.WriteLineAsync($"Warning: using {host} instead of {_stated[0]}, which was unavailable.");
+            await cli.Error.WriteLineAsync($"Warning: using {host} instead of {_stated[0]}, which {reason}.");
+        if (choice == HostChoice.HealthyManager && _strangers.TryGetValue(host, out var stranger))
+        {
+            await cli.Error.WriteLineAsync($"Warning: {host} is now in another cluster, which the context follows.");
+            using var api = new ApiClient(stranger.Host, cli.Clock);
+            await LearnAsync(api, host, stranger.Info, ct);
+        }
         if (host != (RecentFailover ?? _stated[0]))
         {
             var failover = host == _stated[0] ? null : new LastFailover(host.ToString(), cli.Clock.GetUtcNow());

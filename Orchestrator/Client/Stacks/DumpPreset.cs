@@ -35,18 +35,20 @@ internal sealed record DumpPreset(string Name, ImmutableArray<string> Command, I
         } | PGOPTIONS='-c client_min_messages=error' psql -Xqw -v ON_ERROR_STOP=1 -o /dev/null -d postgres
         """;
 
+    /// <summary>Clients since 11.4 demand TLS even on the socket, where a server may not offer it.</summary>
     private const string MariaDbLogin = Setting + """
         password=$(setting MARIADB_ROOT_PASSWORD)
         password=${password:-$(setting MYSQL_ROOT_PASSWORD)}
         export MYSQL_PWD="${password:-$MYSQL_PWD}"
+        login='-uroot --skip-ssl'
 
         """;
 
     /// <summary>The present accounts keep their passwords and grants, which the clients use now.</summary>
     private const string MariaDbRestore = """
-        accounts=$(mariadb-dump -uroot -t --replace --skip-extended-insert mysql global_priv db tables_priv \
-          columns_priv procs_priv roles_mapping) && mariadb -uroot &&
-          { printf '%s\n' "$accounts" | grep -a ^REPLACE; echo 'FLUSH PRIVILEGES;'; } | mariadb -uroot mysql
+        accounts=$(mariadb-dump $login -t --replace --skip-extended-insert mysql global_priv db tables_priv \
+          columns_priv procs_priv roles_mapping) && mariadb $login &&
+          { printf '%s\n' "$accounts" | grep -a ^REPLACE; echo 'FLUSH PRIVILEGES;'; } | mariadb $login mysql
         """;
 
     /// <summary>The password is passed in a descriptor, because other processes can read arguments.</summary>
@@ -70,7 +72,7 @@ internal sealed record DumpPreset(string Name, ImmutableArray<string> Command, I
     [
         Of("postgres", PostgresLogin, "exec pg_dumpall -w --clean --if-exists", PostgresRestore),
         Of("mariadb", MariaDbLogin,
-            "exec mariadb-dump -uroot --all-databases --add-drop-database --single-transaction --routines --events",
+            "exec mariadb-dump $login --all-databases --add-drop-database --single-transaction --routines --events",
             MariaDbRestore),
         Of("mongodb", MongoDbLogin, "tool mongodump --archive", MongoDbRestore),
     ];

@@ -102,6 +102,8 @@ internal sealed class ProblemCauses
         }
         if (problem is not { MayBeEffect: true, Service: { } service })
             return null;
+        if (problem.Kind == ProblemKind.Service && MemoryShortageOf(service) is { } shortage)
+            return shortage;
         var stack = StackObjects.StackOf(service);
         return Reachable(service, DependenciesOf).Select(other => _outages.GetValueOrDefault(other.Id))
                 .FirstOrDefault(outage => outage is not null)
@@ -111,6 +113,16 @@ internal sealed class ProblemCauses
 
     private Problem? NodeProblemOf(Problem problem) =>
         problem.LostNode is { } node ? _byId.GetValueOrDefault(Problem.IdOf(ProblemKind.Node, node.Value)) : null;
+
+    /// <returns>null unless the service's last failure was a kill for lack of memory</returns>
+    private Problem? MemoryShortageOf(Service service)
+    {
+        var last = _state.TasksOf(service.Id).Values.Where(task => task.Status.State == TaskState.Failed)
+            .MaxBy(task => task.Meta.CreatedAt);
+        return last is { Status.Details.IsOutOfMemory: true }
+            ? _byId.GetValueOrDefault(Problem.IdOf(ProblemKind.OutOfMemory, service.UniqueName!))
+            : null;
+    }
 
     /// <returns>null unless the service's version is from the failed deployment, and does not serve</returns>
     private Problem? FailedDeploymentOf(Service service, string stack)

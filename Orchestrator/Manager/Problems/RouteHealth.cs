@@ -39,7 +39,7 @@ internal sealed class RouteHealth(StateSnapshot state, Service service, DateTime
     private string Name => ServiceProblems.ArgumentsOf(service);
 
     private string SetPortRemedy => ServiceAdvice.Set(
-        service, $"{GatewayOptions.Port.Flag} PORT", $"the label \"{GatewayOptions.Port.Label}: PORT\"",
+        service, $"{GatewayOptions.Port.Flag} PORT", $"\"{GatewayOptions.Port.Label}: PORT\" in \"deploy.labels\"",
         "a containerPort");
 
     public int[] PortsOf(HttpRoute route)

@@ -167,7 +167,9 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool s
         var pollsDrainOrBackup = isGet && permission.Kind is "node" or "backup";
         var listsSnapshots = permission.Kind == "backup"
             && http.Request.Path.StartsWithSegments("/swarmnet/v1/cluster-backup/snapshots");
-        return !pollsDrainOrBackup && !listsSnapshots;
+        var plansRollback =
+            permission.Verb == Verb.Rollback && http.GetEndpoint()?.Metadata.GetMetadata<OnlyReads>() is not null;
+        return !pollsDrainOrBackup && !listsSnapshots && !plansRollback;
     }
 
     /// <summary>Limits client-supplied text to printable ASCII, because it is shown in terminals.</summary>
