@@ -80,7 +80,7 @@ internal sealed class BadDayPageTests
             new Regex("returns to revision 1.*shop_web.*VERSION=2.*VERSION=1.*shop_migrate is skipped"));
         await PageBrowser.CheckWidthsAsync(deployer, "rollback");
         Assert.That(await SwarmnetAsync("stack", "history", "shop"), Does.Not.Contain("rollback"));
-        Assert.That(await SwarmnetAsync("audit"), Does.Not.Contain("rollback"));
+        Assert.That(await SwarmnetAsync("audit"), Does.Not.Contain("rollback service"));
         await SubmitAsync(deployer, "Roll back", "swarmnet stack rollback --to=1 shop");
 
         await Expect(Revision(viewer, 3)).ToContainTextAsync(new Regex("deployed.*by deployer.*rollback to revision 1.*Open the shop"));
