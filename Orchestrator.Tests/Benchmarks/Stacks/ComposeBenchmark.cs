@@ -104,8 +104,9 @@ internal sealed class ComposeBenchmark
         return cluster;
     }
 
+    /// <summary>An attestation gives each build a new ID, for which Compose would replace unchanged containers.</summary>
     private static async Task<string[]> EnvironmentAsync(Lab lab) =>
-        [$"DOCKER_HOST=unix://{lab.Socket(1)}", .. await LabTools.RequireBuildKitAsync(lab.Directory)];
+        [$"DOCKER_HOST=unix://{lab.Socket(1)}", "BUILDX_NO_DEFAULT_ATTESTATIONS=1", .. await LabTools.RequireBuildKitAsync(lab.Directory)];
 
     /// <summary>Sends requests throughout, none of which may fail.</summary>
     /// <returns>the times until all new tasks ran and the last old response had come, and until the command returned</returns>

@@ -68,7 +68,7 @@ internal sealed class DumpRecipeTests : ManualTests
         const string Sql = "swarmnet exec db mariadb --skip-ssl -uroot -psecret -Ne";
         await StartAsync("blog", "--mount src=data,dst=/var/lib/mysql -e MARIADB_DATABASE=app -e MARIADB_USER=app "
             + "-e MARIADB_PASSWORD_FILE=/run/secrets/pw -e MARIADB_ROOT_PASSWORD_FILE=/run/secrets/pw "
-            + "--health-cmd 'mariadb-admin ping' --health-interval 1s --health-start-period 3m lab/mariadb:11");
+            + "--health-cmd 'mariadb-admin --skip-ssl ping' --health-interval 1s --health-start-period 3m lab/mariadb:11");
         await ProveAsync(
             PolicyOf("mariadb"),
             $"""

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace Orchestrator.Client.Stacks;
 
 /// <summary>The commands of a backup policy that dump and restore a database in its official image.</summary>

@@ -1,5 +1,3 @@
-using Orchestrator.Core.Model;
-
 namespace Orchestrator.Core.Options;
 
 /// <summary>Orders the writes of deployments and rollbacks. Pure.</summary>

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Orchestrator.Client.Commands.Images;
 using Orchestrator.Client.Commands.Stacks.Builds;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Stacks;
 

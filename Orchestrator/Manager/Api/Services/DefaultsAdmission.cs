@@ -2,7 +2,6 @@ using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Guesses;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Volumes;
 
 namespace Orchestrator.Manager.Api.Services;

@@ -31,7 +31,7 @@ internal static class ComposeDifferences
         }
     }
 
-    private static IEnumerable<string> AnonymousTargets(ServiceSpec spec, Service? old)
+    private static List<string> AnonymousTargets(ServiceSpec spec, Service? old)
     {
         var targets = spec.Template.AllMounts()
             .Where(mount => mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } })

@@ -24,7 +24,7 @@ internal sealed record BuiltImage(
             var digest = configDigest is null ? Text(image.GetProperty("Id")) : $"sha256:{configDigest}";
             if (!ImageName.IsDigest(digest))
                 return null;
-            var volumes = image.GetProperty("Config").TryGetProperty("Volumes", out var paths)
+            var volumes = image.GetProperty("Config").TryGetProperty("Volumes"u8, out var paths)
                 && paths.ValueKind == JsonValueKind.Object
                     ? paths.EnumerateObject().Select(path => path.Name).Order(StringComparer.Ordinal).ToList()
                     : [];
@@ -32,7 +32,7 @@ internal sealed record BuiltImage(
                 PushedReference.Mark(digest),
                 new(Text(image.GetProperty("Architecture")), Text(image.GetProperty("Os")),
                     image.TryGetProperty("Variant", out var variant) ? Text(variant) : ""),
-                [.. image.GetProperty("RootFS").GetProperty("Layers").EnumerateArray().Select(Text)], [.. volumes]);
+                [.. image.GetProperty("RootFS").GetProperty("Layers"u8).EnumerateArray().Select(Text)], [.. volumes]);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
         {
