@@ -216,6 +216,8 @@ public sealed partial class ProblemLabTests
     private async Task<string> ImageAsync()
     {
         var archive = Legacy("lost:1", Layer("version", "1"));
+        // Otherwise the node would save the idle image, and load it again.
+        await File.WriteAllTextAsync($"{_cluster.Daemon(2).DataDirectory}/agent/images.json.archives", "in the way");
         var pushed = (await _cluster.PushAsync(archive, "--node", "host2")).Succeeded();
         await CreateAsync("idle", "--replicas", "0", "--constraint", "node.hostname==host2", "lost:1");
         await Eventually.Get("a pin", () => _cluster.Lab.DockerAsync(2, "ps", "-aq", "-f", $"label={LabelNames.Placeholder}"), ids => ids.Length > 0);
