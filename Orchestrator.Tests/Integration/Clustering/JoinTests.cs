@@ -55,7 +55,7 @@ internal sealed class JoinTests
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        await RefusedAsync(_token, silent.LocalEndpoint.ToString()!, silent.LocalEndpoint.ToString()!, "no response within 4 s");
+        await RefusedAsync(_token, silent.LocalEndpoint.ToString()!, silent.LocalEndpoint.ToString()!, "may be overloaded: no response within 30 s");
     }
 
     [Test]

@@ -215,7 +215,7 @@ public sealed class PushedImageLabTests
         Assert.That(first, Does.Match("host3: sent . of 3 layers of shop_web").And.Contain("host3: sent 0 of 3 layers of shop_worker"));
         Assert.That(Lines(await DeployAsync("good")), Has.None.Contain("sent").And.Some.EqualTo("The stack is up to date."));
 
-        await _cluster.Lab.DockerAsync(3, ["rmi", .. (await TagsAsync(3)).Where(tag => tag.StartsWith("shop_web:", StringComparison.Ordinal))]);
+        await RunAsync("image", "untag", "shop_web");
         Assert.That(await DeployAsync("good"), Does.Contain("layers of shop_web").And.Not.Contain("layers of shop_worker"));
         Assert.That(await DeployAsync("bad", exitCode: 1), Does.Contain("grep good").And.Contain("building service web, worker failed"));
         Assert.That(await TagsAsync(builder), Has.None.StartWith("swarmnet-build"));

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;

@@ -89,7 +89,7 @@ internal static class AdministrationOperations
             echo x | swarmnet config create $N -
             eventually 'grep "url:/$N/" reports'
             eventually 'swarmnet webhook deliveries $N | grep -Eom1 "^[0-9]+-[0-9]+" >$N'
-            swarmnet webhook redeliver $N $(cat $N)
+            swarmnet webhook redeliver $N $(cat $N) && swarmnet webhook test $N
             eventually '[ $(grep -c "url:/$N/" reports) -ge 2 ]'
             swarmnet webhook rm $N && swarmnet config rm $N
             swarmnet service webhook tool && swarmnet service webhook --rm $(swarmnet service webhook --ls -q tool)
