@@ -71,8 +71,8 @@ internal sealed class RecoveredMemberTests
     private void AssertDifferent()
     {
         var (one, other) = (Open("one"), Open("other"));
-        Assert.That(one.LastIndex, Is.EqualTo(other.LastIndex));
-        Assert.That(() => Verdict.SameState([one, other], one.LastIndex),
+        // A retried proposal adds an entry, so one log can be longer.
+        Assert.That(() => Verdict.SameState([one, other], Math.Min(one.LastIndex, other.LastIndex)),
             Throws.TypeOf<AssertionException>().With.Message.Contains("is not the same everywhere"));
     }
 

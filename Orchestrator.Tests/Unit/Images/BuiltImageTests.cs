@@ -61,6 +61,14 @@ public sealed class BuiltImageTests
     }
 
     [Test]
+    public async Task No_limit_on_concurrent_builds_stops_a_deployment([Values("2", "0", "-1", "many")] string limit)
+    {
+        var errors = await BuildAsync("default", "build: .", limit: limit);
+        Assert.That(errors, Does.Contain("no node received"));
+        Assert.That(errors.Contains("COMPOSE_PARALLEL_LIMIT is not a number", StringComparison.Ordinal), Is.EqualTo(limit == "many"));
+    }
+
+    [Test]
     public async Task A_refused_deployment_pushes_nothing() => Assert.That(
         await BuildAsync("red", "build: ., cap_add: [SYS_ADMIN]", "deployer"),
         Does.Contain("use capability").And.Not.Contain("no node received"));
@@ -180,11 +188,12 @@ public sealed class BuiltImageTests
     }
 
     /// <returns>the error output; the nodes take no images, so an accepted push ends with "no node received"</returns>
-    private async Task<string> BuildAsync(string space, string service, string role = "admin", string flags = "--build")
+    private async Task<string> BuildAsync(string space, string service, string role = "admin", string flags = "--build", string? limit = null)
     {
         var user = await _host.CreateUserAsync("builder", role == "admin" ? role : $"{role}:{space}");
         var outcome = await user.RunLineAsync($"-n {space} stack deploy {flags} shop", context => context with
         {
+            Variable = name => name == "COMPOSE_PARALLEL_LIMIT" ? limit : context.Variable(name),
             ReadFile = path => path == "/compose.yaml"
                 ? Encoding.UTF8.GetBytes($"services: {{ web: {{ {service} }} }}")
                 : throw new FileNotFoundException(),

@@ -17,6 +17,13 @@ public sealed class BuildGroupTests
     }
 
     [Test]
+    public void A_build_is_not_shared_across_one_that_it_may_read()
+    {
+        var groups = Groups("FROM base", Build("web"), Build("base", "--target=base"), Build("cron"), Build("worker"));
+        Assert.That(groups.Select(group => group.Title), Is.EqualTo(["web", "base", "cron, worker"]));
+    }
+
+    [Test]
     public void A_base_precedes_its_user()
     {
         var groups = Groups("FROM lib", Build("web", "--build-context=lib=docker-image://base") with { Bases = [Build("base")] });

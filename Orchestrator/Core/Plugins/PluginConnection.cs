@@ -106,6 +106,8 @@ internal sealed class PluginConnection(string socket, PluginRedaction redaction,
     {
         ConnectCallback = (_, ct) => ConnectAsync(socket, time, ct),
         MaxConnectionsPerServer = MaxConcurrentCalls,
+        // The handler would reuse a connection despite the request's "Connection: close", while the server closes it.
+        PooledConnectionLifetime = TimeSpan.Zero,
         UseProxy = false,
         UseCookies = false,
         AllowAutoRedirect = false,

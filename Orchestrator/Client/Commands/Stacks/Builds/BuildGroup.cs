@@ -52,8 +52,9 @@ internal sealed partial class BuildGroup
                 return known;
             foreach (var other in build.Bases)
                 Add(other);
-            var group = groups.Find(group => AreSame(group._first, build));
-            if (group is null)
+            var group = groups.FindLast(group => AreSame(group._first, build));
+            // Sharing a build moves it ahead of the groups in between.
+            if (group is null || groups.Skip(groups.IndexOf(group) + 1).Any(group.MayRead))
                 groups.Add(group = new(build, readFile));
             group._builds.Add(build);
             return byImage[build.Image] = group;

@@ -117,13 +117,15 @@ internal sealed class LocalBuilds(Invocation cli)
     private Task<int> RunDockerAsync(DockerCall call, Action<string> onLine, CancellationToken ct) =>
         cli.Context.RunDocker(call with { OnLine = onLine }, Stream.Null, ct);
 
-    private int Limit() => cli.Context.Variable(LimitVariable) switch
+    private int Limit()
     {
-        null or "" => DefaultLimit,
-        "-1" => int.MaxValue,
-        { } text when int.TryParse(text, out var limit) && limit > 0 => limit,
-        _ => throw CliException.Usage($"{LimitVariable}: expected a positive number of builds, or -1 for no limit"),
-    };
+        var text = cli.Context.Variable(LimitVariable);
+        if (int.TryParse(text, out var limit))
+            return limit > 0 ? limit : int.MaxValue;
+        if (!string.IsNullOrEmpty(text))
+            cli.WarnOnce($"{LimitVariable} is not a number, so {DefaultLimit} builds run at once");
+        return DefaultLimit;
+    }
 
     private string? ReadText(string path)
     {
