@@ -60,6 +60,10 @@ public sealed record AgentOptions
     /// <summary>The interval of the full resync, which covers lost events.</summary>
     public TimeSpan ResyncInterval { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>The same while no task changes. The engine spends several milliseconds on each listed container, and
+    /// drops events only in bursts.</summary>
+    public TimeSpan QuietResyncInterval { get; init; } = TimeSpan.FromMinutes(2);
+
     public TimeSpan DescribeInterval { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>Called once when the managers report this node's removal. The agent does not reconnect.</summary>

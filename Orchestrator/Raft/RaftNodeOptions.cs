@@ -53,7 +53,7 @@ public sealed record RaftNodeOptions
     /// <summary>Unless null, replaces <see cref="SnapshotEntries"/>. Must not block the node's loop.</summary>
     public Func<ulong?> SnapshotEntriesOverride { get; init; } = static () => null;
 
-    /// <summary>Bytes of commands after which a snapshot is taken, even after fewer entries.</summary>
+    /// <summary>Bytes of commands after which a snapshot is taken at the latest, even after fewer entries.</summary>
     public long SnapshotBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>How many entries covered by a snapshot are kept for slightly lagging members.</summary>

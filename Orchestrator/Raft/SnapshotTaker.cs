@@ -30,7 +30,10 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk, Raft
 
     private bool IsDue => !_inProgress && (_isRequested || IsLogLong || IsKeyRotationPending);
 
-    private bool IsLogLong => ((ulong)_newEntries >= Interval || _newBytes >= options.SnapshotBytes) && IsWorthTheCost;
+    private bool IsLogLong => ((ulong)_newEntries >= Interval || _newBytes >= MaxLogBytes) && IsWorthTheCost;
+
+    /// <summary>The log stays in memory until a snapshot, so its limit follows the size of the state.</summary>
+    private long MaxLogBytes => Math.Min(options.SnapshotBytes, Math.Max(SmallState, StateToLogRatio * _stateBytes));
 
     private bool IsKeyRotationPending => _newEntries > 0 && disk.Keys.HasOld && _snapshotsForKey < MaxPerKey;
 

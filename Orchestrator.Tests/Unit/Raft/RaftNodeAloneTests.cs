@@ -13,7 +13,8 @@ public sealed class RaftNodeAloneTests
     public void SetUp()
     {
         _directory = new TemporaryDirectory();
-        _options = NodeBench.Options(_directory);
+        // A slow flush must not trigger an election, which would put a command in the log twice.
+        _options = NodeBench.Options(_directory) with { Election = TimeSpan.FromMinutes(1), ProposalTimeout = TimeSpan.FromMinutes(3) };
     }
 
     [TearDown]
@@ -40,7 +41,7 @@ public sealed class RaftNodeAloneTests
     {
         var (shown, node) = (new List<ulong>(), (RaftNode?)null);
         await using (var first = NodeBench.Start(_options))
-            await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => first.ProposeAsync(new string('x', 600 * 1024))));
+            await Task.WhenAll(Enumerable.Range(0, 6).Select(_ => first.ProposeAsync(new string('x', 600 * 1024))));
         using var known = new ManualResetEventSlim();
         var machine = new RecordingMachine
         {
@@ -84,12 +85,7 @@ public sealed class RaftNodeAloneTests
     [Category("Slow")]
     public async Task A_large_state_is_written_again_when_the_log_has_grown_by_a_quarter_of_it([Values(1, 64)] int limitMegabytes)
     {
-        // A slow flush must not trigger an election, which would put a command in the log twice.
-        var options = _options with
-        {
-            SnapshotEntries = 4, SnapshotBytes = limitMegabytes * 1024 * 1024,
-            Election = TimeSpan.FromMinutes(1), ProposalTimeout = TimeSpan.FromMinutes(3),
-        };
+        var options = _options with { SnapshotEntries = 4, SnapshotBytes = limitMegabytes * 1024 * 1024 };
         await using var node = await NodeBench.StartAsync(options);
         await node.ProposeAsync(new string('x', 5 * 1024 * 1024));
         await ProposeUntilAsync(node, "a", () => node.Machine.Taken == 1);
@@ -99,6 +95,15 @@ public sealed class RaftNodeAloneTests
         Assert.That(node.Machine.Taken, Is.EqualTo(1));
         await node.ProposeAsync(new string('y', 2 * 1024 * 1024));
         await ProposeUntilAsync(node, "c", () => node.Machine.Taken == 2);
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task A_small_state_does_not_wait_for_a_large_log()
+    {
+        await using var node = await NodeBench.StartAsync(_options with { SnapshotEntries = 10_000 });
+        await node.ProposeAsync(new string('x', 5 * 1024 * 1024));
+        await Eventually.True("a snapshot", () => node.Machine.Taken > 0);
     }
 
     [Test]

@@ -299,6 +299,34 @@ internal sealed class WorkerTests
     }
 
     [Test]
+    public async Task A_quiet_node_lists_its_containers_every_two_minutes()
+    {
+        await using var rig = await new WorkerRig().StartAsync();
+        rig.Runtime.SendsEvents = false;
+        rig.Worker.Apply(Assignments.Complete(1, Assignments.Of()));
+        await rig.UntilAsync(1, TaskState.Running);
+        await PassAsync(intervals: 4);
+        var lists = rig.Runtime.CountOf("list");
+        await PassAsync(intervals: 8);
+        Assert.That(rig.Runtime.CountOf("list") - lists, Is.EqualTo(2));
+
+        rig.Runtime.Exit(Assignments.Id(1), 0);
+        await PassAsync(intervals: 4);
+        await rig.UntilAsync(1, TaskState.Complete);
+
+        async Task PassAsync(int intervals)
+        {
+            var interval = rig.Context.Options.ResyncInterval;
+            await rig.Clock.UntilTimerAsync(interval);
+            for (var passed = 0; passed < intervals; passed++)
+            {
+                rig.Clock.Advance(interval);
+                await rig.Clock.UntilTimerAsync(interval);
+            }
+        }
+    }
+
+    [Test]
     public async Task An_engine_outage_fails_no_task_and_recovery_retries_immediately()
     {
         await using var rig = await new WorkerRig().StartAsync();

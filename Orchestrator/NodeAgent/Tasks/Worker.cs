@@ -22,6 +22,9 @@ internal sealed partial class Worker(
     private readonly ILogger _log = agent.Loggers.For("Agents.Worker");
     private bool _hasAllAssignments;
 
+    /// <summary>The timestamp of the last event, assignment or failure.</summary>
+    private long _lastActivity = agent.Clock.GetTimestamp();
+
     public Action ListFailed { get; init; } = static () => { };
 
     /// <summary>Restores the previous run's tasks, with their current containers if the runtime responds.</summary>
@@ -55,6 +58,7 @@ internal sealed partial class Worker(
     /// <summary>The caller has already checked the set's version.</summary>
     public void Apply(AssignmentSet set)
     {
+        RecordActivity();
         foreach (var assigned in set.Put)
         {
             var task = runners.Assign(assigned);
@@ -173,6 +177,7 @@ internal sealed partial class Worker(
     /// <summary>Resyncs every task after the runtime has recovered.</summary>
     public void Recover()
     {
+        RecordActivity();
         foreach (var runner in runners.All())
         {
             runner.Retry();
@@ -216,6 +221,7 @@ internal sealed partial class Worker(
     /// <summary>After lost events, every task is inspected: a listing does not show a restarted container.</summary>
     private void OnEvent(RuntimeEvent hint)
     {
+        RecordActivity();
         if (hint.ContainerId is null)
             _resync.Set();
         foreach (var runner in runners.All())
@@ -223,11 +229,20 @@ internal sealed partial class Worker(
                 runner.RequestInspection();
     }
 
+    private void RecordActivity() => Volatile.Write(ref _lastActivity, agent.Clock.GetTimestamp());
+
     private async Task ResyncAsync(CancellationToken ct)
     {
+        var (clock, options) = (agent.Clock, agent.Options);
+        var listedAt = clock.GetTimestamp();
         while (true)
         {
-            await _resync.WaitAsync(agent.Options.ResyncInterval, ct);
+            await _resync.WaitAsync(options.ResyncInterval, ct);
+            // Quiet: the last listing came a full interval after the last activity, and so saw its outcome.
+            var isQuiet = clock.GetElapsedTime(Volatile.Read(ref _lastActivity), listedAt) >= options.ResyncInterval;
+            if (isQuiet && clock.GetElapsedTime(listedAt) < options.QuietResyncInterval)
+                continue;
+            listedAt = clock.GetTimestamp();
             try
             {
                 // Read before reconciling: only with a complete assignment set does every container get a runner.
@@ -243,6 +258,7 @@ internal sealed partial class Worker(
             catch (RuntimeException e)
             {
                 LogResyncFailed(e.Message);
+                RecordActivity();
                 ListFailed();
                 await Task.Delay(RetryDelay, agent.Clock, ct);
             }

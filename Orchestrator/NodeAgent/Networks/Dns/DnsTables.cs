@@ -15,6 +15,7 @@ internal static class DnsTables
         var sharedZones = new SharedNetworkNames(table.Zones, view);
         var hasKubeServices = !view.Names.IsEmpty;
         var kubeBackends = hasKubeServices ? new NameBackends(view) : null;
+        var members = new NetworkMembers(view);
         foreach (var network in overlays.Values)
         {
             table.Zones[network.Number] = new DnsZone
@@ -24,7 +25,7 @@ internal static class DnsTables
                 Internal = network.Internal,
                 Records = network.IsShared
                     ? sharedZones.QualifiedNamesOn(network)
-                    : new DnsZoneBuilder(network).Build(view.Services.Values, view.Tasks.Values),
+                    : new DnsZoneBuilder(network).Build(members.ServicesOn(network.Id), members.TasksFor(network.Id)),
                 Namespace = network.IsShared || network.Ingress ? null : Namespaces.FromStored(network.Namespace),
                 KubeServices = kubeBackends is null ? null : ServiceNameRecords.On(network, view, kubeBackends),
             };
@@ -35,5 +36,26 @@ internal static class DnsTables
         {
             ZonesByIp = clients.ZonesByIp, UpstreamsByIp = clients.UpstreamsByIp, TasksByIp = clients.TasksByIp,
         };
+    }
+
+    /// <summary>Indexes the view once, so that a zone's cost does not depend on the node's other networks.</summary>
+    private sealed class NetworkMembers(NetworkView view)
+    {
+        private readonly ILookup<NetworkId, RoutedService> _services = view.Services.Values
+            .SelectMany(service => service.Endpoints, (service, endpoint) => (endpoint.Network, Service: service))
+            .ToLookup(member => member.Network, member => member.Service);
+
+        private readonly ILookup<NetworkId, RoutedTask> _tasks = view.Tasks.Values
+            .SelectMany(task => task.Addresses, (task, address) => (address.Network, Task: task))
+            .ToLookup(member => member.Network, member => member.Task);
+
+        private readonly ILookup<ServiceId, RoutedTask> _byService = view.Tasks.Values.ToLookup(task => task.Service);
+
+        public IEnumerable<RoutedService> ServicesOn(NetworkId network) =>
+            _services[network].DistinctBy(service => service.Id);
+
+        /// <summary>The network's tasks, and those of its services that have not joined it yet.</summary>
+        public RoutedTask[] TasksFor(NetworkId network) =>
+            [.. _tasks[network].UnionBy(ServicesOn(network).SelectMany(one => _byService[one.Id]), task => task.Id)];
     }
 }
