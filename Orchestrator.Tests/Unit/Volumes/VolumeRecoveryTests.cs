@@ -243,6 +243,22 @@ public sealed class VolumeRecoveryTests
     }
 
     [Test]
+    public void A_removal_covers_a_copy_that_was_already_replaced_when_its_node_reported_it()
+    {
+        SwitchTo("b");
+        StoreIdentities("ab");
+        SwitchTo("c");
+        StoreIdentities("c");
+        Restore(_backup);
+        Connect("cba");
+        Assert.That(State.Volumes.Values.Select(copy => $"{copy.NodeId} {copy.IsStale}"), Is.EquivalentTo(["a True", "b True", "c False"]));
+        _cluster.Remove(_db);
+        _cluster.Write("data", writes => writes.Remove(node: null, onlyStale: false));
+        CompleteRemovals("b");
+        Assert.That(_disks["b"].Volumes!.Volumes, Is.Empty);
+    }
+
+    [Test]
     public void A_removal_in_the_backup_spares_a_volume_that_was_created_later()
     {
         _cluster.Remove(_db);

@@ -19,7 +19,12 @@ internal sealed class ActiveCopyMerger(
             .Where(stored => stored.Id == copy.Id || SameLocation(stored, copy) || CannotBothBeActive(stored, copy))
             .ToArray();
         if (IsSuperseded(copy, conflicting))
+        {
+            // Without a record, the copy would outlive a removal of the volume, and then become its active copy.
+            if (!conflicting.Any(stored => stored.Id == copy.Id || SameLocation(stored, copy)))
+                changeSet.PutKeepingGeneration(copy.AsStale().WithGeneration(copy.Generation + 1));
             return;
+        }
         foreach (var stored in conflicting)
             if (IsFailoverSourceOf(stored, copy))
                 TakeOverReplicas(stored, copy);

@@ -9,9 +9,6 @@ public sealed class DataSimulationTests
     private const int Hosts = 4;
     private const int MaxSeeds = 100;
 
-    /// <summary>Shows the known issue of a copy that returns after <c>volume rm</c>. The long tier still runs it.</summary>
-    private const int SeedOfKnownIssue = 51;
-
     private static readonly int Seeds = TestScale.Choose(sample: 2, all: 15, longRun: MaxSeeds);
 
     [Test]
@@ -23,8 +20,7 @@ public sealed class DataSimulationTests
         var missing = Enum.GetValues<Effect>().Except(effects).ToHashSet();
         // Any change of the product changes what a seed does, so a rare effect may need further seeds.
         for (var next = Seeds + 1; missing.Count > 0 && next <= MaxSeeds; next++)
-            if (next != SeedOfKnownIssue)
-                missing.ExceptWith(Run([next]));
+            missing.ExceptWith(Run([next]));
         Assert.That(missing, Is.Empty, "effects that no seed reached");
     }
 
