@@ -56,7 +56,7 @@ internal sealed class ManifestStack
             var (plannedTargets, plannedNamespaces) = await PlanAsync(ct);
             var attempt = new StackDeployment(plannedNamespaces, _cli.Out)
             {
-                BaseIndex = baseIndex, ProjectFolder = _folder,
+                BaseIndex = baseIndex, Commit = ProjectCommit.ReadAsync(_cli.Context, _folder, ct),
             };
             await attempt.ValidateAsync(isPreview: false, ct);
             await attempt.SendAsync(retrier, waits: !_cli.IsOn("--detach"), ct);

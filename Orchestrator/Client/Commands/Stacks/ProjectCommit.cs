@@ -9,10 +9,12 @@ internal static class ProjectCommit
     private static readonly string[] Changes =
         ["status", "--porcelain", "--untracked-files=normal", "--ignore-submodules=dirty", "--", "."];
 
-    /// <param name="folder">only changes in this folder count as uncommitted</param>
+    /// <param name="folder">only changes in this folder count as uncommitted; null reads nothing</param>
     /// <returns>null unless Git reports both the commit and the changes</returns>
-    public static async Task<GitCommitDto?> ReadAsync(CliContext context, string folder, CancellationToken ct)
+    public static async Task<GitCommitDto?> ReadAsync(CliContext context, string? folder, CancellationToken ct)
     {
+        if (folder is null)
+            return null;
         await Task.Yield(); // the caller continues while the processes start
         var outputs = await Task.WhenAll(context.RunGit(folder, Head, ct), context.RunGit(folder, Changes, ct));
         if (outputs is not [{ } head, { } changes] || head.TrimEnd('\n').Split(' ', 2) is not [var id, var subject]

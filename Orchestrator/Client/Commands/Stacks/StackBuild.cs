@@ -9,7 +9,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <remarks>In the cluster, an image's tag is its name in the Compose file, or the private name that
 /// <see cref="BuildNames"/> chooses.</remarks>
 /// <param name="builds">false skips building: services then only keep the images of earlier builds</param>
-internal sealed class StackBuild(Invocation cli, bool builds) : IDisposable
+internal sealed class StackBuild(Invocation cli, bool builds) : IAsyncDisposable
 {
     public const string FlagName = "--build";
 
@@ -20,6 +20,7 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IDisposable
     private readonly ConcurrentDictionary<string, ImageSource> _unpushed = new(StringComparer.Ordinal);
 
     private readonly ConcurrentQueue<ImageSource> _exports = new();
+    private readonly LocalBuilds _localBuilds = new(cli);
 
     /// <summary>The built images, as the specs name them.</summary>
     public IReadOnlyList<string> Names =>
@@ -54,10 +55,11 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IDisposable
             await push.RunAsync([], ct);
     }
 
-    public void Dispose()
+    public ValueTask DisposeAsync()
     {
         foreach (var source in _exports)
             source.Dispose();
+        return _localBuilds.DisposeAsync();
     }
 
     private async Task BuildAllAsync(StackPlan plan, Dictionary<string, string> privateNames, CancellationToken ct)
@@ -72,7 +74,7 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IDisposable
         var tags = services.Select(service => service.Build!.Image).Distinct()
             .ToDictionary(image => image, image => privateNames.GetValueOrDefault(image, image));
         var inUse = await ImagesInUseAsync(ct);
-        await new LocalBuilds(cli).RunAsync(
+        await _localBuilds.RunAsync(
             from service in services
             where !_built.ContainsKey(tags[service.Build!.Image]) // by an earlier plan
             select (service.Key, service.Build!),

@@ -83,7 +83,7 @@ internal static class StackDeploy
         Invocation cli, InputFiles files, DeployRetrier retrier, bool isDryRun, bool builds, ComposeHint hint,
         CancellationToken ct)
     {
-        using var images = new StackBuild(cli, builds);
+        await using var images = new StackBuild(cli, builds);
         var (ns, deployment) = await DeployRetrier.WithFreshPlanAsync(PlanAndSendAsync);
         var changes = ns.Changes;
         var runsOldFiles = (isDryRun || changes.IsEmpty) && await StackPaths.WarnOfOldFilesAsync(cli, changes, ct);
@@ -105,13 +105,14 @@ internal static class StackDeploy
         async Task<(NamespaceDeploy, StackDeployment)> PlanAndSendAsync()
         {
             var plan = await ComposeFiles.PlanAsync(cli, files, StackNames.Check(cli.Arguments[0]), builds, hint, ct);
+            var commit = ProjectCommit.ReadAsync(cli.Context, isDryRun ? null : plan.Folder, ct);
             await ComposeTranslation.RequireSupportAsync(cli, plan, ct);
             await images.PrepareAsync(plan, ct);
             var baseIndex = isDryRun ? null : await cli.Api.GetDeploymentBaseIndexAsync(ct);
             var planned = await StackPreview.CreateAsync(cli, plan, cli.IsOn(Prune), isDryRun, images.VolumesOf, ct);
             var attempt = new StackDeployment([planned], cli.Out)
             {
-                BaseIndex = baseIndex, BuiltImages = images.Names, Hint = hint,
+                BaseIndex = baseIndex, BuiltImages = images.Names, Hint = hint, Commit = commit,
             };
             await attempt.ValidateAsync(isDryRun, ct);
             await ExternalVolumes.RequireAsync(planned, ct);

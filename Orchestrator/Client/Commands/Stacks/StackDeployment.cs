@@ -18,7 +18,6 @@ internal sealed class StackDeployment
     private IReadOnlyList<StackRequest>? _validatedOrder; // null without a dry run
     private IReadOnlyDictionary<string, ulong> _revisions = ImmutableDictionary<string, ulong>.Empty;
     private StepwiseDeployment? _stepwise; // null unless the requests were sent one by one
-    private Task<GitCommitDto?> _commit = Task.FromResult<GitCommitDto?>(null);
 
     /// <param name="last">requests to run after all others</param>
     public StackDeployment(
@@ -28,7 +27,6 @@ internal sealed class StackDeployment
         _requestSets = [.. namespaces.Select(ns => new StackRequests(ns))];
         var namespaceOf = namespaces.Zip(_requestSets)
             .SelectMany(pair => pair.Second.All, (pair, request) => (request, pair.First));
-        ProjectFolder = namespaces is [{ Plan: { IsFromManifests: false } plan }] ? plan.Folder : null;
         _log = new(log, namespaceOf.ToDictionary(), hasHeadings: namespaces.Count > 1);
     }
 
@@ -40,8 +38,8 @@ internal sealed class StackDeployment
 
     public ComposeHint Hint { get; init; } = new();
 
-    /// <summary>The history records the Git commit of this folder; null records none.</summary>
-    public string? ProjectFolder { get; init; }
+    /// <summary>For the history. A task, so that Git runs during builds and validation.</summary>
+    public Task<GitCommitDto?> Commit { get; init; } = Task.FromResult<GitCommitDto?>(null);
 
     private Invocation Cli =>
         (_namespaces.FirstOrDefault(ns => ns.ExistingCli.Address.Namespace is null) ?? _namespaces[0]).ExistingCli;
@@ -60,8 +58,6 @@ internal sealed class StackDeployment
     /// <exception cref="CliException">the managers reject the deployment</exception>
     public async Task ValidateAsync(bool isPreview, CancellationToken ct)
     {
-        if (!isPreview && ProjectFolder is not null) // Git runs while the managers validate
-            _commit = ProjectCommit.ReadAsync(Cli.Context, ProjectFolder, ct);
         var requests = WithSetupAndFinish(_requestSets.SelectMany(set => set.All));
         if (_namespaces.Count > 0 && await DryRunAsync(requests, isPreview, ct) is { } plan)
         {
@@ -84,7 +80,7 @@ internal sealed class StackDeployment
         var requests = _validatedOrder ?? WithSetupAndFinish(_requestSets.SelectMany(set => set.All));
         foreach (var ns in _namespaces)
             StepwiseDeployment.ApplyVerdicts(ns);
-        _stepwise = new(_namespaces, requests, isValidated, _log) { Commit = await _commit };
+        _stepwise = new(_namespaces, requests, isValidated, _log) { Commit = await Commit };
         await _stepwise.SendAsync(waits, ct);
     }
 
@@ -129,7 +125,7 @@ internal sealed class StackDeployment
     private async Task<bool> TrySubmitBatchAsync(DeployRetrier? retrier, bool waits, CancellationToken ct)
     {
         // Before the preparation, which creates folders in the project.
-        var deployment = EmptyDeployment with { Commit = await _commit, ClientLogin = Cli.Context.LoginName() };
+        var deployment = EmptyDeployment with { Commit = await Commit, ClientLogin = Cli.Context.LoginName() };
         var prepared = new List<StackRequest>();
         foreach (var set in _requestSets)
             prepared.AddRange(await set.PrepareSubmissionAsync(ct));

@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Commands.Stacks.Builds;
 /// <summary>Runs builds concurrently in the local Docker engine.</summary>
 /// <remarks>Each image also gets a temporary tag, because its name in the Compose file may refer to an earlier or a
 /// concurrent build.</remarks>
-internal sealed class LocalBuilds(Invocation cli)
+internal sealed class LocalBuilds(Invocation cli) : IAsyncDisposable
 {
     /// <summary>Docker Compose reads it too.</summary>
     private const string LimitVariable = "COMPOSE_PARALLEL_LIMIT";
@@ -18,8 +18,10 @@ internal sealed class LocalBuilds(Invocation cli)
     private static readonly TimeSpan SilentTime = TimeSpan.FromSeconds(10);
 
     private readonly TextWriter _errors = TextWriter.Synchronized(cli.Error);
-    private readonly bool _isQuiet = cli.IsOn("--quiet");
     private readonly ConcurrentQueue<string> _temporaryTags = new();
+    private readonly List<Task> _cleanups = [];
+
+    private bool IsQuiet => cli.IsOn("--quiet");
 
     /// <summary>Receives a build while its temporary tag exists.</summary>
     /// <param name="image">null if only an export can describe it</param>
@@ -46,8 +48,9 @@ internal sealed class LocalBuilds(Invocation cli)
         }
         finally
         {
-            if (!_temporaryTags.IsEmpty)
-                await RunDockerAsync(new(["rmi", "--no-prune", .. _temporaryTags]), _ => { }, CancellationToken.None);
+            if (!_temporaryTags.IsEmpty) // the deployment does not wait for this
+                _cleanups.Add(RunDockerAsync(new(["rmi", "--no-prune", .. _temporaryTags]), _ => { }, default));
+            _temporaryTags.Clear();
         }
 
         async Task RunAfterAsync(BuildGroup group, Task earlier)
@@ -70,13 +73,15 @@ internal sealed class LocalBuilds(Invocation cli)
         }
     }
 
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_cleanups);
+
     private async Task BuildAsync(BuildGroup group, string prefix, Collector collect, CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
         var tag = $"swarmnet-build:{IdSource.Secure.Next()}";
         var log = new BuildLog(_errors, prefix);
         _temporaryTags.Enqueue(tag);
-        if (!_isQuiet)
+        if (!IsQuiet)
             _errors.WriteLine($"Building {group.Title}");
         await RunAsync([]);
         // A builder outside the engine needs --load. It is not the default because the classic builder rejects it.
@@ -91,13 +96,13 @@ internal sealed class LocalBuilds(Invocation cli)
             inspection = await InspectAsync(tag, ct);
         }
         var image = inspection is null ? null : BuiltImage.Parse(inspection, log.ConfigDigest);
-        if (await collect(group, tag, image, ct) && !_isQuiet)
+        if (await collect(group, tag, image, ct) && !IsQuiet)
             log.Show();
 
         async Task RunAsync(string[] flags)
         {
             await using var timer = cli.Context.Clock.CreateTimer(
-                _ => log.Show(), null, _isQuiet ? Timeout.InfiniteTimeSpan : SilentTime, Timeout.InfiniteTimeSpan);
+                _ => log.Show(), null, IsQuiet ? Timeout.InfiniteTimeSpan : SilentTime, Timeout.InfiniteTimeSpan);
             var call = new DockerCall(["build", .. flags, $"--tag={tag}", .. group.Arguments], group.Variables);
             if (await RunDockerAsync(call, log.Add, ct) == 0)
                 return;
