@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Containers;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Leader;
 using Orchestrator.Tests.Support.Runtime.Docker;
@@ -46,6 +47,32 @@ public sealed class ClusterEngineTests
     [Test]
     public async Task A_container_is_listed_under_its_plain_name_first() => Assert.That(
         (await _host.GetAsync("/containers/json")).Body, Does.Contain("""["/b","/far/b"]"""));
+
+    [TestCase("true", "swarm")]
+    [TestCase("false", "b")]
+    public async Task Tasks_are_selected_by_their_filter(string isTask, string ids)
+    {
+        var listed = (await _host.GetAsync($$"""/containers/json?filters={"node":["far"],"is-task":["{{isTask}}"]}""")).Json;
+        Assert.That(listed.AsArray().Select(container => (string?)container!["Id"]), Is.EquivalentTo(ids.Split(' ')));
+        Assert.That(_far.Requests, Has.None.Contains("is-task"));
+    }
+
+    [Test]
+    public void A_task_shows_the_host_ports_that_its_node_forwards()
+    {
+        PortConfig[] ports = [new() { Target = 80, Published = 9010, Mode = PublishMode.Host }];
+        var listed = JsonNode.Parse("""{"Ports":[{"PrivatePort":80,"Type":"tcp"},{"PrivatePort":80,"Type":"udp"}]}""")!;
+        var inspected = JsonNode.Parse("""{"NetworkSettings":{"Ports":{"80/tcp":null}}}""")!;
+        for (var run = 0; run < 2; run++) // a port that is shown already stays as it is
+        {
+            TaskFields.AddPortsToListed(listed, ports);
+            TaskFields.AddPortsToInspected(inspected, ports);
+        }
+        Assert.That(listed.ToJsonString(), Is.EqualTo(
+            """{"Ports":[{"PrivatePort":80,"Type":"udp"},{"IP":"0.0.0.0","PrivatePort":80,"PublicPort":9010,"Type":"tcp"}]}"""));
+        Assert.That(inspected.ToJsonString(), Is.EqualTo(
+            """{"NetworkSettings":{"Ports":{"80/tcp":[{"HostIp":"0.0.0.0","HostPort":"9010"}]}}}"""));
+    }
 
     [Test]
     public async Task The_released_import_command_gets_only_names_with_nodes()

@@ -143,6 +143,29 @@ public sealed class ComposeRedeploymentTests
         Assert.That(_cluster.Service("shop_app").Spec.Template.Container.Image, Does.EndWith(digest));
     }
 
+    [TestCase("compose", "", true)]
+    [TestCase("compose", "--prune", false)]
+    [TestCase("swarm", "", false)]
+    public async Task A_service_that_left_the_file_is_named(string semantics, string flag, bool isNamed)
+    {
+        var key = $"x-swarmnet-semantics: {semantics}\n";
+        await _cluster.OkAsync(Deploy, key + Compose("app:", "mailer:"));
+        var outcome = await _cluster.RunAsync($"stack deploy -d --resolve-image never {flag} -c - shop", key + Compose("app:"));
+        Assert.That(outcome.ExitCode, Is.Zero);
+        Assert.That(outcome.Error.Contains("shop_mailer. To remove them, add --prune", StringComparison.Ordinal), Is.EqualTo(isNamed));
+    }
+
+    [Test]
+    public async Task A_build_is_advised_if_the_registry_lacks_the_image([Values] bool isPushed)
+    {
+        await using var registry = await RegistryServer.StartAsync();
+        registry.Push("app", isPushed ? "1" : "other", "linux/amd64");
+        var outcome = await _cluster.RunAsync(
+            "stack deploy -d -c - shop", "x-swarmnet-semantics: compose\n" + Compose($"app: build: ., image: '{registry.Host}/app:1'"));
+        Assert.That(outcome.ExitCode, Is.Zero);
+        Assert.That(outcome.Error.Contains("add --build", StringComparison.Ordinal), Is.EqualTo(!isPushed));
+    }
+
     [TestCase("image: 'db:2'", true)]
     [TestCase("image: 'db:2', deploy: {update_config: {parallelism: 0}}", false)]
     [TestCase("image: 'db:1', deploy: {labels: [a=b]}", false)]

@@ -36,6 +36,16 @@ public sealed class ComposeTranslationTests
         Assert.That(plan.Services[2].Spec.Labels!["swarmnet.depends-on"], Is.EqualTo("shop_db:healthy:optional:ordered,shop_init:completed"));
     }
 
+    [TestCase("scale: 0", Key, false)]
+    [TestCase("deploy: {replicas: 0}", Key, false)]
+    [TestCase("scale: 1", Key, true)]
+    [TestCase("scale: 0", "", true)]
+    public void A_dependency_without_replicas_is_not_awaited(string keys, string overrides, bool isAwaited)
+    {
+        var plan = Plan($"services: {{base: {{image: x, {keys} }}, app: {{image: x, depends_on: [base] }} }}", overrides);
+        Assert.That(plan.Services[1].Spec.Labels!.ContainsKey("swarmnet.depends-on"), Is.EqualTo(isAwaited));
+    }
+
     [TestCase(""), TestCase("x-swarmnet-semantics: swarm")]
     public void Without_the_key_a_service_keeps_the_settings_of_Swarm_mode(string key)
     {

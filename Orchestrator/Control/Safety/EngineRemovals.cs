@@ -21,7 +21,7 @@ public static class EngineRemovals
     public static bool MayPruneContainer(string state, ImmutableSortedDictionary<string, string> labels)
     {
         var isManaged = labels.ContainsKey(LabelNames.TaskId) || labels.ContainsKey(LabelNames.Placeholder)
-            || labels.ContainsKey("com.docker.swarm.task.id");
+            || labels.ContainsKey(LabelNames.SwarmModeTaskId);
         return !isManaged && state is ("created" or "exited" or "dead");
     }
 

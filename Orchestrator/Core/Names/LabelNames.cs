@@ -48,6 +48,9 @@ public static class LabelNames
 
     public const string TaskId = "swarmnet.task.id";
 
+    /// <summary>Marks the container of a task of Docker's Swarm mode.</summary>
+    public const string SwarmModeTaskId = "com.docker.swarm.task.id";
+
     /// <summary><c>TASK/NAME</c>, on a pod's other containers. The task ID keeps an image from forging it.</summary>
     public const string PodContainer = "swarmnet.task.member";
 

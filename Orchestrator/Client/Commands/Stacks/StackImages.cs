@@ -48,6 +48,20 @@ internal static class StackImages
                     + $"registry, run swarmnet image untag {image}, and deploy again");
     }
 
+    /// <summary>Docker Compose builds an image that it cannot pull. With Swarm mode's semantics, the planner warns of
+    /// every <c>build</c> section.</summary>
+    public static void AdviseBuilds(Invocation cli, StackPlan plan, StackChanges changes)
+    {
+        if (plan.Semantics != Semantics.Compose || cli.Text(ImageFlags.Resolve) == ImageFlags.Never)
+            return;
+        var unresolved = changes.Services.Where(change => change.NeedsApply)
+            .Select(change => change.Desired.Container().Image ?? "")
+            .Where(image => !ImageName.IsImmutable(image) && plan.BuildableImages.Contains(image));
+        foreach (var image in unresolved.Distinct())
+            cli.Error.WriteLine(
+                $"Warning: {image} has a build section. If the nodes lack it, add {StackBuild.FlagName}");
+    }
+
     /// <summary>Pins one image. An unchanged tag keeps its stored digest and platforms unless it is resolved.</summary>
     /// <returns>false if the registry lookup failed, and the stored digest was kept</returns>
     private static async Task<bool> PinAsync(

@@ -31,6 +31,11 @@ internal static class StackPreview
         foreach (var kept in prunes ? disabled : [])
             cli.Error.WriteLine($"Warning: service {kept} is neither updated nor pruned, because its profile is not "
                 + $"enabled. To remove it, run: swarmnet service rm {kept}");
+        var orphans = changes.WithPruning(plan, state).Removed.Select(service => service.Spec.Name).ToList();
+        // Swarm mode is silent, and its users deploy one stack from several files in turn.
+        if (!prunes && plan.Semantics == Semantics.Compose && orphans.Count > 0)
+            cli.Error.WriteLine("Warning: these services are not in the files, and stay as they are: "
+                + $"{string.Join(", ", orphans)}. To remove them, add --prune");
         changes = changes with { AbsolutePaths = await AbsolutePaths.FindAsync(cli, changes, ct) };
         var isOnNode = StackPaths.IsOnDaemonHost(cli, plan.Folder);
         var projectFiles = await ProjectFileDigests.OfOneShotsAsync(cli.Context, isOnNode, changes, ct);
@@ -65,6 +70,7 @@ internal static class StackPreview
         changes = await LegacyClaims.OmitAsync(cli, plan, changes, ct);
         changes = await MapServicesAsync(plan, changes, change => StackImages.ResolveAsync(cli, change, ct));
         StackImages.WarnOfHiddenTags(cli, plan, changes);
+        StackImages.AdviseBuilds(cli, plan, changes);
         await LegacyOneShotRuns.ForceAsync(cli, changes, ct);
         return changes;
     }

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
@@ -99,6 +100,8 @@ internal sealed class ServiceOrder(Section service, Stack stack)
             if (stack.Services.OwnerOf(other) is { } owner
                 && stack.Services.Enabled.GetValueOrDefault(owner) == service)
                 continue;
+            if (stack.IsCompose && HasNoReplicas(other)) // such as a base image; Docker Compose does not wait either
+                continue;
             var problem = stack.Services.ProblemOf(other);
             if (problem is null)
                 yield return new StartAfter(stack.Naming.HostNameOf(other), condition)
@@ -109,6 +112,9 @@ internal sealed class ServiceOrder(Section service, Stack stack)
                 service.Warning(DependsOn, $"has no effect: {problem}", options.Location);
         }
     }
+
+    private bool HasNoReplicas(string key) => stack.Services.Enabled.GetValueOrDefault(key) is { } other
+        && (other.Child("deploy")?.Find("replicas") ?? other.Find("scale")) is YamlText { Text: "0" };
 
     private IEnumerable<VolumeSource> Sources()
     {

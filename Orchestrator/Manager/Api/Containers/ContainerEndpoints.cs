@@ -78,6 +78,9 @@ internal sealed class ContainerEndpoints(ApiContext context)
         if (view.IsCluster)
         {
             view.Clients.CacheNode(found.Text("Id"), engine);
+            var labels = found.Field("Config").Field("Labels");
+            TaskFields.AddPortsToInspected(
+                found, TaskFields.HostPortsOf(view.Manager.Store.Current, found.Text("Id"), labels));
             ContainerNodes.AddToInspected(found, engine.Node!);
         }
         await JsonTree.RespondAsync(http, found);

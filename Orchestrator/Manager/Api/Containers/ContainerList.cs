@@ -35,15 +35,18 @@ internal static class ContainerList
         if (view.Engines.Length > 1 && filters["before"].Count + filters["since"].Count > 0)
             throw ApiException.Bad("the filters 'before' and 'since' apply to one node: add --filter node=NAME");
         var target = EngineFilters.TargetOf(
-            http, filters, key => filters[key].Select(value => EngineFilterValue(view, state, key, value)));
+            http, filters, key => filters[key].Select(value => EngineFilterValue(view, state, key, value)),
+            omitted: TaskFields.Filter);
         var (found, missing) = await view.ListAsync(http, engine => ReadAsync(http, view, engine, target));
         var all = found.Concat(missing.Select(node =>
             (node.Engine, Value: OfUnreachable(state, node.Engine, node.Error, filters, http.Flag("all")))));
         var withUnqualifiedNames = !IsFromImport(http.Request);
         var containers = new List<JsonNode>();
         foreach (var (engine, listed) in all)
-            foreach (var container in listed)
+            foreach (var container in listed.Where(container => TaskFields.MatchesFilter(container, filters)))
             {
+                var ports = TaskFields.HostPortsOf(state, container.Text("Id"), container.Field("Labels"));
+                TaskFields.AddPortsToListed(container, ports);
                 ContainerNodes.AddToListed(container, engine.Node!, withUnqualifiedNames);
                 containers.Add(container);
             }
@@ -104,7 +107,7 @@ internal static class ContainerList
     /// <summary>The containers of an unreachable node, as far as the cluster state knows them.</summary>
     private static JsonNode[] LastKnown(StateSnapshot state, NodeId node, ListFilters filters, bool all)
     {
-        if (filters.Keys.Except([EngineFilters.Node, "label", "name", "id"]).Any())
+        if (filters.Keys.Except([EngineFilters.Node, TaskFields.Filter, "label", "name", "id"]).Any())
             return []; // only these filters can be evaluated without the engine
         // An agent from before task sockets is also too old to give the managers access to its engine.
         var runsOlderVersion = state.Node(node) is { IsReady: true } ready

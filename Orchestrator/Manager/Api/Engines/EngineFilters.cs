@@ -16,12 +16,13 @@ internal static class EngineFilters
 
     /// <summary>The request's path and query for an engine: without the node filter.</summary>
     /// <param name="change">replaces the values of a key</param>
+    /// <param name="omitted">a key that the caller evaluates</param>
     public static string TargetOf(
-        HttpContext http, ListFilters filters, Func<string, IEnumerable<string>>? change = null)
+        HttpContext http, ListFilters filters, Func<string, IEnumerable<string>>? change = null, string omitted = Node)
     {
         var query = new QueryBuilder(http.Request.Query.Where(argument => argument.Key != "filters"));
         var forwarded = new JsonObject();
-        foreach (var key in filters.Keys.Where(key => key != Node))
+        foreach (var key in filters.Keys.Where(key => key != Node && key != omitted))
             forwarded[key] = new JsonObject((change?.Invoke(key) ?? filters[key]).Distinct()
                 .Select(value => KeyValuePair.Create(value, (JsonNode?)true)));
         if (forwarded.Count > 0)
