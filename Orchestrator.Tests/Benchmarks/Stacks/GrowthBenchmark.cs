@@ -1,6 +1,8 @@
+using System.Text.Json.Nodes;
+
 namespace Orchestrator.Tests.Benchmarks.Stacks;
 
-/// <summary>A manager's CPU time for the same deployment in a large cluster, and after many earlier ones. No task runs.</summary>
+/// <summary>The cost of the same deployment in a large cluster, and after many earlier ones.</summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class GrowthBenchmark
 {
@@ -10,6 +12,9 @@ internal sealed class GrowthBenchmark
     private static readonly int LargeStacks = BenchmarkSize.Of(10, smoke: 1);
     private static readonly int LargeStackSize = BenchmarkSize.Of(300, smoke: 20);
     private static readonly int Deployments = BenchmarkSize.Of(1000, smoke: 8);
+
+    /// <summary>Within this time, an idle daemon returns its garbage to the kernel.</summary>
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(BenchmarkSize.Of(20, smoke: 0));
 
     [Test]
     public async Task A_new_stack_beside_many_services()
@@ -25,23 +30,86 @@ internal sealed class GrowthBenchmark
         Figures.Report("growth.new_stack_to_control", Figures.Median(grown.Zip(control, Ratio)), "ratio");
     }
 
+    /// <summary>Through the API, because the Docker client's own start would take longer than the requests.</summary>
+    [Test]
+    public async Task A_new_stack_in_Swarm_mode()
+    {
+        await using var lab = await Lab.UpAsync(1);
+        await SwarmMode.StartAsync(lab, hosts: 1);
+        using var api = new ApiSocket(lab.Socket(1));
+        await CreateStoppedAsync(api, "first", 3 * StackSize);
+        var small = await CpuPerCallAsync(lab.EnginePid(1), Samples, stack => CreateStoppedAsync(api, $"small{stack}", StackSize));
+        await CreateStoppedAsync(api, "other", LargeStacks * LargeStackSize);
+        var large = await CpuPerCallAsync(lab.EnginePid(1), Samples, stack => CreateStoppedAsync(api, $"large{stack}", StackSize));
+        Figures.Report("growth.swarm.new_stack_ms", small, "ms");
+        Figures.Report("growth.swarm.new_stack_beside_many_ms", large, "ms");
+    }
+
+    [Test]
+    public async Task A_worker_beside_many_services_on_other_networks()
+    {
+        await using var cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, hosts: 2);
+        var api = cluster.Api;
+        foreach (var network in (string[])["own", "other"])
+            (await api.PostAsync("/networks/create", new JsonObject { ["Name"] = network, ["Driver"] = "overlay" })).Succeeded();
+        var service = ServiceSpecs.Service("own", 1, "busybox:local", "sh", "-c", "trap 'exit 0' TERM; sleep 36000 & wait");
+        service["TaskTemplate"]!["Networks"] = new JsonArray(new JsonObject { ["Target"] = "own" });
+        service["TaskTemplate"]!["Placement"] = new JsonObject { ["Constraints"] = new JsonArray("node.role==worker") };
+        service["Labels"] = new JsonObject { ["swarmnet.pull"] = "missing" };
+        await api.CreateAsync(service);
+        await api.WaitRunningAsync("own", 1);
+
+        var (worker, version) = (cluster.Daemon(2).Pid, 0);
+        await CpuPerCallAsync(worker, Samples / 4, UpdateAsync);
+        Figures.Report("growth.worker_update_ms", await CpuPerCallAsync(worker, Samples / 2, UpdateAsync), "ms");
+        await CreateStoppedAsync(api, "other", LargeStacks * LargeStackSize, network: "other");
+        Figures.Report("growth.worker_update_beside_many_ms", await CpuPerCallAsync(worker, Samples / 2, UpdateAsync), "ms");
+
+        async Task UpdateAsync(int _)
+        {
+            var old = (await api.RunningAsync("own")).Single().Id;
+            (await api.UpdateAsync("own", spec => spec["TaskTemplate"]!["ForceUpdate"] = ++version)).Succeeded();
+            await Eventually.Get("the new task", () => api.RunningAsync("own"), tasks => tasks is [var task] && task.Id != old);
+        }
+    }
+
     [Test]
     public async Task A_stopped_stack_after_many_deployments()
     {
         await using var daemon = await StartAsync();
         var version = 0;
-        await CpuPerCallAsync(daemon, Samples, RedeployAsync);
-        var early = await CpuPerCallAsync(daemon, Samples, RedeployAsync);
-        Figures.Report("growth.early_deployment_mb", ProcessUsage.Megabytes(daemon.Pid, "Rss"), "MB");
-        await CpuPerCallAsync(daemon, Deployments - 3 * Samples, RedeployAsync);
-        var late = await CpuPerCallAsync(daemon, Samples, RedeployAsync);
-        Figures.Report("growth.late_deployment_mb", ProcessUsage.Megabytes(daemon.Pid, "Rss"), "MB");
+        await CpuPerCallAsync(daemon.Pid, Samples, RedeployAsync);
+        var early = await CpuPerCallAsync(daemon.Pid, Samples, RedeployAsync);
+        await ReportMemoryAsync("early", daemon.Pid);
+        await CpuPerCallAsync(daemon.Pid, Deployments - 3 * Samples, RedeployAsync);
+        var late = await CpuPerCallAsync(daemon.Pid, Samples, RedeployAsync);
+        await ReportMemoryAsync("late", daemon.Pid);
         Figures.Report("growth.early_deployment_ms", early, "ms");
         Figures.Report("growth.late_deployment_ms", late, "ms");
         Figures.Report("growth.late_to_early", Ratio(late, early), "ratio");
 
         Task RedeployAsync(int _) => DeployAsync(daemon, "shop", StackSize,
             $"environment: [VERSION={++version}, {string.Join(", ", Enumerable.Range(1, 80).Select(n => $"SETTING_{n}=some value"))}]");
+    }
+
+    private static async Task ReportMemoryAsync(string age, int pid)
+    {
+        Figures.Report($"growth.{age}_deployment_mb", ProcessUsage.Megabytes(pid, "Rss"), "MB");
+        await Task.Delay(IdleTime);
+        Figures.Report($"growth.{age}_idle_mb", ProcessUsage.Megabytes(pid, "Rss"), "MB");
+        Figures.Report($"growth.{age}_idle_anonymous_mb", ProcessUsage.Megabytes(pid, "Anonymous"), "MB");
+    }
+
+    private static async Task CreateStoppedAsync(ApiSocket api, string prefix, int services, string? network = null)
+    {
+        for (var index = 0; index < services; index++)
+        {
+            var service = ServiceSpecs.Service($"{prefix}-{index}", 0, "busybox:local");
+            service["EndpointSpec"] = new JsonObject { ["Mode"] = "dnsrr" }; // needs no address
+            if (network is not null)
+                service["TaskTemplate"]!["Networks"] = new JsonArray(new JsonObject { ["Target"] = network });
+            await api.CreateAsync(service);
+        }
     }
 
     /// <summary>The kernel counts in steps of 10 ms, which a smoke run may not reach.</summary>
@@ -60,17 +128,17 @@ internal sealed class GrowthBenchmark
         await DeployAsync(daemon, "first", 3 * StackSize);
         for (var stack = 0; stack < largeStacks; stack++)
             await DeployAsync(daemon, $"other{stack}", LargeStackSize);
-        await CpuPerCallAsync(daemon, Samples / 4, stack => DeployAsync(daemon, $"warm{stack}", StackSize));
-        return await CpuPerCallAsync(daemon, Samples, stack => DeployAsync(daemon, $"new{stack}", StackSize));
+        await CpuPerCallAsync(daemon.Pid, Samples / 4, stack => DeployAsync(daemon, $"warm{stack}", StackSize));
+        return await CpuPerCallAsync(daemon.Pid, Samples, stack => DeployAsync(daemon, $"new{stack}", StackSize));
     }
 
     /// <returns>milliseconds</returns>
-    private static async Task<double> CpuPerCallAsync(DaemonProcess daemon, int count, Func<int, Task> call)
+    private static async Task<double> CpuPerCallAsync(int pid, int count, Func<int, Task> call)
     {
-        var before = ProcessUsage.CpuSeconds(daemon.Pid);
+        var before = ProcessUsage.CpuSeconds(pid);
         for (var index = 0; index < count; index++)
             await call(index);
-        return 1000 * (ProcessUsage.CpuSeconds(daemon.Pid) - before) / count;
+        return 1000 * (ProcessUsage.CpuSeconds(pid) - before) / count;
     }
 
     private static async Task DeployAsync(DaemonProcess daemon, string stack, int services, string settings = "")
