@@ -35,6 +35,9 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk, Raft
     /// <summary>The log stays in memory until a snapshot, so its limit follows the size of the state.</summary>
     private long MaxLogBytes => Math.Min(options.SnapshotBytes, Math.Max(SmallState, StateToLogRatio * _stateBytes));
 
+    /// <summary>A member that lacks more than the state's size catches up faster with a snapshot.</summary>
+    private long MaxKeptBytes => Math.Min(options.KeptBytes, Math.Max(SmallState, _stateBytes));
+
     private bool IsKeyRotationPending => _newEntries > 0 && disk.Keys.HasOld && _snapshotsForKey < MaxPerKey;
 
     private ulong Interval => options.SnapshotEntriesOverride() ?? (ulong)options.SnapshotEntries;
@@ -47,7 +50,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk, Raft
         _newBytes += applied.Payload.Length;
         _recent.Enqueue(new Recent(applied.Index, applied.Payload.Length));
         _recentBytes += applied.Payload.Length;
-        while (_recent.Count > options.KeptEntries || _recentBytes > options.KeptBytes)
+        while (_recent.Count > options.KeptEntries || _recentBytes > MaxKeptBytes)
             _recentBytes -= _recent.Dequeue().Bytes;
     }
 

@@ -210,6 +210,29 @@ public sealed class StandaloneAttachTests : IAsyncDisposable
         Assert.That(_network.Released.Distinct(), Is.EqualTo(new[] { new TaskId("lost") }));
     }
 
+    [Test]
+    public async Task Checks_become_rare_until_the_engine_restarts()
+    {
+        SetNetworks();
+        var clock = new FakeTimeProvider(); // without the timers of the fixture's loops
+        var repair = new AttachmentRepair(
+            new AgentContext(_context.Options, _runtime, new LiveIdentity(_identity), clock)
+            {
+                Loggers = NullLoggerFactory.Instance, Network = _network,
+            },
+            _known);
+        _loops.Add(repair.RunAsync(new FakeAttachments(), _stop.Token));
+        repair.OnNetworksChanged();
+        foreach (var interval in (int[])[30, 60, 120])
+        {
+            await clock.UntilTimerAsync(TimeSpan.FromSeconds(interval));
+            clock.Advance(TimeSpan.FromSeconds(interval));
+        }
+        await clock.UntilTimerAsync(TimeSpan.FromSeconds(120));
+        repair.EngineRecovered();
+        await clock.UntilTimerAsync(TimeSpan.FromSeconds(30));
+    }
+
     private sealed class FakeAttachments : IEngineAttachments
     {
         public Dictionary<string, ImmutableArray<string>> Names { get; } = [];

@@ -10,14 +10,15 @@ namespace Orchestrator.NodeAgent.Networks.Standalone;
 /// </summary>
 internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks known)
 {
-    internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
+    /// <summary>Grows while nothing is wrong, because listing containers is expensive for the engine.</summary>
+    private static readonly Backoff Interval = new(TimeSpan.FromSeconds(30), TimeSpan.FromMinutes(2), Jitter: 0);
 
     /// <summary>Spares a new interface, which exists shortly before the engine has stored its endpoint.</summary>
     internal static readonly TimeSpan Grace = TimeSpan.FromSeconds(15);
 
     internal static readonly TimeSpan Recheck = TimeSpan.FromSeconds(4);
 
-    private static readonly Backoff Retry = new(TimeSpan.FromSeconds(1), Interval, Jitter: 0);
+    private static readonly Backoff Retry = new(TimeSpan.FromSeconds(1), Interval.First, Jitter: 0);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Guests.AttachmentRepair");
     private readonly Signal _wake = new(agent.Clock);
@@ -26,6 +27,7 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
     private Dictionary<string, long> _orphans = [];
 
     private volatile bool _hasNetworks;
+    private int _checksSinceRecovery;
 
     /// <summary>Call after a network update from the managers. Starts the repairs once a network exists.</summary>
     public void OnNetworksChanged()
@@ -36,7 +38,11 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
         _wake.Set();
     }
 
-    public void EngineRecovered() => _wake.Set();
+    public void EngineRecovered()
+    {
+        Volatile.Write(ref _checksSinceRecovery, 0);
+        _wake.Set();
+    }
 
     public async Task RunAsync(IEngineAttachments engine, CancellationToken ct)
     {
@@ -46,8 +52,12 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
         while (true)
         {
             failures = await RepairAsync(engine, ct) ? 0 : failures + 1;
-            var interval = _orphans.Count > 0 ? Recheck : Interval;
-            await _wake.WaitAsync(failures > 0 ? Retry.Delay(failures, 0) : interval, ct);
+            if (failures > 0)
+                await _wake.WaitAsync(Retry.Delay(failures, 0), ct);
+            else if (_orphans.Count > 0)
+                await _wake.WaitAsync(Recheck, ct);
+            else
+                await _wake.WaitAsync(Interval.Delay(Interlocked.Increment(ref _checksSinceRecovery), 0), ct);
         }
     }
 
