@@ -152,6 +152,7 @@ internal sealed class NodeLoop
             _proposals.FailAll(ProposalFailure.NoLeader, reason);
             _reads.FailAll(ProposalFailure.NoLeader, reason);
         }
+        CheckLeader(); // else it would repeat what is now sent to a new leader
         _proposals.SendRequeued(_core, _now); // those that wait to be sent again, as after a leader change
         _reads.Request(_core, _now);
     }

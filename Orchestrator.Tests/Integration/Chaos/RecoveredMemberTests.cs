@@ -71,7 +71,7 @@ internal sealed class RecoveredMemberTests
     private void AssertDifferent()
     {
         var (one, other) = (Open("one"), Open("other"));
-        // An election during a slow flush adds entries, so one log can be longer.
+        // An election or a retry adds entries, so one log can be longer.
         Assert.That(() => Verdict.SameState([one, other], Math.Min(one.LastIndex, other.LastIndex)),
             Throws.TypeOf<AssertionException>().With.Message.Contains("is not the same everywhere"));
     }

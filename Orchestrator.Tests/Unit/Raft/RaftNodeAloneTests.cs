@@ -107,6 +107,20 @@ public sealed class RaftNodeAloneTests
     }
 
     [Test]
+    [Category("Slow")]
+    public async Task A_proposal_during_the_first_election_is_written_once()
+    {
+        // Short ticks make it likely that the election ends between two iterations of the loop.
+        for (var run = 0; run < 100; run++)
+        {
+            using var directory = new TemporaryDirectory();
+            await using var node = NodeBench.Start(_options with { Directory = directory.Child("log"), Tick = TimeSpan.FromMilliseconds(10) });
+            await node.ProposeAsync("a");
+            Assert.That((await node.ProposeAsync("b")).Index, Is.EqualTo(3));
+        }
+    }
+
+    [Test]
     public async Task A_corrupt_newest_snapshot_loses_no_commands()
     {
         var (options, commands) = await TwoSnapshotsAsync();
