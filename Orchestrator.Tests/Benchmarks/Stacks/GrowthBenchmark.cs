@@ -14,7 +14,7 @@ internal sealed class GrowthBenchmark
     private static readonly int Deployments = BenchmarkSize.Of(1000, smoke: 8);
 
     /// <summary>Within this time, an idle daemon returns its garbage to the kernel.</summary>
-    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(BenchmarkSize.Of(20, smoke: 0));
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(BenchmarkSize.Of(20, smoke: 1));
 
     [Test]
     public async Task A_new_stack_beside_many_services()
@@ -95,7 +95,8 @@ internal sealed class GrowthBenchmark
     private static async Task ReportMemoryAsync(string age, int pid)
     {
         Figures.Report($"growth.{age}_deployment_mb", ProcessUsage.Megabytes(pid, "Rss"), "MB");
-        await Task.Delay(IdleTime);
+        using var idlePeriod = new PeriodicTimer(IdleTime);
+        await idlePeriod.WaitForNextTickAsync();
         Figures.Report($"growth.{age}_idle_mb", ProcessUsage.Megabytes(pid, "Rss"), "MB");
         Figures.Report($"growth.{age}_idle_anonymous_mb", ProcessUsage.Megabytes(pid, "Anonymous"), "MB");
     }
