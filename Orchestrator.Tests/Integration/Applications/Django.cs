@@ -13,13 +13,10 @@ internal static class Django
         Services = ["web", "worker", "db", "redis"],
         Update = new("RELEASE: 1", "RELEASE: 2", ["web", "worker"]),
         Volumes = ["app_postgres"],
-        Configure = DumpRecipe(),
+        Configure = "swarmnet volume backup --dump postgres app_postgres",
         Backup = "swarmnet volume backup app_postgres",
         Restore = "swarmnet volume restore app_postgres",
         Write = "curl -fsS -X POST http://$HOST:8000/orders/$N",
         Read = "curl -fsS http://$HOST:8000/orders",
     };
-
-    private static string DumpRecipe() => File.ReadAllText($"{Programs.RepositoryRoot}/docs/data/database-dumps.md")
-        .Split("## PostgreSQL\n\n```sh\n")[1].Split(" data\n```")[0].Replace("\\\n", "") + " app_postgres";
 }
