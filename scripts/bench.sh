@@ -15,7 +15,7 @@
 # stack: deploys 300 services with managed builds of this version and of version 0.3. With SWARMNET_BENCH_BASELINE,
 # it compares the native binary with that one.
 #
-# growth: a manager's CPU time for a new stack beside 3,000 services, and for the 1,000th deployment of a stack.
+# growth: the cost of a deployment beside 3,000 services, and of the 1,000th deployment of a stack.
 #
 # compose: stack deploy --build and a reboot, beside Docker Compose. Compose and BuildKit come from conda-forge and need
 # micromamba.
