@@ -28,6 +28,20 @@ public sealed class NamespaceBoundaryTests
     [TearDown]
     public async Task StopAsync() => await _host.DisposeAsync();
 
+    [TestCase("default", "blue", "blue_a blue_b")]
+    [TestCase("default", "B", "Blue_c")]
+    [TestCase("default", "blue/", "")]
+    [TestCase("blue", "blue_", "blue_a")]
+    public async Task A_name_filter_finds_only_the_namespaces_services(string space, string prefix, string names)
+    {
+        foreach (var name in (string[])["blue_a", "blue_b", "Blue_c", "red"])
+            await CreateAsync("default", Spec(name));
+        await CreateAsync("blue", Spec("blue_a"));
+        var listed = Expect(200, await _host.GetAsync($$"""/ns/{{space}}/services?filters={"name":["{{prefix}}"]}""")).Json.AsArray();
+        Assert.That(string.Join(' ', listed.Select(service => (string?)service!["Spec"]!["Name"]).Order()), Is.EqualTo(names));
+        Assert.That(listed.Select(service => (string?)service!["ID"]), Is.Ordered.Using((IComparer<string>)StringComparer.Ordinal));
+    }
+
     [Test]
     public async Task A_new_namespace_inherits_no_revision_or_event_of_a_removed_one()
     {

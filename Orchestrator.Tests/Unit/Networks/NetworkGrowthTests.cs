@@ -63,6 +63,20 @@ public sealed class NetworkGrowthTests
         Assert.That(plane.State.TasksOn(new NodeId("old")).Values, Is.Empty);
     }
 
+    [Test]
+    public void A_controller_notices_new_addresses_and_retries_a_growth_that_was_not_stored()
+    {
+        var (controller, checks) = (new NetworkController(), 0);
+        Assert.That(Check(), Is.Empty);
+        Fill(Formats.Volumes);
+        Assert.That(Check(), Is.Not.Empty);
+        plane.Propose(Check().Single());
+        Assert.That(Check(), Is.Empty);
+
+        ImmutableArray<Transaction> Check() =>
+            controller.Decide(new ReconcileContext(plane.State, plane.Now.AddSeconds(++checks), plane.Ids), "").Parts;
+    }
+
     [TestCase("", "10.0.1.128/25", "10.0.2.0/24")]
     [TestCase("", "10.0.0.0/16 10.1.0.7/32", "10.1.1.0/24")]
     [TestCase("", "10.0.0.0/8 172.16.0.0/24", "172.16.1.0/24")]

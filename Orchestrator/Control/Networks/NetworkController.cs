@@ -1,12 +1,18 @@
+using Orchestrator.Core.Primitives.Collections;
+
 namespace Orchestrator.Control.Networks;
 
 /// <summary>Grows networks before they run out of addresses.</summary>
 public sealed class NetworkController : IController
 {
-    /// <summary>Counting addresses scans all allocations, so a burst of changes is checked only this often.</summary>
+    /// <summary>A count scans a network's addresses, so a burst of changes is checked only this often.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
     private DateTimeOffset _countedAt;
+    private SortedMap<string> _countedIndex = SortedMap<string>.Empty;
+
+    /// <summary>The networks that were due to grow at the last count. Others need a new address to become so.</summary>
+    private ImmutableArray<SwarmNetwork> _due = [];
 
     public string Name => "networks";
 
@@ -27,7 +33,16 @@ public sealed class NetworkController : IController
         if (context.Now >= _countedAt && context.Now < _countedAt + Interval)
             return new ControllerDecision([], _countedAt + Interval);
         _countedAt = context.Now;
-        var changes = NetworkGrowth.Of(context.State, context.State.Networks.Values);
+        var state = context.State;
+        var changed = MapDifference.Between(_countedIndex, state.IndexEntries)
+            .Select(entry => IndexKey.NetworkOf(entry.Key)).OfType<NetworkId>();
+        _due =
+        [
+            .. _due.Select(network => network.Id).Union(changed).Select(state.Network).OfType<SwarmNetwork>()
+                .Where(network => NetworkGrowth.IsDue(state, network)),
+        ];
+        _countedIndex = state.IndexEntries;
+        var changes = NetworkGrowth.Of(state, _due);
         return new ControllerDecision(changes.IsEmpty ? [] : [new Transaction { Changes = changes }], null);
     }
 }

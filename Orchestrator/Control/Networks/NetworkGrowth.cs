@@ -6,10 +6,13 @@ public static class NetworkGrowth
     /// <summary>Below 100, so that nodes usually know a subnet before its first address is used.</summary>
     private const int ThresholdPercent = 75;
 
-    /// <summary>Adds a subnet to each nearly full network that can grow, to double its addresses.</summary>
-    public static ImmutableArray<Change> Of(StateSnapshot state, IEnumerable<SwarmNetwork> networks)
+    public static bool IsDue(StateSnapshot state, SwarmNetwork network) =>
+        IsAutomatic(network) && IsNearlyFull(state, network);
+
+    /// <summary>Adds a subnet to each of the networks that can grow, to double its addresses.</summary>
+    /// <param name="nearlyFull">see <see cref="IsDue"/></param>
+    public static ImmutableArray<Change> Of(StateSnapshot state, ImmutableArray<SwarmNetwork> nearlyFull)
     {
-        var nearlyFull = networks.Where(network => IsAutomatic(network) && IsNearlyFull(state, network)).ToArray();
         if (nearlyFull.Length == 0 || !IsSupported(state) || state.Cluster is not { } cluster)
             return [];
         var free = new FreeSubnets(state, cluster.Spec, state.Nodes.Values);

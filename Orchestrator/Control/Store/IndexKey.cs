@@ -23,6 +23,10 @@ public static class IndexKey
 
     public static string OnNetwork(NetworkId network) => $"network/{network.Value}/";
 
+    /// <returns>null unless the key starts with the prefix of <see cref="OnNetwork"/></returns>
+    public static NetworkId? NetworkOf(string key) =>
+        key.Split('/', 3) is ["network", var id, _] ? new NetworkId(id) : null;
+
     /// <summary>The prefix for the services that reference this secret or config.</summary>
     public static string OnFile(FileId file) => $"file/{file.Value}/";
 

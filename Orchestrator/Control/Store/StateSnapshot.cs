@@ -244,6 +244,15 @@ public sealed class StateSnapshot
             : null;
     }
 
+    /// <summary>The services in the view whose names start with the prefix, ignoring case.</summary>
+    public IEnumerable<Service> ServicesWithNamePrefix(string prefix)
+    {
+        if (Scope is null) // the index is ordered by namespace first
+            return Services.Values.Where(one => one.Spec.Name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
+        return Names.StartingWith(NameKey(Table.Services, Namespaces.Qualify(Scope, prefix)))
+            .Select(entry => Service(new ServiceId(entry.Value))).OfType<Service>();
+    }
+
     internal static string NameKey(Table table, string name) => $"{(int)table}/{name.ToLowerInvariant()}";
 
     internal static string UnscheduledKey(ServiceTask task) => $"{task.ServiceId.Value}/{task.Key}";

@@ -41,15 +41,23 @@ internal sealed class ServiceEndpoints(ApiContext context)
     private static IEnumerable<Service> Filter(StateSnapshot state, HttpContext http)
     {
         var filters = ListFilters.Of(http, "id", "name", "label", "mode", "runtime");
-        const string OfStack = StackLabels.Namespace + "=";
-        var stack = filters["label"].FirstOrDefault(label => label.StartsWith(OfStack, StringComparison.Ordinal));
-        var candidates = stack is null ? state.Services.Values : FeatureIndex.InStack(state, stack[OfStack.Length..]);
-        return candidates.Where(service =>
+        return Candidates(state, filters).Where(service =>
             filters.AnyPrefix("id", service.Id.Value)
             && filters.AnyPrefix("name", service.Spec.Name)
             && filters.Labels("label", service.Spec.Labels)
             && filters.Any("mode", mode => mode == ModeName(service.Spec.Mode.Kind))
             && filters.Any("runtime", runtime => runtime == "container"));
+    }
+
+    /// <summary>Narrows the search with an index. Ordered by ID.</summary>
+    private static IEnumerable<Service> Candidates(StateSnapshot state, ListFilters filters)
+    {
+        const string OfStack = StackLabels.Namespace + "=";
+        if (filters["label"].FirstOrDefault(label => label.StartsWith(OfStack, StringComparison.Ordinal)) is { } stack)
+            return FeatureIndex.InStack(state, stack[OfStack.Length..]);
+        return filters["name"] is [var prefix]
+            ? state.ServicesWithNamePrefix(prefix).OrderBy(service => service.Key, StringComparer.Ordinal)
+            : state.Services.Values;
     }
 
     private static string ModeName(ModeKind kind) => kind switch
