@@ -58,6 +58,39 @@ public sealed class ClusterEngineTests
     }
 
     [Test]
+    public async Task A_limit_applies_after_the_filters_that_engines_lack()
+    {
+        var listed = (await _host.GetAsync("""/containers/json?limit=1&filters={"node":["far"],"is-task":["true"]}""")).Json;
+        Assert.That(listed.AsArray().Select(container => (string?)container!["Id"]), Is.EqualTo(["swarm"]));
+        Assert.That(_far.Requests, Has.None.Contains("limit").And.Some.Contains("all=1"));
+    }
+
+    [TestCase("""  "publish":["9010"]  """, "b")]
+    [TestCase("""  "publish":["9000-9100/tcp"]  """, "b")]
+    [TestCase("""  "publish":["9010/udp","80"]  """, "")]
+    [TestCase("""  "publish":["1"],"expose":["80"]  """, "b")]
+    public async Task Ports_are_filtered_as_they_are_listed(string filter, string ids)
+    {
+        var listed = (await _host.GetAsync($$"""/containers/json?filters={"node":["far"],{{filter.Trim()}}}""")).Json;
+        Assert.That(string.Join(' ', listed.AsArray().Select(container => container!["Id"])), Is.EqualTo(ids));
+        Assert.That(_far.Requests, Has.None.Contains("publish"));
+    }
+
+    [Test]
+    public async Task An_invalid_port_filter_is_refused([Values("80:80", "9-1", "70000", "80/ip", "")] string value) =>
+        TestUsers.Expect(400, await _host.GetAsync($$"""/containers/json?filters={"publish":["{{value}}"]}"""));
+
+    [TestCase("""{"event":["die"]}""", true)]
+    [TestCase("""{"event":["health_status: unhealthy"]}""", true)]
+    [TestCase("""{"event":["die"]}&tasks=1""", false)]
+    [TestCase("""{"event":["create","start"]}""", false)]
+    public async Task An_action_that_only_containers_have_selects_their_events(string query, bool followsEngines)
+    {
+        TestUsers.Expect(200, await _host.GetAsync($"/events?until=2&filters={query}"));
+        Assert.That(_far.Requests.Any(request => request.Contains("/events", StringComparison.Ordinal)), Is.EqualTo(followsEngines));
+    }
+
+    [Test]
     public void A_task_shows_the_host_ports_that_its_node_forwards()
     {
         PortConfig[] ports = [new() { Target = 80, Published = 9010, Mode = PublishMode.Host }];
@@ -257,7 +290,8 @@ public sealed class ClusterEngineTests
             ["info"] => """{"Images":2,"Plugins":{"Volume":["local","nfs:latest"]}}""",
             ["volumes"] => $$"""{"Volumes":[{"Name":"{{own}}"},{"Name":"both"}]}""",
             ["containers", "json"] => $$"""
-                [{"Id":"{{own}}","Names":["/{{own}}"],"State":"exited","NetworkSettings":{"Networks":{"needed":{} } } },
+                [{"Id":"{{own}}","Names":["/{{own}}"],"State":"exited","NetworkSettings":{"Networks":{"needed":{} } },
+                  "Ports":[{"PrivatePort":80,"PublicPort":9010,"Type":"tcp"}]},
                  {"Id":"swarm","Labels":{"com.docker.swarm.task.id":"t"},"Names":["/old"],"State":"exited"}]
                 """,
             ["containers", var name, "json"] when name == own => $$"""{"Id":"1234","Name":"/{{own}}"}""",

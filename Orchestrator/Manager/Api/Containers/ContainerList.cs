@@ -13,44 +13,54 @@ internal static class ContainerList
 
     public static async Task RespondAsync(HttpContext http, EngineView view)
     {
+        var filters = ListFilters.Unchecked(http);
+        var own = new ContainerFilter(filters);
         IEnumerable<JsonNode> containers = [];
         if (view.IsCluster)
-            containers = NewestFirst(http, await ReadClusterAsync(http, view, view.Manager.Store.Current));
+            containers = await ReadClusterAsync(http, view, view.Manager.Store.Current, filters, own);
         else if (view.Engines is [var local])
-            containers = await ReadAsync(http, view, local, http.Target());
-        await JsonTree.RespondAsync(http, containers.ToJson());
+            containers = await ReadAsync(
+                http, view, local, own.Keys.Length == 0 ? http.Target() : TargetOf(http, filters, own));
+        await JsonTree.RespondAsync(http, containers.Where(own.Matches).Take(LimitOf(http) ?? int.MaxValue).ToJson());
     }
 
-    private static IEnumerable<JsonNode> NewestFirst(HttpContext http, List<JsonNode> containers)
+    private static int? LimitOf(HttpContext http) =>
+        int.TryParse(http.Argument("limit"), out var count) && count > 0 ? count : null;
+
+    private static string TargetOf(
+        HttpContext http, ListFilters filters, ContainerFilter own, Func<string, IEnumerable<string>>? change = null)
     {
-        var limit = int.TryParse(http.Argument("limit"), out var count) && count > 0 ? count : int.MaxValue;
-        return containers.OrderByDescending(container => container.Number("Created")).Take(limit);
+        var query = http.Request.Query.AsEnumerable();
+        // An engine would apply the limit before our filters. A limit includes stopped containers.
+        if (own.Keys.Length > 0 && LimitOf(http) is not null)
+            query = query.Where(argument => argument.Key is not ("limit" or "all")).Append(new("all", "1"));
+        return EngineFilters.TargetOf(http, filters, change, own.Keys, query);
     }
 
     /// <summary>The lists of the engines that respond, and the last known containers of the others.</summary>
-    private static async Task<List<JsonNode>> ReadClusterAsync(HttpContext http, EngineView view, StateSnapshot state)
+    /// <returns>newest first</returns>
+    private static async Task<IEnumerable<JsonNode>> ReadClusterAsync(
+        HttpContext http, EngineView view, StateSnapshot state, ListFilters filters, ContainerFilter own)
     {
-        var filters = ListFilters.Unchecked(http);
         view = view.FilterByNode(filters[EngineFilters.Node]);
         if (view.Engines.Length > 1 && filters["before"].Count + filters["since"].Count > 0)
             throw ApiException.Bad("the filters 'before' and 'since' apply to one node: add --filter node=NAME");
-        var target = EngineFilters.TargetOf(
-            http, filters, key => filters[key].Select(value => EngineFilterValue(view, state, key, value)),
-            omitted: TaskFields.Filter);
+        var target = TargetOf(
+            http, filters, own, key => filters[key].Select(value => EngineFilterValue(view, state, key, value)));
         var (found, missing) = await view.ListAsync(http, engine => ReadAsync(http, view, engine, target));
         var all = found.Concat(missing.Select(node =>
             (node.Engine, Value: OfUnreachable(state, node.Engine, node.Error, filters, http.Flag("all")))));
         var withUnqualifiedNames = !IsFromImport(http.Request);
         var containers = new List<JsonNode>();
         foreach (var (engine, listed) in all)
-            foreach (var container in listed.Where(container => TaskFields.MatchesFilter(container, filters)))
+            foreach (var container in listed)
             {
                 var ports = TaskFields.HostPortsOf(state, container.Text("Id"), container.Field("Labels"));
                 TaskFields.AddPortsToListed(container, ports);
                 ContainerNodes.AddToListed(container, engine.Node!, withUnqualifiedNames);
                 containers.Add(container);
             }
-        return containers;
+        return containers.OrderByDescending(container => container.Number("Created"));
     }
 
     /// <summary>Rejects Compose requests: the last known containers lack their mounts, so Compose would recreate them
@@ -107,7 +117,7 @@ internal static class ContainerList
     /// <summary>The containers of an unreachable node, as far as the cluster state knows them.</summary>
     private static JsonNode[] LastKnown(StateSnapshot state, NodeId node, ListFilters filters, bool all)
     {
-        if (filters.Keys.Except([EngineFilters.Node, TaskFields.Filter, "label", "name", "id"]).Any())
+        if (filters.Keys.Except([EngineFilters.Node, ContainerFilter.IsTask, "label", "name", "id"]).Any())
             return []; // only these filters can be evaluated without the engine
         // An agent from before task sockets is also too old to give the managers access to its engine.
         var runsOlderVersion = state.Node(node) is { IsReady: true } ready

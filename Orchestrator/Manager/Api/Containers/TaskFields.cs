@@ -1,28 +1,13 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Engines;
-using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Containers;
 
-/// <summary>Adds what an engine does not know of a task's container: that it is a task, and the host ports that its
-/// node forwards to an overlay address. Pure.</summary>
+/// <summary>Adds the host ports that a node forwards to a task's overlay address, which its engine does not know.
+/// Pure.</summary>
 internal static class TaskFields
 {
-    public const string Filter = "is-task";
-
-    public static bool MatchesFilter(JsonNode listed, ListFilters filters)
-    {
-        var labels = listed.Field("Labels");
-        var isTask = labels.Text(LabelNames.TaskId).Length > 0 || labels.Text(LabelNames.SwarmModeTaskId).Length > 0;
-        return filters.Any(Filter, value => value switch
-        {
-            "true" or "1" => isTask,
-            "false" or "0" => !isTask,
-            _ => throw ApiException.Bad($"invalid filter '{Filter}={value}': expected true or false"),
-        });
-    }
-
     /// <returns>empty unless the container is the main one of a task that may serve</returns>
     public static IReadOnlyList<PortConfig> HostPortsOf(StateSnapshot state, string containerId, JsonNode? labels) =>
         state.Tasks.GetValueOrDefault(labels.Text(LabelNames.TaskId))?.Status is { } status

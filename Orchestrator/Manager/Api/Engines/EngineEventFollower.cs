@@ -12,6 +12,13 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     /// <summary>How soon the events of a node that joins or returns are followed.</summary>
     private static readonly TimeSpan RescanInterval = TimeSpan.FromSeconds(2);
 
+    /// <summary>The actions that containers have, and no object of the cluster.</summary>
+    private static readonly ImmutableArray<string> ContainerActions =
+    [
+        "attach", "commit", "copy", "destroy", "detach", "die", "exec_create", "exec_detach", "exec_die", "exec_start",
+        "export", "health_status", "kill", "oom", "pause", "rename", "resize", "restart", "stop", "top", "unpause",
+    ];
+
     private readonly Dictionary<NodeEngine, Subscription> _subscriptions = [];
 
     /// <summary>Whether to include engine events. The Docker socket that tasks mount always includes them. The daemon's
@@ -61,8 +68,11 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
             return true;
         if (filters["container"].Count + filters["image"].Count > 0)
             return true;
-        // Docker's clients follow their containers by label. swarmnet's CLI also sends the query parameter "tasks".
-        return filters["label"].Count > 0 && filters["type"].Count == 0 && !http.Flag("tasks");
+        if (filters["type"].Count > 0 || http.Flag("tasks")) // only swarmnet's CLI sends "tasks"
+            return false;
+        // Docker's clients follow their containers by label. An action may have details: "health_status: healthy".
+        return filters["label"].Count > 0
+            || filters["event"].Any(action => ContainerActions.Contains(action.Split(':')[0]));
     }
 
     private Subscription Subscribe(EngineView scope, NodeEngine engine, CancellationToken ct)

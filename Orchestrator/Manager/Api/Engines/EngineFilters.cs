@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http.Extensions;
+using Microsoft.Extensions.Primitives;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
@@ -16,13 +17,15 @@ internal static class EngineFilters
 
     /// <summary>The request's path and query for an engine: without the node filter.</summary>
     /// <param name="change">replaces the values of a key</param>
-    /// <param name="omitted">a key that the caller evaluates</param>
+    /// <param name="omitted">the keys that the caller evaluates</param>
+    /// <param name="arguments">replaces the request's query</param>
     public static string TargetOf(
-        HttpContext http, ListFilters filters, Func<string, IEnumerable<string>>? change = null, string omitted = Node)
+        HttpContext http, ListFilters filters, Func<string, IEnumerable<string>>? change = null,
+        string[]? omitted = null, IEnumerable<KeyValuePair<string, StringValues>>? arguments = null)
     {
-        var query = new QueryBuilder(http.Request.Query.Where(argument => argument.Key != "filters"));
+        var query = new QueryBuilder((arguments ?? http.Request.Query).Where(argument => argument.Key != "filters"));
         var forwarded = new JsonObject();
-        foreach (var key in filters.Keys.Where(key => key != Node && key != omitted))
+        foreach (var key in filters.Keys.Except([Node, .. omitted ?? []]))
             forwarded[key] = new JsonObject((change?.Invoke(key) ?? filters[key]).Distinct()
                 .Select(value => KeyValuePair.Create(value, (JsonNode?)true)));
         if (forwarded.Count > 0)
