@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Rendering;
 public sealed class TextTemplate(ImmutableArray<TemplateNode> nodes)
 {
     public static TextTemplate Parse(string template) =>
-        new(TemplateParser.Parse(template, isPortable: false, TemplateFunctions.Check));
+        new(TemplateParser.Parse(template, TemplateSyntax.Format, TemplateFunctions.Check));
 
     /// <exception cref="TemplateException">a field that <paramref name="schema"/> does not have</exception>
     public string Render(JsonNode? value, TemplateSchema schema) =>
@@ -34,7 +34,7 @@ public sealed class TextTemplate(ImmutableArray<TemplateNode> nodes)
         public TypedJson Call(CallNode call, Func<TemplateNode, TypedJson> evaluate) =>
             Untyped(TemplateFunctions.Call(call, [.. call.Arguments.Select(argument => evaluate(argument).Node)]));
 
-        public IEnumerable<(TypedJson Key, TypedJson Value)> Entries(TypedJson value) =>
+        public IEnumerable<(TypedJson Key, TypedJson Value)> Entries(TypedJson value, int position) =>
             TemplateValues.Elements(value.Node).Select((element, i) => (
                 value.Node is JsonObject map ? Untyped(map.GetAt(i).Key) : Untyped(i),
                 new TypedJson(element, value.Schema.Element ?? TemplateSchema.Open)));

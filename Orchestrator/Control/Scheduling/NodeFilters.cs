@@ -244,6 +244,8 @@ internal static class NodeFilters
             _ when Lacks(Uploads.Capability) && request.Spec.Template.HasUploads() => Uploads.Feature,
             _ when Lacks(AgentCapabilities.TmpfsFlags) && TmpfsFlags.AreUsedBy(request.Spec.Template) =>
                 "tmpfs options",
+            _ when Lacks(AgentCapabilities.ExtendedTemplates) && request.HasExtendedTemplates =>
+                TemplatedFiles.ExtendedFeature,
             _ => OptionRules.LabelRequiring(unsupported, request.Spec),
         };
 

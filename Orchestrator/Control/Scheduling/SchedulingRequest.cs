@@ -38,6 +38,7 @@ public sealed class SchedulingRequest
         PortRanges = spec.Endpoint is null ? [] : [.. NodeAllocator.RangesOf(spec.Endpoint, assignsPorts: hasOverlay)];
         Plugins = NeededPlugins.Of(spec.Template);
         _hasPodFieldsInFiles = TemplatedFiles.UsesPodFields(state, spec.Template);
+        HasExtendedTemplates = TemplatedFiles.UsesExtended(state, spec.Template);
         Restrictions = spec.Restrictions | current.Restrictions;
         RequiredCapabilities = CapabilitiesOfSettings(current, state) | CapabilitiesOfTemplate(spec, state);
         Dependencies = Core.Model.Dependencies.Of(spec);
@@ -57,6 +58,9 @@ public sealed class SchedulingRequest
     public ulong Revision { get; }
 
     public ServiceSpec Spec { get; }
+
+    /// <summary>A secret or config needs <see cref="AgentCapabilities.ExtendedTemplates"/>.</summary>
+    public bool HasExtendedTemplates { get; }
 
     public SchedulingStrategy Strategy { get; }
 
@@ -174,6 +178,7 @@ public sealed class SchedulingRequest
         | (Networks.Any(static network => !network.SharedWith.IsEmpty) ? AgentCapabilities.MultiTenancy : 0)
         | (FirstPodFeature() is not null ? AgentCapabilities.Pods : 0)
         | (spec.Template.UsesFiles() ? AgentCapabilities.TaskFiles : 0)
+        | (HasExtendedTemplates ? AgentCapabilities.ExtendedTemplates : 0)
         | (TmpfsFlags.AreUsedBy(spec.Template) ? AgentCapabilities.TmpfsFlags : 0)
         | (spec.Template.HasUploads() ? Uploads.Capability : 0)
         | (spec.Labels.ContainsKey(OneOffLabels.Source) ? AgentCapabilities.OneOffs : 0)

@@ -110,6 +110,7 @@ public static class FormatRules
     internal static int OfFile(SecretOrConfig secretOrConfig) => secretOrConfig switch
     {
         { Driver: not null } => V16,
+        _ when TemplatedFiles.IsExtended(secretOrConfig) => V19,
         _ when TemplatedFiles.HasPodFields(secretOrConfig) => V14,
         _ => V9,
     };

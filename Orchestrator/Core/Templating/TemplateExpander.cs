@@ -4,8 +4,8 @@ using Orchestrator.Core.Primitives.Templates;
 namespace Orchestrator.Core.Templating;
 
 /// <summary>
-/// Expands Docker service templates, a subset of Go's text/template: fields, <c>index</c>,
-/// <c>join</c>, conditions, pipes, parentheses, comments and trim markers; no loops and variables.
+/// Expands Docker's templates, a subset of Go's text/template. Specs have <see cref="TemplateSyntax.Portable"/>, and
+/// secrets and configs also <see cref="TemplateSyntax.File"/>.
 /// </summary>
 public static class TemplateExpander
 {
@@ -77,20 +77,25 @@ public static class TemplateExpander
         var found = false;
         try
         {
-            TemplateParser.Parse(text, isPortable: true, node => found |= TaskTemplateData.IsPodField(node));
+            TemplateParser.Parse(text, TemplateSyntax.Portable, node => found |= TaskTemplateData.IsPodField(node));
             return found;
         }
         catch (TemplateException)
         {
-            return false; // every node rejects the task
+            return false; // every node rejects the task, or the text is extended and needs a later version
         }
     }
+
+    /// <summary>Whether a secret or config requires <see cref="AgentCapabilities.ExtendedTemplates"/>.</summary>
+    public static bool IsExtendedFile(string text) => !IsPortableFile(text) && Validate(text, isFile: true) is null;
+
+    private static bool IsPortableFile(string text) => ErrorOf(() => ParsePortable(text, isFile: true)) is null;
 
     private static bool HasConditions(string text)
     {
         try
         {
-            return TemplateLexer.Split(text, isPortable: true).OfType<TemplateAction>()
+            return TemplateLexer.Split(text, isStrict: true).OfType<TemplateAction>()
                 .SelectMany(action => action.Tokens)
                 .Any(token => token.Kind == TemplateTokenKind.Name && token.Text is not ("index" or "join"));
         }
@@ -100,6 +105,16 @@ public static class TemplateExpander
         }
     }
 
-    private static ImmutableArray<TemplateNode> Parse(string text, bool isFile = false) =>
-        TemplateParser.Parse(text, isPortable: true, node => TaskTemplateData.Check(node, isFile));
+    private static ImmutableArray<TemplateNode> Parse(string text, bool isFile = false)
+    {
+        if (!isFile || IsPortableFile(text))
+            return ParsePortable(text, isFile);
+        var nodes = TemplateParser.Parse(text, TemplateSyntax.File, TaskTemplateData.CheckExtended);
+        foreach (var printed in nodes.OfType<FieldNode>().Where(field => field.Target is null))
+            TaskTemplateData.Check(printed, isFile); // a group such as .Service has no text
+        return nodes;
+    }
+
+    private static ImmutableArray<TemplateNode> ParsePortable(string text, bool isFile) =>
+        TemplateParser.Parse(text, TemplateSyntax.Portable, node => TaskTemplateData.Check(node, isFile));
 }

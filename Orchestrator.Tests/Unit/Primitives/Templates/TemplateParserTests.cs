@@ -13,9 +13,9 @@ internal sealed class TemplateParserTests
     private static readonly string[] Operands =
         [".Task.Slot", ".Service.Labels", ".Service.Labels.a", "\"a\"", "\"\"", "\"0\"", ".", "$", "$v", "1", "true"];
 
-    private static readonly string[] Functions = ["eq", "ne", "not", "and", "or", "index", "join", "env", "len"];
+    private static readonly string[] Functions = ["eq", "ne", "not", "and", "or", "index", "join", "env", "len", "printf", "slice", "lt"];
 
-    private static readonly string[] Blocks = ["if", "if", "with", "range", "range $k, $v :="];
+    private static readonly string[] Blocks = ["if", "if", "with", "range", "range $k, $v :=", "with $v :="];
 
     private static readonly string[] Noise =
         ["{{", "}}", "{{end}}", "{{else}}", "(", ")", "|", "\"", "`", "\\", "/*", " -", ".", ":=", "\n"];
@@ -23,7 +23,7 @@ internal sealed class TemplateParserTests
     private static readonly TemplateContext Context = new() { Slot = 1, ServiceLabels = StringMap.Empty.Add("a", "b") };
 
     [Test]
-    public void A_generated_template_is_rendered_or_rejected_with_a_position([Values] bool isPortable)
+    public void A_generated_template_is_rendered_or_rejected_with_a_position([Values] bool isFile)
     {
         var random = new Random(1);
         var data = JsonNode.Parse("""{"Task":{"Slot":"1"},"Service":{"Labels":{"a":"b"}}}""");
@@ -35,7 +35,7 @@ internal sealed class TemplateParserTests
                 text = text.Insert(random.Next(text.Length + 1), Pick(random, Noise));
             try
             {
-                _ = isPortable
+                _ = isFile
                     ? TemplateExpander.ExpandFile(text, Context)
                     : TextTemplate.Parse(text).Render(data, TemplateSchema.Open);
                 rendered++;
@@ -58,20 +58,19 @@ internal sealed class TemplateParserTests
     [TestCase("{{(.Service.Labels).a}}")]
     [TestCase("{{.Task.Slot | (join \"-\")}}")]
     [TestCase("{{upper .Task.Name}}")]
-    public void Syntax_that_released_agents_lack_is_accepted_in_formats_only(string text)
+    public void Syntax_that_released_agents_lack_is_accepted_in_formats_but_not_in_specs(string text)
     {
         Assert.That(() => TextTemplate.Parse(text), Throws.Nothing);
         Assert.That(TemplateExpander.Validate(text), Is.Not.Null);
-        Assert.That(TemplateExpander.Validate(text, isFile: true), Is.Not.Null);
     }
 
-    [TestCase(true, 200, 16)]
-    [TestCase(false, 32, 32)]
-    public void Nesting_is_limited(bool isPortable, int blocks, int parentheses)
+    [TestCase(TemplateSyntax.Portable, 200, 16)]
+    [TestCase(TemplateSyntax.Format, 32, 32)]
+    public void Nesting_is_limited(TemplateSyntax syntax, int blocks, int parentheses)
     {
         void Parse(int ifs, int groups) => TemplateParser.Parse(
             Repeat("{{if .A}}", ifs) + "{{" + Repeat("(", groups) + ".A" + Repeat(")", groups) + "}}"
-                + Repeat("{{end}}", ifs), isPortable, _ => { });
+                + Repeat("{{end}}", ifs), syntax, _ => { });
 
         Assert.That(() => Parse(blocks, parentheses), Throws.Nothing);
         Assert.That(() => Parse(blocks + 1, parentheses), Throws.TypeOf<TemplateException>());

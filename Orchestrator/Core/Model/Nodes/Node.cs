@@ -203,6 +203,10 @@ public enum AgentCapabilities
 
     /// <summary>Applies <see cref="TmpfsOptions.Flags"/>. Released with <see cref="KeepsUnhealthy"/>.</summary>
     TmpfsFlags = KeepsUnhealthy,
+
+    /// <summary>Expands secrets and configs with loops and variables. Released with <see cref="KeepsUnhealthy"/>.
+    /// </summary>
+    ExtendedTemplates = KeepsUnhealthy,
 }
 
 public enum NodeState

@@ -15,7 +15,8 @@ public interface ITemplateData<T>
     T Call(CallNode call, Func<TemplateNode, T> evaluate);
 
     /// <summary>The keys and values that <c>range</c> iterates over.</summary>
-    IEnumerable<(T Key, T Value)> Entries(T value);
+    /// <param name="position">of the block, for an error</param>
+    IEnumerable<(T Key, T Value)> Entries(T value, int position);
 
     bool IsTrue(T value);
 

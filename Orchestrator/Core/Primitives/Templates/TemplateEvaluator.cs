@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Orchestrator.Core.Primitives.Templates;
@@ -7,9 +8,12 @@ namespace Orchestrator.Core.Primitives.Templates;
 public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
 {
     private readonly StringBuilder _output = new();
-    private readonly Dictionary<string, T> _variables = new(StringComparer.Ordinal) { [""] = data.Root };
 
-    /// <exception cref="TemplateException">a field, a variable or a call cannot be evaluated</exception>
+    /// <summary>The variables in scope. The parser has rejected the use of any other.</summary>
+    private ImmutableDictionary<string, StrongBox<T>> _variables =
+        ImmutableDictionary<string, StrongBox<T>>.Empty.Add("", new(data.Root));
+
+    /// <exception cref="TemplateException">a field or a call cannot be evaluated</exception>
     public string Render(ImmutableArray<TemplateNode> nodes)
     {
         Write(nodes, data.Root);
@@ -18,47 +22,60 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
 
     private void Write(ImmutableArray<TemplateNode> nodes, T dot)
     {
+        var outer = _variables;
         foreach (var node in nodes)
         {
-            if (node is BlockNode block)
-                WriteBlock(block, dot);
-            else
-                _output.Append(data.ToText(Evaluate(node, dot)));
+            switch (node)
+            {
+                case BlockNode block:
+                    WriteBlock(block, dot);
+                    break;
+                case AssignmentNode { Declares: true } declaration:
+                    Declare(declaration.Name, Evaluate(declaration.Value, dot));
+                    break;
+                case AssignmentNode assignment:
+                    _variables[assignment.Name].Value = Evaluate(assignment.Value, dot);
+                    break;
+                default:
+                    _output.Append(data.ToText(Evaluate(node, dot)));
+                    break;
+            }
         }
+        _variables = outer;
     }
 
     private void WriteBlock(BlockNode block, T dot)
     {
-        var value = Evaluate(block.Condition, dot);
+        var (outer, value) = (_variables, Evaluate(block.Condition, dot));
+        foreach (var name in block.Variables)
+            Declare(name, value);
         if (!data.IsTrue(value))
             Write(block.Else, dot);
         else if (block.Keyword == "range")
             WriteRange(block, value);
         else
             Write(block.Then, block.Keyword == "with" ? value : dot);
+        _variables = outer;
     }
 
     private void WriteRange(BlockNode block, T collection)
     {
-        var shadowed = _variables.Where(variable => block.Variables.Contains(variable.Key)).ToArray();
-        foreach (var (key, element) in data.Entries(collection))
+        foreach (var (key, element) in data.Entries(collection, block.Position))
         {
             if (block.Variables is [.., var elementName])
-                _variables[elementName] = element;
+                Declare(elementName, element);
             if (block.Variables is [var keyName, _])
-                _variables[keyName] = key;
+                Declare(keyName, key);
             Write(block.Then, element);
         }
-        foreach (var (name, value) in shadowed)
-            _variables[name] = value;
     }
+
+    private void Declare(string name, T value) => _variables = _variables.SetItem(name, new(value));
 
     private T Evaluate(TemplateNode node, T dot) => node switch
     {
         ConstantNode constant => data.Constant(constant),
-        VariableNode variable => _variables.TryGetValue(variable.Name, out var value)
-            ? value
-            : throw new TemplateException($"unknown variable ${variable.Name}", node.Position),
+        VariableNode variable => _variables[variable.Name].Value!,
         FieldNode field => data.Field(field.Target is null ? dot : Evaluate(field.Target, dot), field),
         CallNode call => EvaluatePipeline(call, dot),
         _ => throw new UnreachableException(),

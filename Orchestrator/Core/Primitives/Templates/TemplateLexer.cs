@@ -38,7 +38,7 @@ public sealed record TemplateAction(ImmutableArray<TemplateToken> Tokens, int Po
 /// Splits a Go text/template into literal text and actions, and actions into tokens. Drops comments and the white
 /// space next to trim markers. <see cref="TemplateParser"/> interprets the tokens.
 /// </summary>
-public sealed class TemplateLexer(string source, bool isPortable)
+public sealed class TemplateLexer(string source, bool isStrict)
 {
     private const string Open = "{{";
     private const string Close = "}}";
@@ -46,11 +46,11 @@ public sealed class TemplateLexer(string source, bool isPortable)
 
     private int _position;
 
-    /// <param name="isPortable">accept only what agents of all versions accept. Otherwise a quoted string may contain
-    /// line breaks and unknown escapes, and a comment ends with its action</param>
+    /// <param name="isStrict">if false, a quoted string may contain line breaks and unknown escapes, and a comment
+    /// ends with its action</param>
     /// <exception cref="TemplateException">the template is not valid</exception>
-    public static ImmutableArray<TemplatePiece> Split(string text, bool isPortable) =>
-        new TemplateLexer(text, isPortable).Split();
+    public static ImmutableArray<TemplatePiece> Split(string text, bool isStrict) =>
+        new TemplateLexer(text, isStrict).Split();
 
     private ImmutableArray<TemplatePiece> Split()
     {
@@ -83,7 +83,7 @@ public sealed class TemplateLexer(string source, bool isPortable)
     private bool SkipComment(int open)
     {
         var end = source.IndexOf("/*", _position, StringComparison.Ordinal) + 2;
-        if (isPortable)
+        if (isStrict)
         {
             end = source.IndexOf("*/", end, StringComparison.Ordinal) + 2;
             if (end < 2)
@@ -93,7 +93,7 @@ public sealed class TemplateLexer(string source, bool isPortable)
         if (close < 0)
             throw new TemplateException("the action is not closed: }} is missing", open);
         var rest = source[end..close];
-        if (isPortable && rest is not ("" or " -"))
+        if (isStrict && rest is not ("" or " -"))
             throw new TemplateException("a comment must fill its action: }} must follow */", end);
         _position = close + Close.Length;
         return rest.EndsWith(" -", StringComparison.Ordinal);
@@ -179,7 +179,7 @@ public sealed class TemplateLexer(string source, bool isPortable)
     {
         var begin = _position++;
         var value = new StringBuilder();
-        while (_position < source.Length && source[_position] != '"' && !(isPortable && source[_position] == '\n'))
+        while (_position < source.Length && source[_position] != '"' && !(isStrict && source[_position] == '\n'))
             value.Append(source[_position] == '\\' ? ReadEscape() : source[_position++]);
         if (_position == source.Length || source[_position] != '"')
             throw new TemplateException("the quoted string is not closed: \" is missing", begin);
@@ -196,7 +196,7 @@ public sealed class TemplateLexer(string source, bool isPortable)
             't' => '\t',
             'r' => '\r',
             '"' or '\\' => escaped,
-            not '\0' when !isPortable => escaped,
+            not '\0' when !isStrict => escaped,
             _ => throw new TemplateException(
                 $"\\{escaped} is not a valid escape: use \\n, \\t, \\r, \\\" or \\\\", _position),
         };

@@ -10,6 +10,10 @@ public sealed record ConstantNode(object Value, int Position) : TemplateNode(Pos
 /// <param name="Name">without the dollar sign, so it is empty for <c>$</c></param>
 internal sealed record VariableNode(string Name, int Position) : TemplateNode(Position);
 
+/// <summary><c>{{$name := value}}</c>, or <c>{{$name = value}}</c> for a variable that is declared already.</summary>
+internal sealed record AssignmentNode(string Name, bool Declares, TemplateNode Value, int Position)
+    : TemplateNode(Position);
+
 /// <summary><c>.A.B</c>, <c>$x.A.B</c> or <c>(…).A.B</c>.</summary>
 /// <param name="Target">null for the dot</param>
 public sealed record FieldNode(TemplateNode? Target, ImmutableArray<string> Path, int Position)

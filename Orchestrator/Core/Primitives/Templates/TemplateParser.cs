@@ -3,19 +3,23 @@ using System.Globalization;
 namespace Orchestrator.Core.Primitives.Templates;
 
 /// <summary>A recursive descent parser for a subset of Go's text/template. The dot is the current value.</summary>
-/// <param name="isPortable">true for service templates, which must keep exactly the syntax of 0.2 to 0.4: fields,
-/// strings, calls, pipes, parentheses and <c>if</c>. False for the richer syntax of the CLI's <c>--format</c></param>
-/// <param name="check">receives each field of the dot and each call, and throws to reject it</param>
-public sealed class TemplateParser(string source, bool isPortable, Action<TemplateNode> check)
+/// <param name="check">receives each call and each field of the initial dot, and throws to reject it</param>
+public sealed class TemplateParser(string source, TemplateSyntax syntax, Action<TemplateNode> check)
 {
-    private readonly ImmutableArray<TemplatePiece> _pieces = TemplateLexer.Split(source, isPortable);
+    private readonly ImmutableArray<TemplatePiece> _pieces =
+        TemplateLexer.Split(source, isStrict: syntax != TemplateSyntax.Format);
+
     private int _nextPiece;
     private TemplateAction _action = new([], 0, 0); // the current {{ }}
     private int _nextToken;
+    private ImmutableHashSet<string> _variables = [""]; // those in scope
+    private bool _hasInitialDot = true;
 
-    private int MaxBlockDepth => isPortable ? 200 : 32;
+    private bool IsPortable => syntax == TemplateSyntax.Portable;
 
-    private int MaxParenthesisDepth => isPortable ? 16 : 32;
+    private int MaxBlockDepth => IsPortable ? 200 : 32;
+
+    private int MaxParenthesisDepth => IsPortable ? 16 : 32;
 
     private TemplateToken? Next => _nextToken < _action.Tokens.Length ? _action.Tokens[_nextToken] : null;
 
@@ -26,17 +30,17 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
         null => false,
         { Kind: TemplateTokenKind.Text or TemplateTokenKind.Field } => true,
         { Kind: TemplateTokenKind.Punctuation, Text: var text } => text == "(",
-        _ => !isPortable,
+        _ => !IsPortable,
     };
 
     /// <exception cref="TemplateException">the template is not valid</exception>
-    public static ImmutableArray<TemplateNode> Parse(string text, bool isPortable, Action<TemplateNode> check)
+    public static ImmutableArray<TemplateNode> Parse(string text, TemplateSyntax syntax, Action<TemplateNode> check)
     {
-        var parser = new TemplateParser(text, isPortable, check);
+        var parser = new TemplateParser(text, syntax, check);
         var nodes = parser.ParseList(depth: 0, out var closer);
         if (closer is null)
             return nodes;
-        throw isPortable
+        throw parser.IsPortable
             ? new TemplateException($"there is no if before this {closer}", parser._action.Position)
             : new TemplateException("{{" + closer + "}} without a block before it", parser._action.Tokens[0].Position);
     }
@@ -58,23 +62,36 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
             var word = Next is { Kind: TemplateTokenKind.Name } name ? name.Text : null;
             if (word is "else" or "end")
                 closer = Take().Text;
-            else if (word == "if" || (!isPortable && word is "range" or "with"))
+            else if (word == "if" || (!IsPortable && word is "range" or "with"))
                 nodes.Add(ParseBlock(depth + 1));
             else
-                nodes.Add(ParseRestOfAction());
+                nodes.Add(ParseStatement());
         }
         return nodes.ToImmutable();
     }
 
     private BlockNode ParseBlock(int depth)
     {
-        var position = isPortable ? _action.Position : Position;
+        var position = IsPortable ? _action.Position : Position;
         if (depth > MaxBlockDepth)
             throw new TemplateException($"more than {MaxBlockDepth} nested blocks", position);
         var keyword = Take().Text;
-        var variables = keyword == "range" ? ParseVariables() : [];
+        var variables = ParseVariables(keyword);
         var condition = ParseRestOfAction();
+        var (outerVariables, hadInitialDot) = (_variables, _hasInitialDot);
+        var blockVariables = outerVariables.Union(variables);
+        (_variables, _hasInitialDot) = (blockVariables, hadInitialDot && keyword == "if");
         var block = new BlockNode(keyword, variables, condition, ParseList(depth, out var closer), [], position);
+        (_variables, _hasInitialDot) = (blockVariables, hadInitialDot);
+        block = ParseRestOfBlock(block, closer, depth);
+        _variables = outerVariables;
+        return block;
+    }
+
+    /// <param name="closer">what ended the block's first branch</param>
+    private BlockNode ParseRestOfBlock(BlockNode block, string? closer, int depth)
+    {
+        var (keyword, position) = (block.Keyword, block.Position);
         if (closer == "else")
         {
             if (IsAtChainedBlock)
@@ -85,33 +102,56 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
         }
         return closer switch
         {
-            null when isPortable => throw new TemplateException(
+            null when IsPortable => throw new TemplateException(
                 "the condition is not closed: {{end}} is missing", position),
             null => throw new TemplateException("{{" + keyword + "}} is never closed by {{end}}", position),
             "else" => throw new TemplateException("a condition can have only one else", _action.Position),
-            _ when isPortable && Next is not null => throw new TemplateException("nothing can follow end", Position),
+            _ when IsPortable && Next is not null => throw new TemplateException("nothing can follow end", Position),
             _ => block,
         };
     }
 
     /// <summary>As in <c>else if</c>. Agents of 0.2 to 0.4 do not check the token kind of that <c>if</c>.</summary>
     private bool IsAtChainedBlock =>
-        isPortable ? Next is { Text: "if" } : Next is { Kind: TemplateTokenKind.Name, Text: "if" or "with" };
+        IsPortable ? Next is { Text: "if" } : Next is { Kind: TemplateTokenKind.Name, Text: "if" or "with" };
 
-    /// <summary>The optional <c>$value :=</c> or <c>$key, $value :=</c> of a range.</summary>
-    private ImmutableArray<string> ParseVariables()
+    /// <summary>The optional <c>$value :=</c> of a block, or <c>$key, $value :=</c> of a range.</summary>
+    private ImmutableArray<string> ParseVariables(string keyword)
     {
-        var before = _action.Tokens.TakeWhile(token => token is not { Kind: TemplateTokenKind.Punctuation, Text: ":=" })
-            .ToList();
-        if (before.Count == _action.Tokens.Length)
+        var before = _action.Tokens.Skip(_nextToken)
+            .TakeWhile(token => token is not { Kind: TemplateTokenKind.Punctuation, Text: ":=" }).ToList();
+        if (IsPortable || _nextToken + before.Count == _action.Tokens.Length)
             return [];
         ImmutableArray<string> names =
             [.. before.Where(token => token.Kind == TemplateTokenKind.Variable).Select(token => token.Text)];
-        if (names.Length is 0 or > 2 || names.Contains(""))
-            throw new TemplateException("write {{range $key, $value := …}}", Position);
-        _nextToken = before.Count + 1;
+        var isRange = keyword == "range";
+        if (names.IsEmpty || names.Length > (isRange ? 2 : 1) || names.Contains(""))
+            throw new TemplateException(
+                "write {{" + keyword + (isRange ? " $key," : "") + " $value := …}}", Position);
+        _nextToken += before.Count + 1;
         return names;
     }
+
+    private TemplateNode ParseStatement()
+    {
+        if (IsPortable || _action.Tokens is not
+            [
+                { Kind: TemplateTokenKind.Variable, Text.Length: > 0 } variable,
+                { Kind: TemplateTokenKind.Punctuation, Text: ":=" or "=" } sign, ..,
+            ])
+            return ParseRestOfAction();
+        var declares = sign.Text == ":=";
+        if (!declares)
+            RequireDeclared(variable.Text, variable.Position);
+        _nextToken = 2;
+        var value = ParseRestOfAction();
+        _variables = _variables.Add(variable.Text);
+        return new AssignmentNode(variable.Text, declares, value, variable.Position);
+    }
+
+    private VariableNode RequireDeclared(string name, int position) => _variables.Contains(name)
+        ? new VariableNode(name, position)
+        : throw new TemplateException($"unknown variable ${name}", position);
 
     private TemplateNode ParseRestOfAction()
     {
@@ -131,13 +171,13 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
     private TemplateNode ParseCommand(int depth, TemplateNode? piped)
     {
         var position = Position;
-        var isBoolean = !isPortable && Next is { Text: "true" or "false" };
+        var isBoolean = !IsPortable && Next is { Text: "true" or "false" };
         if (Next is { Kind: TemplateTokenKind.Name } && !isBoolean)
             return ParseCall(depth, piped, position);
         var node = IsAtOperand ? ParseOperand(depth) : throw Unexpected();
         if (piped is not null)
         {
-            node = !isPortable && node is CallNode call
+            node = !IsPortable && node is CallNode call
                 ? call with { Arguments = call.Arguments.Add(piped) }
                 : throw new TemplateException("only a function can follow |", position);
         }
@@ -170,7 +210,7 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
                     : throw new TemplateException($"\"{text}\" is not a number", position),
             TemplateTokenKind.Field =>
                 Checked(new FieldNode(null, ParsePath(IsPathPart(text) ? [text] : []), position)),
-            TemplateTokenKind.Variable => new FieldNode(new VariableNode(text, position), ParsePath([]), position),
+            TemplateTokenKind.Variable => new FieldNode(RequireDeclared(text, position), ParsePath([]), position),
             TemplateTokenKind.Name when text is "true" or "false" => new ConstantNode(text == "true", position),
             TemplateTokenKind.Name => Checked(new CallNode(text, [], position)),
             TemplateTokenKind.Punctuation => ParseParentheses(depth + 1, position),
@@ -181,8 +221,8 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
     {
         var node = ParsePipeline(depth);
         if (!Accept(")"))
-            throw new TemplateException(isPortable ? "the parenthesis is not closed" : "( is never closed", position);
-        return !isPortable && ParsePath([]) is [_, ..] path ? new FieldNode(node, path, position) : node;
+            throw new TemplateException(IsPortable ? "the parenthesis is not closed" : "( is never closed", position);
+        return !IsPortable && ParsePath([]) is [_, ..] path ? new FieldNode(node, path, position) : node;
     }
 
     /// <summary>Appends the fields that follow without white space.</summary>
@@ -194,11 +234,12 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
     }
 
     /// <summary>The portable syntax reads a lone dot as a field with an empty name, not as a value.</summary>
-    private bool IsPathPart(string field) => isPortable || field.Length > 0;
+    private bool IsPathPart(string field) => IsPortable || field.Length > 0;
 
     private TemplateNode Checked(TemplateNode node)
     {
-        check(node);
+        if (_hasInitialDot || node is CallNode)
+            check(node);
         return node;
     }
 

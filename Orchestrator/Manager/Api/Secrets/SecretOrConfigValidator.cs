@@ -31,6 +31,8 @@ internal static class SecretOrConfigValidator
             CheckDriver(manager, file, driver);
         if (TemplatedFiles.HasPodFields(file))
             ClusterFormat.Require(manager, Formats.Pods, PodFeatures.TemplateFields);
+        if (TemplatedFiles.IsExtended(file))
+            ClusterFormat.Require(manager, Formats.Version06, TemplatedFiles.ExtendedFeature);
     }
 
     private static void CheckDriver(ManagerContext manager, SecretOrConfig file, DriverConfig driver)
