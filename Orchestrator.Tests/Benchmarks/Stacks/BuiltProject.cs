@@ -11,7 +11,9 @@ internal sealed class BuiltProject
 
     /// <param name="environment">variables of the Docker client, as NAME=VALUE</param>
     /// <param name="moreKeys">further keys of every site, by its number</param>
-    public BuiltProject(string parent, string name, int sites, string[] environment, Func<int, string>? moreKeys = null)
+    /// <param name="deployKeys">further keys of every site's deploy section</param>
+    public BuiltProject(
+        string parent, string name, int sites, string[] environment, Func<int, string>? moreKeys = null, string deployKeys = "")
     {
         (_folder, _name, _environment) = (Path.Combine(parent, name), name, environment);
         Domains = [.. Enumerable.Range(1, sites).Select(site => $"site{site}.test")];
@@ -22,7 +24,7 @@ internal sealed class BuiltProject
                 restart: always
                 depends_on: { {{{(site == 1 ? "db" : $"site{site - 1}")}}}: {condition: service_healthy}}
                 healthcheck: {test: [CMD, wget, -qO-, "http://127.0.0.1/"], interval: 1s}
-                deploy: {replicas: 2, labels: {swarmnet.domain: site{{{site}}}.test, swarmnet.domain.https-redirect: "false"}}
+                deploy: {replicas: 2, labels: {swarmnet.domain: site{{{site}}}.test, swarmnet.domain.https-redirect: "false"}, {{{deployKeys}}} }
                 {{{moreKeys?.Invoke(site)}}}
             """);
         for (var site = 1; site <= sites; site++)

@@ -41,6 +41,29 @@ internal sealed class ComposeBenchmark
         Figures.Report($"compose.sites_{sites}.unchanged_to_compose", medians["unchanged"] / medians["unchanged_compose"], "ratio");
     }
 
+    /// <summary>Compose always replaces all replicas at once.</summary>
+    [Test]
+    public async Task A_changed_site_with_parallel_replacement()
+    {
+        await using var cluster = await StartAsync(hosts: 1);
+        var environment = await EnvironmentAsync(cluster.Lab);
+        var own = new BuiltProject(cluster.Manager.Scratch, "own", 1, environment, deployKeys: "update_config: {parallelism: 0}");
+        var peer = new BuiltProject(cluster.Manager.Scratch, "peer", 1, environment);
+        await own.DeployAsync(cluster.Manager);
+        await peer.ComposeAsync(Up);
+
+        List<double> served = [], compose = [];
+        for (var round = 1; round <= BenchmarkSize.Of(5, smoke: 1); round++)
+        {
+            peer.Change($"v{round}");
+            compose.Add((await peer.ComposeAsync(Up)).TotalSeconds);
+            served.Add((await UpdateAsync(cluster, own, $"v{round}")).Served.TotalSeconds);
+        }
+        Figures.Report("compose.parallel.compose_s", Figures.Median(compose), "s");
+        Figures.Report("compose.parallel.served_s", Figures.Median(served), "s");
+        Figures.Report("compose.parallel.served_to_compose", Figures.Median(served) / Figures.Median(compose), "ratio");
+    }
+
     [Test]
     public async Task Four_services_from_one_Dockerfile()
     {

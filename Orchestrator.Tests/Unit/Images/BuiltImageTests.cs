@@ -103,6 +103,22 @@ public sealed class BuiltImageTests
         Assert.That(_host.State.In(space).ServiceNamed("shop_web")?.Spec.Template.Container.Image, Does.StartWith(expected), error);
     }
 
+    [TestCase("default", "shop_web:latest", true, true)]
+    [TestCase("red", "swarmnet-ns_red_shop_web:latest", true, true)]
+    [TestCase("red", "swarmnet-ns_blue_shop_web:latest", true, false)]
+    [TestCase("red", "shop_web:latest", true, false)]
+    [TestCase("default", "shop_web:latest", false, false)]
+    public async Task With_Composes_semantics_a_removed_service_returns_with_its_last_build(
+        string space, string tag, bool isCompose, bool isReused)
+    {
+        await PushAsync(tag, 1);
+        var error = await BuildAsync(space, "build: .", flags: "-d", header: isCompose ? "x-swarmnet-semantics: compose" : "");
+        Assert.That(
+            _host.State.In(Namespaces.ToStored(space)).ServiceNamed("shop_web")?.Spec.Template.Container.Image,
+            Is.EqualTo(isReused ? Pinned(tag, 1) : null), error);
+        Assert.That(error, Does.Contain(isReused ? "takes the last build" : "no image is specified"));
+    }
+
     [TestCase("shop_web:latest", 1)]
     [TestCase("shared:latest", 2)]
     public async Task Only_a_generated_tag_ignores_the_version_of_another_namespace(string tag, byte expected)
@@ -188,14 +204,15 @@ public sealed class BuiltImageTests
     }
 
     /// <returns>the error output; the nodes take no images, so an accepted push ends with "no node received"</returns>
-    private async Task<string> BuildAsync(string space, string service, string role = "admin", string flags = "--build", string? limit = null)
+    private async Task<string> BuildAsync(
+        string space, string service, string role = "admin", string flags = "--build", string? limit = null, string header = "")
     {
         var user = await _host.CreateUserAsync("builder", role == "admin" ? role : $"{role}:{space}");
         var outcome = await user.RunLineAsync($"-n {space} stack deploy {flags} shop", context => context with
         {
             Variable = name => name == "COMPOSE_PARALLEL_LIMIT" ? limit : context.Variable(name),
             ReadFile = path => path == "/compose.yaml"
-                ? Encoding.UTF8.GetBytes($"services: {{ web: {{ {service} }} }}")
+                ? Encoding.UTF8.GetBytes($"{header}\nservices: {{ web: {{ {service} }} }}")
                 : throw new FileNotFoundException(),
             RunDocker = async (call, output, ct) =>
             {

@@ -27,6 +27,20 @@ public sealed class ImageCommandTests
     }
 
     [Test]
+    public async Task A_node_with_the_content_gets_data_only_if_it_has_lost_it([Values] bool isLost)
+    {
+        await using var daemon = await StartAsync("""{"Hostname":"a","HasContent":true}""");
+        if (isLost)
+            daemon.On(Push, """{"Hostname":"a","Error":"refused","NeedsAllLayers":true}""");
+        daemon.On(Push, """{"Hostname":"a"}""");
+        var outcome = await PushAsync(daemon, Legacy("app:1", Layers));
+        Assert.That(outcome.Error, Does.Contain($"a: sent {(isLost ? 2 : 0)} of 2 layers"));
+        Assert.That(
+            daemon.Seen.Where(seen => $"POST {seen.Path}" == Push).Select(seen => seen.Body.Length > 0),
+            Is.EqualTo(isLost ? new[] { false, true } : [false]));
+    }
+
+    [Test]
     public async Task A_terminal_shows_a_progress_bar()
     {
         await using var daemon = await StartAsync("""{"Hostname":"a"}""");

@@ -45,6 +45,16 @@ public sealed class BuildGroupTests
         Assert.That(groups[1].ConflictsWith(groups[0]), Is.EqualTo(isOrdered));
     }
 
+    [TestCase("FROM scratch", "base, web", false)]
+    [TestCase("FROM busybox", "base|web", false)]
+    [TestCase("FROM base", "base|web", true)]
+    public void Inline_Dockerfiles_are_compared_and_read_like_files(string web, string titles, bool isOrdered)
+    {
+        var groups = Groups(null, Build("base") with { InlineDockerfile = "FROM scratch" }, Build("web") with { InlineDockerfile = web });
+        Assert.That(string.Join('|', groups.Select(group => group.Title)), Is.EqualTo(titles));
+        Assert.That(groups[^1].ConflictsWith(groups[0]), Is.EqualTo(isOrdered));
+    }
+
     [Test]
     public void A_log_is_held_back_and_takes_the_digest_only_from_the_builder()
     {

@@ -9,6 +9,7 @@ public sealed class ServiceBuildTests
     [TestCase("image: team/web:2, build: 'https://example.com/web.git#main'", "--tag=team/web:2 -- https://example.com/web.git#main")]
     [TestCase("platform: linux/arm64, build: { context: web, dockerfile: Prod, target: app, no_cache: true }",
         "--tag=shop_web:latest --file=/project/web/Prod --target=app --no-cache --platform=linux/arm64 -- /project/web")]
+    [TestCase("build: { dockerfile_inline: FROM a }", "--tag=shop_web:latest --file=- -- /project")]
     [TestCase("build: { args: [A=1, SET, UNSET] }", "--tag=shop_web:latest --build-arg=A=1 --build-arg=SET=yes -- /project")]
     [TestCase("build: { extra_hosts: { db: 10.0.0.1 }, ssh: [default] }",
         "--tag=shop_web:latest --ssh=default --add-host=db:10.0.0.1 -- /project")]
@@ -27,6 +28,8 @@ public sealed class ServiceBuildTests
     [TestCase("web: { build: { platforms: [linux/amd64, linux/arm64] } }", "one platform")]
     [TestCase("web: { image: /bin/sleep, build: . }", "needs a name without a digest")]
     [TestCase("a: { image: app, build: a }, b: { image: app, build: b }", "another service builds app:latest differently")]
+    [TestCase("a: { image: app, build: { dockerfile_inline: A } }, b: { image: app, build: { dockerfile_inline: B } }", "differently")]
+    [TestCase("web: { build: { dockerfile: Prod, dockerfile_inline: FROM a } }", "cannot be combined with dockerfile")]
     public void A_build_that_cannot_be_done_as_written_is_an_error(string services, string error) =>
         Assert.That(() => Plan(builds: true, services), Throws.TypeOf<ComposeException>().With.Message.Contains(error));
 

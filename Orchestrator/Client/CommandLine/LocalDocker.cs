@@ -15,7 +15,7 @@ internal static class LocalDocker
             start.Environment[name] = value;
         using var process = Start(
             start, where: null, fix: "Install the Docker CLI, or push an archive: swarmnet image push --input FILE");
-        return await process.RunAsync("", ReadAsync, ct);
+        return await process.RunAsync(call.Input ?? "", ReadAsync, ct);
 
         Task ReadAsync(CancellationToken token) => call.OnLine is { } onLine
             ? Task.WhenAll(ReadLinesAsync(process.Output, onLine, token), ReadLinesAsync(process.Errors, onLine, token))
@@ -44,6 +44,8 @@ internal static class LocalDocker
 
 internal sealed record DockerCall(string[] Arguments, IEnumerable<KeyValuePair<string, string>>? Variables = null)
 {
+    public string? Input { get; init; }
+
     /// <summary>If set, it receives the lines of both outputs instead, possibly concurrently.</summary>
     public Action<string>? OnLine { get; init; }
 }

@@ -24,6 +24,9 @@ public sealed record ComposeInput
     /// <summary>Whether the stack runs an earlier build with this generated <c>name:tag</c>.</summary>
     public Func<string, bool> IsBuildDeployed { get; init; } = _ => false;
 
+    /// <summary>Whether the nodes still have a removed service's build, by the same generated name.</summary>
+    public Func<string, bool> IsBuildLeft { get; init; } = _ => false;
+
     public required string Folder { get; init; }
 
     public required string Home { get; init; }

@@ -88,6 +88,9 @@ public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments
     /// <summary>The builds of the <c>service:</c> contexts, which must precede this one.</summary>
     public ImmutableArray<PlannedBuild> Bases { get; init; } = [];
 
+    /// <summary>For the standard input of <c>docker build</c>; null if the Dockerfile is a file.</summary>
+    public string? InlineDockerfile { get; init; }
+
     /// <summary>For the environment of <c>docker build</c>: the values of secrets.</summary>
     public IReadOnlyDictionary<string, string> Variables { get; init; } = ImmutableDictionary<string, string>.Empty;
 }

@@ -66,7 +66,7 @@ public static class StackPlanner
         project = project with { IsCompose = semantics == Semantics.Compose, Stat = input.Stat };
         var stack = new Stack(root, new StackNaming(input.Name), project, services)
         {
-            Builds = input.Builds, IsBuildDeployed = input.IsBuildDeployed,
+            Builds = input.Builds, IsBuildDeployed = input.IsBuildDeployed, IsBuildLeft = input.IsBuildLeft,
         };
         root.ReportUnknownKeys();
         var enabled = services.Enabled;

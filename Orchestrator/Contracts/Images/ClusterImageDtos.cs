@@ -63,6 +63,9 @@ public sealed record NodeImageResultDto
     /// <summary>In a plan: the same push has already set the tag on the node, so another changes nothing.</summary>
     public bool? IsCurrent { get; set; }
 
+    /// <summary>In a plan: the node's engine has the image under some name, so a push may have an empty body.</summary>
+    public bool? HasContent { get; set; }
+
     /// <summary>The push omitted layers and was rejected; repeat it with all layers.</summary>
     public bool NeedsAllLayers { get; set; }
 

@@ -50,9 +50,18 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
     /// <summary>Reads everything before the layers.</summary>
     /// <exception cref="InvalidDataException">the input is not a transfer</exception>
     /// <exception cref="IOException">the input ends early</exception>
-    public static async Task<ImageTransfer> BeginAsync(Stream input, CancellationToken ct)
+    public static async Task<ImageTransfer> BeginAsync(Stream input, CancellationToken ct) =>
+        await BeginUnlessEmptyAsync(input, ct) ?? throw new EndOfStreamException();
+
+    /// <inheritdoc cref="BeginAsync"/>
+    public static async Task<ImageTransfer?> BeginUnlessEmptyAsync(Stream input, CancellationToken ct)
     {
-        var bytes = new byte[await ReadNumberAsync(input, ImageConfig.MaxBytes, ct)];
+        var length = new byte[sizeof(long)];
+        var count = await input.ReadAsync(length, ct);
+        if (count == 0)
+            return null;
+        await input.ReadExactlyAsync(length.AsMemory(count), ct);
+        var bytes = new byte[ParseNumber(length, ImageConfig.MaxBytes)];
         await input.ReadExactlyAsync(bytes, ct);
         var config = ImageConfig.Parse(bytes);
         return new ImageTransfer(config, (int)await ReadNumberAsync(input, config.Layers.Length, ct));
@@ -156,6 +165,11 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
     {
         var bytes = new byte[sizeof(long)];
         await input.ReadExactlyAsync(bytes, ct);
+        return ParseNumber(bytes, max);
+    }
+
+    private static long ParseNumber(byte[] bytes, long max)
+    {
         var value = BinaryPrimitives.ReadInt64BigEndian(bytes);
         return value >= 0 && value <= max
             ? value

@@ -21,6 +21,9 @@ public static class PushedReference
     /// <param name="digest">the whole digest of a configuration</param>
     public static string Mark(string digest) => digest[..(Algorithm.Length + ContentDigits)] + Marker;
 
+    /// <summary>A prefix of the image's ID in the classic image store.</summary>
+    public static string IdPrefixOf(ImageName pushed) => pushed.Digest[..(Algorithm.Length + ContentDigits)];
+
     /// <summary>Does not validate the reference, because the scheduler calls it for every node.</summary>
     public static bool IsPushed(string image) =>
         image.EndsWith(Marker, StringComparison.Ordinal) && image.Contains('@', StringComparison.Ordinal);

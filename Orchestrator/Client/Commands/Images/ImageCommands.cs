@@ -81,7 +81,8 @@ internal static class ImageCommands
             using var source = await opening;
             foreach (var (tag, image) in source.Images)
             {
-                cli.Out.WriteLine(await new ImagePush(cli, source.Archive, tag, image).RunAsync(cli.List(Node), ct));
+                var push = new ImagePush(cli, tag, new ImageData(source.Archive, image));
+                cli.Out.WriteLine(await push.RunAsync(cli.List(Node), ct));
                 await cli.Out.FlushAsync(ct);
             }
         }

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Stacks.Builds;
 using Orchestrator.Client.Convergence;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Images;
@@ -5,19 +6,26 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.Client.Commands.Images;
 
 /// <summary>Sends one image to the nodes, each of which gets only the layers that it lacks.</summary>
-internal sealed class ImagePush(Invocation cli, Stream archive, string tag, ArchivedImage image)
+/// <param name="readData">called only if a node needs data, and possibly several times</param>
+internal sealed class ImagePush(
+    Invocation cli, string tag, BuiltImage image, Func<CancellationToken, Task<ImageData>> readData)
 {
     private const int MaxParallel = 4;
 
     private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly string _reference = $"{tag}@{image.Config.Digest}";
+    private readonly string _reference = $"{tag}@{image.Digest}";
     private readonly Lock _lock = new();
     private readonly bool _isQuiet = cli.IsOn("--quiet");
     private ProgressPrinter? _bar;
     private long _drawnAt;
     private long _sent;
     private long _total;
+
+    public ImagePush(Invocation cli, string tag, ImageData data)
+        : this(cli, tag, BuiltImage.Of(data.Image.Config), _ => Task.FromResult(data))
+    {
+    }
 
     /// <inheritdoc cref="ImagePushRequestDto.IsBuild"/>
     public bool IsBuild { get; init; }
@@ -31,7 +39,8 @@ internal sealed class ImagePush(Invocation cli, Stream archive, string tag, Arch
         var plan = await PlanAsync(api, nodes, ct);
         var results = plan.Nodes.ToArray();
         var sent = new long[results.Length];
-        _total = results.Where(IsUsable).Sum(node => ImageTransfer.LengthOf(image, node.PresentLayers));
+        foreach (var node in results.Where(node => IsUsable(node) && node.HasContent != true))
+            _total += ImageTransfer.LengthOf((await readData(ct)).Image, node.PresentLayers);
         _bar = !_isQuiet && cli.Context is { ErrorIsTerminal: true, IsDumbTerminal: false }
             ? ProgressPrinter.For(cli.Context)
             : null;
@@ -78,11 +87,11 @@ internal sealed class ImagePush(Invocation cli, Stream archive, string tag, Arch
 
     private Task<ImagePushPlanDto> PlanAsync(ApiClient api, IReadOnlyList<string> nodes, CancellationToken ct)
     {
-        var platform = image.Config.Platform;
+        var platform = image.Platform;
         return api.PlanPushAsync(
             new ImagePushRequestDto
             {
-                Image = _reference, Layers = image.Config.Layers, Nodes = nodes, IsBuild = IsBuild,
+                Image = _reference, Layers = image.Layers, Nodes = nodes, IsBuild = IsBuild,
                 Platform = new ImagePlatformDto { Os = platform.Os, Architecture = platform.Architecture },
             },
             ct);
@@ -91,21 +100,24 @@ internal sealed class ImagePush(Invocation cli, Stream archive, string tag, Arch
     private async Task<(NodeImageResultDto Result, long Bytes)> SendAsync(
         ApiClient api, NodeImageResultDto node, long taggedAt, CancellationToken ct)
     {
-        var omitted = node.PresentLayers;
-        var bytes = ImageTransfer.LengthOf(image, omitted);
-        var result = await api.PushImageAsync(_reference, node.NodeId, taggedAt, IsBuild, Transfer(omitted), ct);
+        var data = node.HasContent == true ? null : await readData(ct);
+        var omitted = data is null ? image.Layers.Length : node.PresentLayers;
+        var bytes = data is null ? 0 : ImageTransfer.LengthOf(data.Image, omitted);
+        var result = await api.PushImageAsync(
+            _reference, node.NodeId, taggedAt, IsBuild, data is null ? [] : Transfer(data, omitted), ct);
         if (!result.NeedsAllLayers)
             return (result with { PresentLayers = omitted }, bytes);
-        var fullLength = ImageTransfer.LengthOf(image, 0);
+        data = await readData(ct);
+        var fullLength = ImageTransfer.LengthOf(data.Image, 0);
         lock (_lock)
             _total += fullLength;
-        result = await api.PushImageAsync(_reference, node.NodeId, taggedAt, IsBuild, Transfer(0), ct);
+        result = await api.PushImageAsync(_reference, node.NodeId, taggedAt, IsBuild, Transfer(data, 0), ct);
         return (result, bytes + fullLength);
     }
 
-    private IEnumerable<ReadOnlyMemory<byte>> Transfer(int omitted)
+    private IEnumerable<ReadOnlyMemory<byte>> Transfer(ImageData data, int omitted)
     {
-        foreach (var chunk in ImageTransfer.Encode(archive, image, omitted))
+        foreach (var chunk in ImageTransfer.Encode(data.Archive, data.Image, omitted))
         {
             yield return chunk;
             Advance(chunk.Length);

@@ -79,13 +79,19 @@ internal static class BuildNames
     private static IEnumerable<string> ImagesOf(ServiceSpecDto spec) =>
         spec.TaskTemplate.Containers().Select(container => container.Image).OfType<string>();
 
-    /// <summary>The private names, with their tags, of the builds that the cluster already has.</summary>
-    private static async Task<HashSet<string>> EarlierBuildsAsync(Invocation cli, CancellationToken ct)
+    /// <summary>The latest version of each pushed tag; none if the caller or the manager cannot list them.</summary>
+    public static async Task<List<PushedImageDto>> ListTaggedAsync(Invocation cli, CancellationToken ct)
     {
         // Versions before 0.3 have no pushed images.
         var images = await OptionalCall.TryAsync(
             () => cli.Api.ListPushedImagesAsync(ct), e => PathClient.IsUnsupported(e) || e.Status is 403 or 404 or 501);
-        return (images ?? []).Where(image => image.TaggedAt is not null)
-            .Select(image => image.Name).Where(name => PrivateImages.OwnerOf(name) is not null).ToHashSet();
+        return [.. (images ?? []).Where(image => image.TaggedAt is not null)];
     }
+
+    /// <summary>The private names, with their tags, of the builds that the cluster already has.</summary>
+    private static async Task<HashSet<string>> EarlierBuildsAsync(Invocation cli, CancellationToken ct) =>
+    [
+        .. (await ListTaggedAsync(cli, ct)).Select(image => image.Name)
+            .Where(name => PrivateImages.OwnerOf(name) is not null),
+    ];
 }

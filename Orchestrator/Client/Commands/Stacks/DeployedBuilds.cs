@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Credentials;
@@ -14,7 +15,8 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// The manager reports the exception: <c>image push</c> or a registry has changed a stated tag.
 /// </summary>
 /// <remarks>A service with <c>build</c> but no <c>image</c> has the generated name <c>STACK_SERVICE:latest</c>. Without
-/// a build, the planner accepts that name only if an image was deployed under it.</remarks>
+/// a build, the planner accepts that name only if an image was deployed under it. With Compose's semantics, the
+/// last build of a removed service also counts.</remarks>
 internal sealed class DeployedBuilds(Invocation cli, ComposeInput input)
 {
     private readonly HashSet<string> _generatedNames = new(StringComparer.Ordinal);
@@ -47,9 +49,11 @@ internal sealed class DeployedBuilds(Invocation cli, ComposeInput input)
     private async Task<StackPlan> PlanWithDeployedImagesAsync(CancellationToken ct)
     {
         List<DeployedImageDto> reusable = [];
+        Dictionary<string, DeployedImageDto> left = [];
         try
         {
             reusable = await ListReusableAsync(ct);
+            left = await ListLeftAsync([.. _generatedNames.Except(reusable.Select(image => WithTag(image.Name)))], ct);
         }
         catch (CliException e)
         {
@@ -57,9 +61,38 @@ internal sealed class DeployedBuilds(Invocation cli, ComposeInput input)
             cli.Error.WriteLine($"Warning: the deployed images are unknown: {e.Message}");
         }
         var names = reusable.Select(image => WithTag(image.Name)).ToHashSet();
-        var plan = StackPlanner.Plan(input with { IsBuildDeployed = name => names.Contains(WithTag(name)) });
-        await PinImagesAsync(plan, reusable, ct);
+        var plan = StackPlanner.Plan(input with
+        {
+            IsBuildDeployed = name => names.Contains(WithTag(name)),
+            IsBuildLeft = name => left.ContainsKey(WithTag(name)),
+        });
+        foreach (var tag in plan.BuildableImages.Select(WithTag).Where(left.ContainsKey))
+            cli.WarnOnce($"the deployment takes the last build of {tag}. To deploy your present source, add "
+                + StackBuild.FlagName);
+        await PinImagesAsync(plan, [.. reusable, .. left.Values], ct);
         return plan;
+    }
+
+    /// <summary>The namespace's latest builds under those generated names that no service has.</summary>
+    private async Task<Dictionary<string, DeployedImageDto>> ListLeftAsync(List<string> tags, CancellationToken ct)
+    {
+        Dictionary<string, DeployedImageDto> left = [];
+        if (tags.Count == 0)
+            return left;
+        var pushed = await BuildNames.ListTaggedAsync(cli, ct);
+        if (pushed.Count == 0)
+            return left;
+        var ns = (await cli.Api.GetIdentityAsync(null, null, null, ct)).Namespace;
+        var services = await cli.Api.ListStackServicesAsync(input.Name, ct);
+        foreach (var tag in tags.Except(services.Select(service => WithTag(ImageOf(service).Name))))
+        {
+            string[] names = ns == TargetNamespaces.Default
+                ? [tag, PrivateImages.NameOf(ns, tag)]
+                : [PrivateImages.NameOf(ns, tag)];
+            if (pushed.Where(image => names.Contains(image.Name)).MaxBy(image => image.TaggedAt) is { } last)
+                left[tag] = new() { Name = tag, Image = $"{last.Name}@{last.Digest}" };
+        }
+        return left;
     }
 
     /// <summary>An image with a generated name is reusable, and so is one whose tag the stack has built.</summary>

@@ -17,9 +17,9 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IAsyncDisposable
     private readonly ConcurrentDictionary<string, BuiltImage> _built = new(StringComparer.Ordinal);
 
     /// <summary>The exports that are still to be pushed, by the same tags. Tags of one build share an export.</summary>
-    private readonly ConcurrentDictionary<string, ImageSource> _unpushed = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, LocalExport> _unpushed = new(StringComparer.Ordinal);
 
-    private readonly ConcurrentQueue<ImageSource> _exports = new();
+    private readonly ConcurrentQueue<LocalExport> _exports = new();
     private readonly LocalBuilds _localBuilds = new(cli);
 
     /// <summary>The built images, as the specs name them.</summary>
@@ -46,19 +46,20 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IAsyncDisposable
     public async Task PushAsync(CancellationToken ct)
     {
         var pushes = _unpushed.OrderBy(pair => pair.Key, StringComparer.Ordinal).Select(pair =>
-            new ImagePush(cli, pair.Value.Archive, pair.Key, pair.Value.Images[0].Value) { IsBuild = true }).ToList();
+            new ImagePush(cli, pair.Key, _built[pair.Key], pair.Value.ReadAsync) { IsBuild = true }).ToList();
         _unpushed.Clear(); // a deployment that is planned again does not push again
         // Check the other images before pushing the first, so that no tag changes if the manager rejects one.
         foreach (var push in pushes.Skip(1))
             await push.CheckAsync(ct);
         foreach (var push in pushes)
             await push.RunAsync([], ct);
+        _localBuilds.RemoveTemporaryTags(); // only now, because a push may still have needed an export
     }
 
     public ValueTask DisposeAsync()
     {
-        foreach (var source in _exports)
-            source.Dispose();
+        foreach (var export in _exports)
+            export.Dispose();
         return _localBuilds.DisposeAsync();
     }
 
@@ -85,25 +86,24 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IAsyncDisposable
             PinToDigestAndPlatform(plan, tag, _built[tag]);
     }
 
-    /// <summary>Exports the image, unless all nodes have it under these tags.</summary>
-    /// <returns>whether it was exported</returns>
+    /// <summary>Queues a push for each tag that a node lacks, and exports the image if a node needs its data.</summary>
+    /// <returns>whether a push was queued</returns>
     private async Task<bool> CollectAsync(
         List<string> tags, string localTag, BuiltImage? image, HashSet<string> inUse, CancellationToken ct)
     {
-        ImageSource? source = null;
+        var export = new LocalExport(cli, localTag);
+        _exports.Enqueue(export);
         foreach (var tag in tags)
         {
-            if (image is not null && inUse.Contains($"{ImageSource.TagOf(tag)}@{image.Digest}")
-                && await IsOnAllNodesAsync(tag, image, ct))
-            {
-                _built[tag] = image;
-                continue;
-            }
-            if (source is null)
-                _exports.Enqueue(source = await ImageSource.FromEngineAsync(cli, localTag, ct));
-            (_built[tag], _unpushed[tag]) = (BuiltImage.Of(source.Images[0].Value.Config), source);
+            var nodes = image is null ? [] : await ProbeAsync(tag, image, ct);
+            var isCurrent = nodes.Count > 0 && nodes.TrueForAll(node => node.IsCurrent == true)
+                && inUse.Contains($"{ImageSource.TagOf(tag)}@{image!.Digest}");
+            var needsData = !isCurrent && (nodes.Count == 0 || nodes.Exists(node => node.HasContent != true));
+            _built[tag] = needsData ? BuiltImage.Of((await export.ReadAsync(ct)).Image.Config) : image!;
+            if (!isCurrent)
+                _unpushed[tag] = export;
         }
-        return source is not null;
+        return tags.Exists(_unpushed.ContainsKey);
     }
 
     /// <summary>Only these can do without a push, which is what protects a new image from a prune.</summary>
@@ -113,18 +113,18 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IAsyncDisposable
         return [.. (images ?? []).Where(image => image.InUse).Select(image => $"{image.Name}@{image.Digest}")];
     }
 
-    private async Task<bool> IsOnAllNodesAsync(string tag, BuiltImage image, CancellationToken ct)
+    /// <summary>The nodes that can take the image. The request has no layers, so that no node searches them.</summary>
+    private async Task<List<NodeImageResultDto>> ProbeAsync(string tag, BuiltImage image, CancellationToken ct)
     {
         using var api = PushedImageClient.OpenLongRunning(cli);
         var plan = await api.PlanPushAsync(
             new()
             {
-                Image = $"{tag}@{image.Digest}", Layers = image.Layers, IsBuild = true,
+                Image = $"{tag}@{image.Digest}", IsBuild = true,
                 Platform = new() { Os = image.Platform.Os, Architecture = image.Platform.Architecture },
             },
             ct);
-        var reachable = plan.Nodes.Where(node => node.Skipped is null).ToList();
-        return reachable.Count > 0 && reachable.TrueForAll(node => node.IsCurrent == true);
+        return [.. plan.Nodes.Where(node => node.Skipped is null)];
     }
 
     private static void PinToDigestAndPlatform(StackPlan plan, string tag, BuiltImage image)

@@ -8,12 +8,11 @@ internal static class ServiceBuild
 {
     public const string Key = "build";
     private const string ContextsKey = "additional_contexts";
+    private const string InlineKey = "dockerfile_inline";
     private const string ServicePrefix = "service:";
 
     private static readonly string[] Unsupported =
-    [
-        "dockerfile_inline", "entitlements", "isolation", "privileged", "provenance", "sbom", "ulimits",
-    ];
+        ["entitlements", "isolation", "privileged", "provenance", "sbom", "ulimits"];
 
     /// <returns>null if the service has no such section, or the stack is deployed without building</returns>
     public static PlannedBuild? Of(Section service, string? image, Stack stack)
@@ -51,11 +50,12 @@ internal static class ServiceBuild
         var planned = new PlannedBuild(
             image, [$"--tag={image}", .. options, .. contexts, .. secrets.Flags(build), "--", context])
         {
-            Variables = secrets.Variables, Bases = [.. bases],
+            Variables = secrets.Variables, Bases = [.. bases], InlineDockerfile = build.Text(InlineKey),
         };
         build.ReportUnknownKeys();
-        if (!stack.BuiltImages.TryAdd(image, planned)
-            && !stack.BuiltImages[image].Arguments.SequenceEqual(planned.Arguments))
+        stack.BuiltImages.TryAdd(image, planned);
+        var first = stack.BuiltImages[image];
+        if (!first.Arguments.SequenceEqual(planned.Arguments) || first.InlineDockerfile != planned.InlineDockerfile)
             service.Error(Key, $"another service builds {image} differently: give each image its own name");
         return planned;
     }
@@ -101,6 +101,12 @@ internal static class ServiceBuild
     {
         if (build.Text("dockerfile") is { } file)
             yield return $"--file={(IsRemote(context) ? file : Path.Combine(context, file))}";
+        if (build.Text(InlineKey) is not null)
+        {
+            if (build.Text("dockerfile") is not null)
+                build.Error(InlineKey, "cannot be combined with dockerfile: remove one of them");
+            yield return "--file=-";
+        }
         foreach (var (name, value) in build.Pairs("args"))
             if ((value.IsNull ? stack.Project.Inherit(build, name, value.Location) : value.Text) is { } text)
                 yield return $"--build-arg={name}={text}";
@@ -129,8 +135,6 @@ internal static class ServiceBuild
             yield return $"--platform={chosen}";
         // A pushed image has no attestations, which is what provenance: false and sbom: false ask for.
         foreach (var key in Unsupported.Where(key => build.Find(key) is not (null or YamlText { Text: "false" })))
-            build.Error(key, key == "dockerfile_inline"
-                ? "not supported: save the text in a file, and name that in dockerfile"
-                : "not supported: build the image with docker, and send it with swarmnet image push");
+            build.Error(key, "not supported: build the image with docker, and send it with swarmnet image push");
     }
 }

@@ -45,7 +45,10 @@ internal static class ServiceContainer
     private static string? BuiltName(string key, Section service, Stack stack)
     {
         var name = stack.Naming.NameOf(key).ToLowerInvariant();
-        return service.Has("build") && (stack.Builds || stack.IsBuildDeployed($"{name}:latest")) ? name : null;
+        if (!service.Has("build"))
+            return null;
+        var tag = $"{name}:latest";
+        return stack.Builds || stack.IsBuildDeployed(tag) || (stack.IsCompose && stack.IsBuildLeft(tag)) ? name : null;
     }
 
     public static string? Image(string key, Section service, Stack stack)

@@ -27,6 +27,8 @@ internal sealed class Stack(Section root, StackNaming naming, ProjectSources pro
 
     public required Func<string, bool> IsBuildDeployed { get; init; }
 
+    public required Func<string, bool> IsBuildLeft { get; init; }
+
     public HashSet<string> BuildableImages { get; } = new(StringComparer.Ordinal);
 
     public HashSet<string> ExplicitlyWritable { get; } = new(StringComparer.Ordinal);

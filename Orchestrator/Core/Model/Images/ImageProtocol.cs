@@ -32,7 +32,7 @@ public enum ImageOperation
     /// <summary>Counts the base layers that the node already has, so that a transfer can omit them.</summary>
     Probe = 0,
 
-    /// <summary>The manager sends the image's data.</summary>
+    /// <summary>The manager sends the image's data, or none after <see cref="ImageReply.HasContent"/>.</summary>
     Import = 1,
 
     /// <summary>The agent first lists the image's layers. The manager probes the receiving node for these layers and
@@ -70,6 +70,9 @@ public sealed record ImageReply
 
     /// <summary>For a probe: the engine has the pushed image itself. Nodes before version 0.6 never say so.</summary>
     [Key(5)] public bool HasImage { get; init; }
+
+    /// <summary>For a probe: the engine has the image under some name, so an import needs no data.</summary>
+    [Key(6)] public bool HasContent { get; init; }
 }
 
 /// <summary>The image references in the specs of all retained service revisions.</summary>

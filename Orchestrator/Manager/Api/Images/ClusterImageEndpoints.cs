@@ -239,6 +239,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         Error = Wire.OrNull(reply.Error),
         PresentLayers = reply.PresentLayers,
         IsCurrent = reply.HasImage ? true : null,
+        HasContent = reply.HasContent ? true : null,
         NeedsAllLayers = reply.NeedsAllLayers,
         Removed = reply.Removed.IsEmpty ? null : [.. reply.Removed],
     };

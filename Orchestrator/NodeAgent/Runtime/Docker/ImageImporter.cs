@@ -16,8 +16,8 @@ internal sealed class ImageImporter(
     {
         var pushed = ParsePushed(request.Image);
         var name = PushedReference.EngineNameOf(request.Image);
-        var header = await ImageTransfer.BeginAsync(transfer, ct);
-        if (header.Config.Digest != pushed.Digest)
+        var header = await ImageTransfer.BeginUnlessEmptyAsync(transfer, ct);
+        if (header is not null && header.Config.Digest != pushed.Digest)
             throw RuntimeException.Rejected($"the data that was sent is not the image {request.Image}");
         using var repositoryLock = await engine.LockRepositoryAsync(name, ct);
         if (await loader.LoadPushedAsync(pushed, header, transfer, hasSpace, ct) is not { } loaded)
@@ -40,8 +40,8 @@ internal sealed class ImageImporter(
         ImageRecord RecordOf(ImageInspectResponse stored) =>
             new(name, stored.ID, time.GetUtcNow(), $"{PushedReference.TagOf(pushed)}@{pushed.Digest}")
             {
-                Size = stored.Size, Os = header.Config.Platform.Os, Architecture = header.Config.Platform.Architecture,
-                Blobs = loaded.Blobs,
+                Size = stored.Size, Os = header?.Config.Platform.Os ?? stored.Os,
+                Architecture = header?.Config.Platform.Architecture ?? stored.Architecture, Blobs = loaded.Blobs,
             };
     }
 

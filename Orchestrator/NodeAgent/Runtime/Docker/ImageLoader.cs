@@ -21,7 +21,8 @@ internal sealed class ImageLoader(EngineImages engine, ImageRecords records)
     /// <inheritdoc cref="ImageStore.CountPresentLayersAsync"/>
     public async Task<int> CountPresentLayersAsync(string image, ImmutableArray<string> layers, CancellationToken ct)
     {
-        if (PushedReference.TryParse(image, out var pushed) && await FindByDigestAsync(pushed, ct) is not null)
+        if (layers.IsEmpty
+            || (PushedReference.TryParse(image, out var pushed) && await FindByDigestAsync(pushed, ct) is not null))
             return layers.Length;
         if (UsesContainerd)
             return (await FindBlobsAsync(image, layers, ct)).Count;
@@ -39,15 +40,31 @@ internal sealed class ImageLoader(EngineImages engine, ImageRecords records)
         return present;
     }
 
+    /// <summary>Finds an image that needs no transfer, such as one that this engine has built. In the classic image
+    /// store, the ID proves the content. A private image never qualifies: its sender must prove that it has the data.
+    /// </summary>
+    public async Task<ImageInspectResponse?> FindContentAsync(ImageName pushed, CancellationToken ct)
+    {
+        if (UsesContainerd || PrivateImages.OwnerOf(pushed.Text) is not null)
+            return null;
+        var prefix = PushedReference.IdPrefixOf(pushed);
+        var found = await engine.TryFindAsync(prefix, ct); // the engine may also take the prefix for a tag
+        return found?.ID.StartsWith(prefix, StringComparison.Ordinal) == true ? found : null;
+    }
+
     /// <summary>Only tags the image if the engine already has it under another name.</summary>
+    /// <param name="header">null for an empty transfer</param>
     /// <returns>null if the sender must resend the image with the layers that it omitted</returns>
     public async Task<LoadedImage?> LoadPushedAsync(
-        ImageName pushed, ImageTransfer header, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
+        ImageName pushed, ImageTransfer? header, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
     {
         var name = PushedReference.EngineNameOf(pushed.Text);
         var isPrivate = PrivateImages.OwnerOf(pushed.Text) is not null;
-        if (await FindByDigestAsync(pushed, ct) is not { } same)
-            return await LoadAsync(name, header with { VerifiesLayers = isPrivate }, transfer, hasSpace, ct);
+        var same = header is null ? await FindContentAsync(pushed, ct) : await FindByDigestAsync(pushed, ct);
+        if (same is null)
+            return header is null
+                ? null
+                : await LoadAsync(name, header with { VerifiesLayers = isPrivate }, transfer, hasSpace, ct);
         var blobs = records.Entries.Find(record => record.Id == same.ID && record.Blobs is not null)?.Blobs?.ToList();
         await engine.TagAsync(same.ID, name, ct);
         return new LoadedImage(blobs);

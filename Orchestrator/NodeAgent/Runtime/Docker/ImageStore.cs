@@ -77,6 +77,10 @@ public sealed class ImageStore
     public async Task<bool> HasPushedAsync(string image, CancellationToken ct) => PushedReference.IsPushed(image)
         && await _engine.TryFindAsync(PushedReference.EngineNameOf(image), ct) is not null;
 
+    /// <summary>Whether an empty transfer is enough to import the image.</summary>
+    public async Task<bool> HasContentAsync(string image, CancellationToken ct) =>
+        PushedReference.TryParse(image, out var pushed) && await _loader.FindContentAsync(pushed, ct) is not null;
+
     /// <summary>Stores the whole image or nothing.</summary>
     /// <param name="hasSpace">called for each layer, with the bytes that the engine is still going to write</param>
     /// <returns>false if layers were omitted and the engine rejected the transfer</returns>

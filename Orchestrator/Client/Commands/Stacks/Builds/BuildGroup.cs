@@ -29,6 +29,8 @@ internal sealed partial class BuildGroup
 
     public IReadOnlyDictionary<string, string> Variables => _first.Variables;
 
+    public string? InlineDockerfile => _first.InlineDockerfile;
+
     public bool HasBases => !_first.Bases.IsEmpty;
 
     private IEnumerable<string> TagFlags => _builds.SelectMany(build => build.Arguments.Where(IsTag)).Distinct();
@@ -73,14 +75,17 @@ internal sealed partial class BuildGroup
     private static IEnumerable<string> OptionsOf(PlannedBuild build) => build.Arguments.Where(text => !IsTag(text));
 
     private static bool AreSame(PlannedBuild first, PlannedBuild other) =>
-        OptionsOf(first).SequenceEqual(OptionsOf(other)) && first.Variables.ToHashSet().SetEquals(other.Variables);
+        OptionsOf(first).SequenceEqual(OptionsOf(other)) && first.Variables.ToHashSet().SetEquals(other.Variables)
+        && first.InlineDockerfile == other.InlineDockerfile;
 
     private static string? ReferencesOf(PlannedBuild build, Func<string, string?> readFile)
     {
         var context = build.Arguments[^1];
         var file = build.Arguments.FirstOrDefault(text => text.StartsWith(FileFlag, StringComparison.Ordinal));
-        if (ServiceBuild.IsRemote(context)
-            || readFile(file?[FileFlag.Length..] ?? Path.Combine(context, "Dockerfile")) is not { } dockerfile)
+        var dockerfile = build.InlineDockerfile;
+        if (dockerfile is null && !ServiceBuild.IsRemote(context))
+            dockerfile = readFile(file?[FileFlag.Length..] ?? Path.Combine(context, "Dockerfile"));
+        if (dockerfile is null)
             return null;
         var references = string.Join('\n', Reference().Matches(Continuation().Replace(dockerfile, ""))
             .Select(match => match.Groups["image"].Value)

@@ -23,7 +23,7 @@ internal sealed class LocalBuilds(Invocation cli) : IAsyncDisposable
 
     private bool IsQuiet => cli.IsOn("--quiet");
 
-    /// <summary>Receives a build while its temporary tag exists.</summary>
+    /// <summary>Receives a build and its temporary tag.</summary>
     /// <param name="image">null if only an export can describe it</param>
     /// <returns>whether the image is new to the cluster</returns>
     public delegate Task<bool> Collector(BuildGroup group, string tag, BuiltImage? image, CancellationToken ct);
@@ -42,16 +42,7 @@ internal sealed class LocalBuilds(Invocation cli) : IAsyncDisposable
             var earlier = runs.Where(run => group.ConflictsWith(run.Group)).Select(run => run.Run).ToList();
             runs.Add((group, RunAfterAsync(group, Task.WhenAll(earlier))));
         }
-        try
-        {
-            await Task.WhenAll(runs.Select(run => run.Run));
-        }
-        finally
-        {
-            if (!_temporaryTags.IsEmpty) // the deployment does not wait for this
-                _cleanups.Add(RunDockerAsync(new(["rmi", "--no-prune", .. _temporaryTags]), _ => { }, default));
-            _temporaryTags.Clear();
-        }
+        await Task.WhenAll(runs.Select(run => run.Run));
 
         async Task RunAfterAsync(BuildGroup group, Task earlier)
         {
@@ -73,7 +64,19 @@ internal sealed class LocalBuilds(Invocation cli) : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync() => await Task.WhenAll(_cleanups);
+    /// <summary>Only the disposal waits for the removal.</summary>
+    public void RemoveTemporaryTags()
+    {
+        if (!_temporaryTags.IsEmpty)
+            _cleanups.Add(RunDockerAsync(new(["rmi", "--no-prune", .. _temporaryTags]), _ => { }, default));
+        _temporaryTags.Clear();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        RemoveTemporaryTags();
+        await Task.WhenAll(_cleanups);
+    }
 
     private async Task BuildAsync(BuildGroup group, string prefix, Collector collect, CancellationToken ct)
     {
@@ -104,7 +107,7 @@ internal sealed class LocalBuilds(Invocation cli) : IAsyncDisposable
             await using var timer = cli.Context.Clock.CreateTimer(
                 _ => log.Show(), null, IsQuiet ? Timeout.InfiniteTimeSpan : SilentTime, Timeout.InfiniteTimeSpan);
             var call = new DockerCall(["build", .. flags, $"--tag={tag}", .. group.Arguments], group.Variables);
-            if (await RunDockerAsync(call, log.Add, ct) == 0)
+            if (await RunDockerAsync(call with { Input = group.InlineDockerfile }, log.Add, ct) == 0)
                 return;
             log.Show();
             throw new CliException(ExitCode.Failed, $"building service {group.Title} failed, so nothing was deployed");
