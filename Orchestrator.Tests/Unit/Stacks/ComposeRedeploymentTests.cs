@@ -47,6 +47,17 @@ public sealed class ComposeRedeploymentTests
         Assert.That(_cluster.Service("shop_migrate").Job!.Runs, Has.Length.EqualTo(runs));
     }
 
+    [Test]
+    public async Task Pruning_warns_only_of_dependents_that_keep_their_reference()
+    {
+        const string Keys = "volumes: ['/srv/site:/site'], ports: [{target: 1, published: 81, mode: host}]"; // so that the removal runs first
+        await _cluster.OkAsync(Deploy, Compose("app: depends_on: [web]", $"web: {Keys}"));
+        await _cluster.OkAsync("service create -d --no-resolve-image --name other --depends-on shop_web app");
+        var outcome = await _cluster.RunAsync(
+            "stack deploy -d --prune --resolve-image never -c - shop", Compose("app: depends_on: [site]", $"site: {Keys}"));
+        Assert.That(outcome.Error, Does.Contain("Warning: service other can no longer use the dependency shop_web"));
+    }
+
     [TestCase("depends_on: [cache]", "", true)]
     [TestCase("environment: ['URL=redis://cache:6379']", "", true)]
     [TestCase("environment: [MODE=nocache]", "", false)]

@@ -6,7 +6,13 @@ namespace Orchestrator.Control.Safety;
 
 /// <summary>A service that can no longer reach or use another one.</summary>
 /// <param name="Target">the other service, as the dependent names it</param>
-public sealed record BrokenReference(Service Dependent, ReferenceKind Kind, string Target, string Reason);
+public sealed record BrokenReference(Service Dependent, ReferenceKind Kind, string Target, string Reason)
+{
+    /// <summary>Whether the dependent still exists and has the reference.</summary>
+    public bool RemainsIn(StateSnapshot state) => state.AllNamespaces.Service(Dependent.Id) is { } current
+        && SpecReferences.Of(current.Spec, Kind)
+            .Any(text => (Kind == ReferenceKind.AuthServer ? AuthAddress.Parse(text).Value?.Name : text) == Target);
+}
 
 /// <summary>Finds the references between services that a write would break. A service refers to its forward auth
 /// server, to its depends_on targets, and to services whose network or volumes it shares. Pure.</summary>

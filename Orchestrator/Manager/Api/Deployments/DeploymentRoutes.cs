@@ -28,6 +28,7 @@ internal static class DeploymentRoutes
 {
     public const string CreateService = "create service";
     public const string UpdateService = "update service";
+    public const string RemoveService = "remove service";
     public const string CompareService = "compare service";
     public const string PlaceService = "place service";
     public const string SetBackupPolicy = "update backup-policy";
@@ -66,7 +67,7 @@ internal static class DeploymentRoutes
         [CreateService] = new("POST /services/create", new(Verb.Create, "service"), async call => call.Warn(
             (await call.Services.CreateAsync(call.ServiceBody(), call.RegistryAuth, call.Token)).Warnings)),
         [UpdateService] = new("POST /services/{name}/update", new(Verb.Update, "service"), UpdateServiceAsync),
-        ["remove service"] = new("DELETE /services/{name}", new(Verb.Delete, "service"), async call =>
+        [RemoveService] = new("DELETE /services/{name}", new(Verb.Delete, "service"), async call =>
             call.Warn(await ServiceOperations.RemoveAsync(call.Manager, call.Name, call.Flag("single"), call.Token))),
         [CompareService] = new(
             $"POST {Own}/services/{{name}}/changes", new(Verb.Plan, "service"), call => Task.FromResult(Compare(call))),

@@ -1,6 +1,7 @@
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Backups;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Services;
 
@@ -66,6 +67,13 @@ internal sealed class StagedRequest(ApiContext api, Caller caller, DeploymentReq
         if (request.Action == DeploymentRoutes.UpdateService && before.In(Namespace).ServiceNamed(Name) is { } old
             && after.Service(old.Id) is { } next)
             _result.Change = RevisionMapper.ToDto(after, old, next, warnings: null);
+        // The removal may have run before the updates that drop the references to its service.
+        if (request.Action == DeploymentRoutes.RemoveService && _result.Warnings is [_, ..]
+            && before.In(Namespace).ServiceNamed(Name) is not null)
+        {
+            var broken = ServiceRemoval.BrokenDependents(before.In(Namespace), Name).Where(one => one.RemainsIn(after));
+            _result.Warnings = Wire.OrNull([.. BrokenReferenceWarnings.Of(caller, broken)]);
+        }
         return _result;
     }
 
