@@ -68,12 +68,13 @@ public sealed class ClusterEngineTests
     [TestCase("""  "publish":["9010"]  """, "b")]
     [TestCase("""  "publish":["9000-9100/tcp"]  """, "b")]
     [TestCase("""  "publish":["9010/udp","80"]  """, "")]
+    [TestCase("""  "expose":["80"]  """, "b")]
     [TestCase("""  "publish":["1"],"expose":["80"]  """, "b")]
     public async Task Ports_are_filtered_as_they_are_listed(string filter, string ids)
     {
         var listed = (await _host.GetAsync($$"""/containers/json?filters={"node":["far"],{{filter.Trim()}}}""")).Json;
         Assert.That(string.Join(' ', listed.AsArray().Select(container => container!["Id"])), Is.EqualTo(ids));
-        Assert.That(_far.Requests, Has.None.Contains("publish"));
+        Assert.That(_far.Requests, Has.None.Contains("publish").And.None.Contains("expose"));
     }
 
     [Test]

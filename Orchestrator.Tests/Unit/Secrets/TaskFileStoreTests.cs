@@ -60,6 +60,20 @@ public sealed class TaskFileStoreTests
     }
 
     [Test]
+    public void A_template_keeps_every_byte_of_a_secret([Range(1, 5)] int seed)
+    {
+        var key = new byte[2000];
+        new Random(seed).NextBytes(key);
+        key = [.. key, .. "é\uFFFD😀\U0001F080"u8, 0xED, 0xB2, 0x80, 0xF0, 0x9F];
+        _store.Apply(new SecretOrConfigSet { Put = [new SecretOrConfigContent { Id = new FileId("db"), Data = key }] });
+        Send("conf", """{{secret "key"}}{{secret "key" | printf "%x"}}""", isTemplate: true);
+        var folder = _store.Prepare(Container([File("db", "key")], [File("conf", "/conf")]), Task)!;
+        Assert.That(
+            System.IO.File.ReadAllBytes(folder.Files.Last().Path),
+            Is.EqualTo(key.Concat(Encoding.ASCII.GetBytes(Convert.ToHexStringLower(key)))));
+    }
+
+    [Test]
     public void A_template_with_an_unknown_secret_rejects_the_task_without_leaking_content()
     {
         Send("conf", """hunter2 {{secret "nope"}}""", isTemplate: true);

@@ -27,6 +27,8 @@ internal sealed class FileTemplateTests
     [TestCase("{{print \"a\" 1 2 \"b\"}}|{{println \"a\" \"b\"}}", "a1 2b|a b\n")]
     [TestCase("{{len \"é\"}} {{slice \"abcd\" 1 3}} {{slice \"abcd\" 2}}", "2 bc cd")]
     [TestCase("{{lt 9 10}} {{lt \"9\" \"10\"}} {{ge (len \"ab\") 2}} {{gt 1 1}} {{le 1 1}}", "true false true false true")]
+    [TestCase("{{lt \"～\" \"😀\"}} {{printf \"%.2x|%.1s|%2s\" \"abc\" \"😀a\" \"😀\"}}", "true 6162|😀| 😀")]
+    [TestCase("{{$b := slice \"hé\" 0 2}}{{len $b}} {{printf \"%x %q\" $b $b}} {{urlquery $b}}", "2 68c3 \"h\\xc3\" h%C3")]
     public void A_file_expands_as_in_Swarm_mode(string text, string expected)
     {
         Assert.That(TemplateExpander.Validate(text, isFile: true), Is.Null);
@@ -39,6 +41,9 @@ internal sealed class FileTemplateTests
     [TestCase("{{if true}}{{$v := 1}}{{end}}{{$v}}", "unknown variable $v")]
     [TestCase("{{$v = 1}}", "unknown variable $v")]
     [TestCase("{{printf \"\\x41\"}}", "is not a valid escape")]
+    [TestCase("{{0755}}", "is not a decimal integer")]
+    [TestCase("{{0x1f}}", "is not a decimal integer")]
+    [TestCase("{{1.50}}", "is not a decimal integer")]
     [TestCase("{{len}}", "len takes one argument")]
     [TestCase("{{range .Service.Labels}}{{break}}{{end}}", "\"break\" is not a supported template function")]
     public void A_mistake_is_found_when_the_file_is_created(string text, string problem) =>

@@ -31,7 +31,7 @@ internal sealed partial class GoFunctions(CallNode call, object[] arguments, Fun
         "println" => string.Join(' ', arguments.Select(toText)) + "\n",
         "len" => arguments[0] is ImmutableSortedDictionary<string, string> map ? map.Count : (decimal)Bytes().Length,
         "slice" => Slice(),
-        "urlquery" => Uri.EscapeDataString(Print()).Replace("%20", "+", StringComparison.Ordinal),
+        "urlquery" => string.Concat(BytesOf(Print()).Select(value => QueryEscape((char)value))),
         "lt" => Compare() < 0,
         "le" => Compare() <= 0,
         "gt" => Compare() > 0,
@@ -43,10 +43,19 @@ internal sealed partial class GoFunctions(CallNode call, object[] arguments, Fun
     private string Print() => string.Concat(arguments.Select((value, index) =>
         (index > 0 && value is not string && arguments[index - 1] is not string ? " " : "") + toText(value)));
 
+    private static string QueryEscape(char value) => value switch
+    {
+        ' ' => "+",
+        _ when char.IsAsciiLetterOrDigit(value) || value is '-' or '_' or '.' or '~' => value.ToString(),
+        _ => $"%{(int)value:X2}",
+    };
+
     /// <summary>Go measures and indexes a string in bytes.</summary>
     private byte[] Bytes() => arguments[0] is string text
-        ? Encoding.UTF8.GetBytes(toText(text))
+        ? BytesOf(text)
         : throw Error($"{call.Function} takes a string");
+
+    private byte[] BytesOf(string text) => LosslessUtf8.Encode(toText(text));
 
     private string Slice()
     {
@@ -54,12 +63,12 @@ internal sealed partial class GoFunctions(CallNode call, object[] arguments, Fun
         var (start, end) = (IndexAt(1, 0), IndexAt(2, bytes.Length));
         if (start < 0 || start > end || end > bytes.Length)
             throw Error("an index of slice is out of range");
-        return Encoding.UTF8.GetString(bytes[(int)start..(int)end]);
+        return LosslessUtf8.Decode(bytes.AsSpan((int)start..(int)end));
 
         decimal IndexAt(int place, int fallback) => arguments.ElementAtOrDefault(place) switch
         {
             null => fallback,
-            decimal { Scale: 0 } index => index,
+            decimal index => index,
             _ => throw Error("an index of slice must be an integer"),
         };
     }
@@ -67,7 +76,7 @@ internal sealed partial class GoFunctions(CallNode call, object[] arguments, Fun
     private int Compare() => arguments switch
     {
         [decimal left, decimal right] => left.CompareTo(right),
-        [string left, string right] => string.CompareOrdinal(toText(left), toText(right)),
+        [string left, string right] => BytesOf(left).AsSpan().SequenceCompareTo(BytesOf(right)),
         _ => throw Error($"{call.Function} compares two strings or two numbers"),
     };
 
@@ -94,15 +103,18 @@ internal sealed partial class GoFunctions(CallNode call, object[] arguments, Fun
         var verb = directive.Groups["verb"].Value;
         if (directive.Groups["precision"].Success)
         {
-            if (value is not string whole || verb == "x")
-                throw Error("printf supports a precision only for strings, with %s, %v and %q");
-            value = string.Concat(whole.EnumerateRunes().Take(NumberOf(directive, "precision")));
+            if (value is not string whole)
+                throw Error("printf supports a precision only for strings");
+            var precision = NumberOf(directive, "precision");
+            value = verb == "x"
+                ? LosslessUtf8.Decode([.. BytesOf(whole).Take(precision)])
+                : whole[..whole.EnumerateRunes().Take(precision).Sum(rune => rune.Utf16SequenceLength)];
         }
         return (verb, value) switch
         {
-            ("v", _) or ("s", not (bool or decimal)) or ("d", decimal { Scale: 0 }) or ("t", bool) => toText(value),
-            ("q", string text) => Quote(toText(text)),
-            ("x", string text) => Convert.ToHexStringLower(Encoding.UTF8.GetBytes(toText(text))),
+            ("v", _) or ("s", not (bool or decimal)) or ("d", decimal) or ("t", bool) => toText(value),
+            ("q", string text) => Quote(BytesOf(text)),
+            ("x", string text) => Convert.ToHexStringLower(BytesOf(text)),
             _ => throw Error($"an argument of printf has the wrong type for %{verb}"),
         };
     }
@@ -123,12 +135,19 @@ internal sealed partial class GoFunctions(CallNode call, object[] arguments, Fun
         int.Parse("0" + directive.Groups[group].Value, CultureInfo.InvariantCulture);
 
     /// <summary>Like Go's <c>strconv.Quote</c>.</summary>
-    private static string Quote(string text)
+    private static string Quote(ReadOnlySpan<byte> text)
     {
         const string Special = "\a\b\f\n\r\t\v\\\"", Letters = "abfnrtv\\\"";
         var quoted = new StringBuilder("\"");
-        foreach (var rune in text.EnumerateRunes())
+        while (!text.IsEmpty)
         {
+            if (LosslessUtf8.FirstRune(text) is not { } rune)
+            {
+                quoted.Append(CultureInfo.InvariantCulture, $"\\x{text[0]:x2}");
+                text = text[1..];
+                continue;
+            }
+            text = text[rune.Utf8SequenceLength..];
             var special = rune.IsAscii ? Special.IndexOf((char)rune.Value, StringComparison.Ordinal) : -1;
             quoted.Append(rune switch
             {

@@ -336,7 +336,7 @@ internal sealed class TaskFileStore(string root)
         try
         {
             var template = Encoding.UTF8.GetString(content.Data.Span);
-            return Encoding.UTF8.GetBytes(TemplateExpander.ExpandFile(template, task));
+            return LosslessUtf8.Encode(TemplateExpander.ExpandFile(template, task));
         }
         catch (TemplateException e)
         {
@@ -361,7 +361,7 @@ internal sealed class TaskFileStore(string root)
 
     private static string? TextOf(ImmutableArray<ReceivedFile> files, string name) =>
         files.Where(file => file.Reference.Target == name)
-            .Select(file => Encoding.UTF8.GetString(file.Content.Data.Span)).FirstOrDefault();
+            .Select(file => LosslessUtf8.Decode(file.Content.Data.Span)).FirstOrDefault();
 
     private static RuntimeException Lost(string message) =>
         new(RuntimeFailure.Rejected, message) { Details = TaskError.Of(TaskErrorKind.HostEvent) };

@@ -137,7 +137,7 @@ public sealed class TemplateLexer(string source, bool isStrict)
                 return (TemplateTokenKind.Punctuation, source[_position++].ToString());
             case '-' or (>= '0' and <= '9'):
                 var sign = source[_position++];
-                return (TemplateTokenKind.Number, sign + TakeWhile(c => char.IsDigit(c) || c == '.'));
+                return (TemplateTokenKind.Number, sign + TakeWhile(c => IsNamePart(c) || c == '.'));
             case var c when IsNamePart(c):
                 return (TemplateTokenKind.Name, TakeWhile(IsNamePart));
             case var other:

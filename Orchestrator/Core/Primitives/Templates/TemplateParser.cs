@@ -204,6 +204,9 @@ public sealed class TemplateParser(string source, TemplateSyntax syntax, Action<
         return kind switch
         {
             TemplateTokenKind.Text => new ConstantNode(text, position),
+            // Go reads 010 as octal, and prints 1.50 as 1.5.
+            TemplateTokenKind.Number when syntax == TemplateSyntax.File && !IsPlainInteger(text) =>
+                throw new TemplateException($"{text} is not a decimal integer: write it as a quoted string", position),
             TemplateTokenKind.Number =>
                 decimal.TryParse(text, NumberStyles.Number, CultureInfo.InvariantCulture, out var number)
                     ? new ConstantNode(number, position)
@@ -216,6 +219,9 @@ public sealed class TemplateParser(string source, TemplateSyntax syntax, Action<
             TemplateTokenKind.Punctuation => ParseParentheses(depth + 1, position),
         };
     }
+
+    private static bool IsPlainInteger(string text) => long.TryParse(text, CultureInfo.InvariantCulture, out var number)
+        && number.ToString(CultureInfo.InvariantCulture) == text;
 
     private TemplateNode ParseParentheses(int depth, int position)
     {

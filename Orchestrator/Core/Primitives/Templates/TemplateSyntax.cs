@@ -7,9 +7,9 @@ public enum TemplateSyntax
     /// <c>if</c>.</summary>
     Portable,
 
-    /// <summary>For secrets and configs. Adds numbers, booleans, variables, <c>range</c> and <c>with</c>.</summary>
+    /// <summary>For secrets and configs. Adds integers, booleans, variables, <c>range</c> and <c>with</c>.</summary>
     File,
 
-    /// <summary>For the CLI's <c>--format</c>: like <see cref="File"/>, with lenient strings and comments.</summary>
+    /// <summary>For the CLI's <c>--format</c>: like <see cref="File"/>, with fractions and lenient strings.</summary>
     Format,
 }

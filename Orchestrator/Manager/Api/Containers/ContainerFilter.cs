@@ -17,17 +17,14 @@ internal sealed class ContainerFilter(ListFilters filters)
     private readonly bool[] _taskValues = [.. filters[IsTask].Select(ParseBoolean)];
 
     /// <summary>As in Docker, a container needs one match among both port filters.</summary>
-    private readonly PortFilter[] _ports = filters[Publish].Count == 0
-        ? []
-        :
-        [
-            .. filters[Publish].Select(value => ParsePorts(Publish, value)),
-            .. filters[Expose].Select(value => ParsePorts(Expose, value)),
-        ];
+    private readonly PortFilter[] _ports =
+    [
+        .. filters[Publish].Select(value => ParsePorts(Publish, value)),
+        .. filters[Expose].Select(value => ParsePorts(Expose, value)),
+    ];
 
     /// <summary>The keys of the request that engines must not get.</summary>
-    public string[] Keys =>
-        [.. filters.Keys.Where(key => key is IsTask or Publish || (key == Expose && _ports.Length > 0))];
+    public string[] Keys => [.. filters.Keys.Where(key => key is IsTask or Publish or Expose)];
 
     /// <param name="listed">after <see cref="TaskFields.AddPortsToListed"/></param>
     public bool Matches(JsonNode listed)
