@@ -64,6 +64,11 @@ internal sealed class TemplateParserTests
         Assert.That(TemplateExpander.Validate(text), Is.Not.Null);
     }
 
+    [TestCase("{{range $v := .List}}{{end}}{{$v}}", "2")]
+    [TestCase("{{if false}}{{$v}}{{end}}", "")]
+    public void A_format_may_use_a_variable_outside_its_block(string text, string expected) => Assert.That(
+        TextTemplate.Parse(text).Render(JsonNode.Parse("""{"List":[1,2]}"""), TemplateSchema.Open), Is.EqualTo(expected));
+
     [TestCase(TemplateSyntax.Portable, 200, 16)]
     [TestCase(TemplateSyntax.Format, 32, 32)]
     public void Nesting_is_limited(TemplateSyntax syntax, int blocks, int parentheses)

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Orchestrator.Core.Primitives.Templates;
@@ -9,11 +8,12 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
 {
     private readonly StringBuilder _output = new();
 
-    /// <summary>The variables in scope. The parser has rejected the use of any other.</summary>
-    private ImmutableDictionary<string, StrongBox<T>> _variables =
-        ImmutableDictionary<string, StrongBox<T>>.Empty.Add("", new(data.Root));
+    /// <summary>A variable outlives its block, unless it shadows another: a <c>--format</c> may rely on that.</summary>
+    private readonly Dictionary<string, T> _variables = new(StringComparer.Ordinal) { [""] = data.Root };
 
-    /// <exception cref="TemplateException">a field or a call cannot be evaluated</exception>
+    private readonly Stack<(string Name, T Value)> _shadowed = new();
+
+    /// <exception cref="TemplateException">a field, a variable or a call cannot be evaluated</exception>
     public string Render(ImmutableArray<TemplateNode> nodes)
     {
         Write(nodes, data.Root);
@@ -22,7 +22,7 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
 
     private void Write(ImmutableArray<TemplateNode> nodes, T dot)
     {
-        var outer = _variables;
+        var outer = _shadowed.Count;
         foreach (var node in nodes)
         {
             switch (node)
@@ -34,19 +34,19 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
                     Declare(declaration.Name, Evaluate(declaration.Value, dot));
                     break;
                 case AssignmentNode assignment:
-                    _variables[assignment.Name].Value = Evaluate(assignment.Value, dot);
+                    _variables[assignment.Name] = Evaluate(assignment.Value, dot);
                     break;
                 default:
                     _output.Append(data.ToText(Evaluate(node, dot)));
                     break;
             }
         }
-        _variables = outer;
+        EndScope(outer);
     }
 
     private void WriteBlock(BlockNode block, T dot)
     {
-        var (outer, value) = (_variables, Evaluate(block.Condition, dot));
+        var (outer, value) = (_shadowed.Count, Evaluate(block.Condition, dot));
         foreach (var name in block.Variables)
             Declare(name, value);
         if (!data.IsTrue(value))
@@ -55,7 +55,7 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
             WriteRange(block, value);
         else
             Write(block.Then, block.Keyword == "with" ? value : dot);
-        _variables = outer;
+        EndScope(outer);
     }
 
     private void WriteRange(BlockNode block, T collection)
@@ -63,19 +63,36 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
         foreach (var (key, element) in data.Entries(collection, block.Position))
         {
             if (block.Variables is [.., var elementName])
-                Declare(elementName, element);
+                _variables[elementName] = element;
             if (block.Variables is [var keyName, _])
-                Declare(keyName, key);
+                _variables[keyName] = key;
             Write(block.Then, element);
         }
     }
 
-    private void Declare(string name, T value) => _variables = _variables.SetItem(name, new(value));
+    private void Declare(string name, T value)
+    {
+        if (_variables.TryGetValue(name, out var outer))
+            _shadowed.Push((name, outer));
+        _variables[name] = value;
+    }
+
+    /// <param name="shadowed">how many variables were shadowed when the scope began</param>
+    private void EndScope(int shadowed)
+    {
+        while (_shadowed.Count > shadowed)
+        {
+            var (name, value) = _shadowed.Pop();
+            _variables[name] = value;
+        }
+    }
 
     private T Evaluate(TemplateNode node, T dot) => node switch
     {
         ConstantNode constant => data.Constant(constant),
-        VariableNode variable => _variables[variable.Name].Value!,
+        VariableNode variable => _variables.TryGetValue(variable.Name, out var value)
+            ? value
+            : throw new TemplateException($"unknown variable ${variable.Name}", node.Position),
         FieldNode field => data.Field(field.Target is null ? dot : Evaluate(field.Target, dot), field),
         CallNode call => EvaluatePipeline(call, dot),
         _ => throw new UnreachableException(),

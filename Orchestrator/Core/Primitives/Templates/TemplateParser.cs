@@ -149,9 +149,10 @@ public sealed class TemplateParser(string source, TemplateSyntax syntax, Action<
         return new AssignmentNode(variable.Text, declares, value, variable.Position);
     }
 
-    private VariableNode RequireDeclared(string name, int position) => _variables.Contains(name)
-        ? new VariableNode(name, position)
-        : throw new TemplateException($"unknown variable ${name}", position);
+    private VariableNode RequireDeclared(string name, int position) =>
+        syntax == TemplateSyntax.Format || _variables.Contains(name)
+            ? new VariableNode(name, position)
+            : throw new TemplateException($"unknown variable ${name}", position);
 
     private TemplateNode ParseRestOfAction()
     {

@@ -10,6 +10,6 @@ public enum TemplateSyntax
     /// <summary>For secrets and configs. Adds integers, booleans, variables, <c>range</c> and <c>with</c>.</summary>
     File,
 
-    /// <summary>For the CLI's <c>--format</c>: like <see cref="File"/>, with fractions and lenient strings.</summary>
+    /// <summary>For the CLI's <c>--format</c>: like <see cref="File"/>, with fractions, and less strict.</summary>
     Format,
 }
