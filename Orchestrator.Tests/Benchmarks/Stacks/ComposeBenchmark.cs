@@ -41,13 +41,15 @@ internal sealed class ComposeBenchmark
         Figures.Report($"compose.sites_{sites}.unchanged_to_compose", medians["unchanged"] / medians["unchanged_compose"], "ratio");
     }
 
-    /// <summary>Compose always replaces all replicas at once.</summary>
-    [Test]
-    public async Task A_changed_site_with_parallel_replacement()
+    /// <param name="parallelism">0 replaces all replicas at once, as Compose always does</param>
+    [TestCase("parallel", 0, false)]
+    [TestCase("classic_store", 1, true)]
+    public async Task A_changed_site_with_other_settings(string name, int parallelism, bool usesOverlay2)
     {
-        await using var cluster = await StartAsync(hosts: 1);
+        await using var cluster = await StartAsync(hosts: 1, usesOverlay2 ? [1] : null);
         var environment = await EnvironmentAsync(cluster.Lab);
-        var own = new BuiltProject(cluster.Manager.Scratch, "own", 1, environment, deployKeys: "update_config: {parallelism: 0}");
+        var own = new BuiltProject(
+            cluster.Manager.Scratch, "own", 1, environment, deployKeys: $"update_config: {{parallelism: {parallelism}}}");
         var peer = new BuiltProject(cluster.Manager.Scratch, "peer", 1, environment);
         await own.DeployAsync(cluster.Manager);
         await peer.ComposeAsync(Up);
@@ -59,9 +61,9 @@ internal sealed class ComposeBenchmark
             compose.Add((await peer.ComposeAsync(Up)).TotalSeconds);
             served.Add((await UpdateAsync(cluster, own, $"v{round}")).Served.TotalSeconds);
         }
-        Figures.Report("compose.parallel.compose_s", Figures.Median(compose), "s");
-        Figures.Report("compose.parallel.served_s", Figures.Median(served), "s");
-        Figures.Report("compose.parallel.served_to_compose", Figures.Median(served) / Figures.Median(compose), "ratio");
+        Figures.Report($"compose.{name}.compose_s", Figures.Median(compose), "s");
+        Figures.Report($"compose.{name}.served_s", Figures.Median(served), "s");
+        Figures.Report($"compose.{name}.served_to_compose", Figures.Median(served) / Figures.Median(compose), "ratio");
     }
 
     [Test]
@@ -120,9 +122,9 @@ internal sealed class ComposeBenchmark
         Figures.Report("compose.reboot.delay_s", Figures.Median(own) - Figures.Median(peer), "s");
     }
 
-    private static async Task<LabCluster> StartAsync(int hosts)
+    private static async Task<LabCluster> StartAsync(int hosts, int[]? overlay2Hosts = null)
     {
-        var cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, hosts);
+        var cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, hosts, overlay2Hosts: overlay2Hosts);
         await cluster.MustAsync("update --dispatcher-heartbeat 1s"); // the default, which lab clusters relax
         return cluster;
     }

@@ -8,6 +8,8 @@ internal sealed class LocalExport(Invocation cli, string localTag) : IDisposable
     private readonly Lock _lock = new();
     private Task<ImageSource>? _source;
 
+    public bool IsStarted => _source is not null;
+
     public async Task<ImageData> ReadAsync(CancellationToken ct)
     {
         lock (_lock)

@@ -53,7 +53,7 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IAsyncDisposable
             await push.CheckAsync(ct);
         foreach (var push in pushes)
             await push.RunAsync([], ct);
-        _localBuilds.RemoveTemporaryTags(); // only now, because a push may still have needed an export
+        _localBuilds.RemoveTemporaryTags();
     }
 
     public ValueTask DisposeAsync()
@@ -82,6 +82,8 @@ internal sealed class StackBuild(Invocation cli, bool builds) : IAsyncDisposable
             (group, localTag, image, token) => CollectAsync(
                 [.. group.Images.Where(tags.ContainsKey).Select(name => tags[name])], localTag, image, inUse, token),
             ct);
+        if (_unpushed.Values.All(export => export.IsStarted)) // otherwise a push may still need an export
+            _localBuilds.RemoveTemporaryTags();
         foreach (var tag in tags.Values)
             PinToDigestAndPlatform(plan, tag, _built[tag]);
     }
