@@ -47,19 +47,14 @@ internal sealed class LocalBuilds(Invocation cli) : IAsyncDisposable
         async Task RunAfterAsync(BuildGroup group, Task earlier)
         {
             await earlier;
-            await slots.WaitAsync(failure.Token);
             try
             {
-                await BuildAsync(group, groups.Count > 1 ? $"{group.Title} | " : "", collect, failure.Token);
+                await BuildAsync(group, groups.Count > 1 ? $"{group.Title} | " : "", slots, collect, failure.Token);
             }
             catch
             {
                 await failure.CancelAsync();
                 throw;
-            }
-            finally
-            {
-                slots.Release();
             }
         }
     }
@@ -78,15 +73,13 @@ internal sealed class LocalBuilds(Invocation cli) : IAsyncDisposable
         await Task.WhenAll(_cleanups);
     }
 
-    private async Task BuildAsync(BuildGroup group, string prefix, Collector collect, CancellationToken ct)
+    /// <param name="slots">limits only the builders, so that the next one starts while an image is collected</param>
+    private async Task BuildAsync(
+        BuildGroup group, string prefix, SemaphoreSlim slots, Collector collect, CancellationToken ct)
     {
-        ct.ThrowIfCancellationRequested();
         var tag = $"swarmnet-build:{IdSource.Secure.Next()}";
         var log = new BuildLog(_errors, prefix);
-        _temporaryTags.Enqueue(tag);
-        if (!IsQuiet)
-            _errors.WriteLine($"Building {group.Title}");
-        await RunAsync([]);
+        await RunAsync(loads: false);
         // A builder outside the engine needs --load. It is not the default because the classic builder rejects it.
         var inspection = await InspectAsync(tag, ct);
         if (inspection is null)
@@ -95,20 +88,32 @@ internal sealed class LocalBuilds(Invocation cli) : IAsyncDisposable
                 throw new CliException(
                     ExitCode.Failed, $"service {group.Title} has a service: context, which this builder cannot read",
                     null, "Use the engine's own builder: BUILDX_BUILDER=default");
-            await RunAsync(["--load"]);
+            await RunAsync(loads: true);
             inspection = await InspectAsync(tag, ct);
         }
         var image = inspection is null ? null : BuiltImage.Parse(inspection, log.ConfigDigest);
         if (await collect(group, tag, image, ct) && !IsQuiet)
             log.Show();
 
-        async Task RunAsync(string[] flags)
+        async Task RunAsync(bool loads)
         {
+            await slots.WaitAsync(ct);
+            ct.ThrowIfCancellationRequested();
+            if (!loads)
+            {
+                _temporaryTags.Enqueue(tag);
+                if (!IsQuiet)
+                    _errors.WriteLine($"Building {group.Title}");
+            }
+            string[] flags = loads ? ["--load"] : [];
             await using var timer = cli.Context.Clock.CreateTimer(
                 _ => log.Show(), null, IsQuiet ? Timeout.InfiniteTimeSpan : SilentTime, Timeout.InfiniteTimeSpan);
             var call = new DockerCall(["build", .. flags, $"--tag={tag}", .. group.Arguments], group.Variables);
             if (await RunDockerAsync(call with { Input = group.InlineDockerfile }, log.Add, ct) == 0)
+            {
+                slots.Release(); // only after a success, because no build may start after a failure
                 return;
+            }
             log.Show();
             throw new CliException(ExitCode.Failed, $"building service {group.Title} failed, so nothing was deployed");
         }
