@@ -10,9 +10,9 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/swarmnet/released
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-releases=(ed24a97)
-# Only long tests and benchmarks run the earlier releases.
-[[ ${SWARMNET_TEST_SCALE:-} == all ]] || releases+=(a9e4400 e38a8a5 869349d 34b414c)
+releases=(dab402b)
+# Only a long test runs the old release, whose cluster is stopped for the upgrade.
+[[ ${SWARMNET_TEST_SCALE:-} == all ]] || releases+=(e38a8a5)
 for commit in "${releases[@]}"; do
   if [[ ! -x $cache/$commit ]]; then
     git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "no commit $commit: its upgrade is not tested"; continue; }

@@ -26,13 +26,13 @@ public sealed class ArchitectureTests
 
     [TestCase("Core/Primitives", "Core.Primitives")]
     [TestCase("Core/Serialization", "Core.Primitives")]
-    [TestCase("Core/Model", "Core.(Primitives|Serialization|Names|Options|Templating)")]
+    [TestCase("Core/Model", "Core.(Primitives|Serialization|Names|Options|Templating|Upgrades|StoredData)")]
     [TestCase("Raft", "Raft|Core.(Primitives|Serialization|Security|Transport|Access)")]
     [TestCase("Raft/Algorithm", "Core.Primitives")]
     [TestCase("Control/Store", "Core")]
     [TestCase("NodeAgent/Runtime", "Core|NodeAgent.Runtime")]
     [TestCase("NodeAgent/Gateway/Proxy", "Core|NodeAgent.Gateway.Proxy")]
-    [TestCase("Client", "Client|Core.(Primitives|Names|Options|Images|Scheduling)")]
+    [TestCase("Client", "Client|Core.(Primitives|Names|Options|Images|Scheduling|Upgrades|StoredData)")]
     [TestCase("Client/Stacks", "Core|Client.Stacks")]
     [TestCase("Client/Kubernetes", "Core|Client.(Stacks|Kubernetes)")]
     [TestCase("Executable/Configuration", "Core|Raft|NodeAgent.Discovery")]
@@ -75,7 +75,7 @@ public sealed class ArchitectureTests
         string[] own =
         [
             "Applications", "Builders", "Chaos", "Compatibility", "Differential", "Harness", "Manual", "Operations", "Peers",
-            "Rules", "Samples", "Simulation", "Soak", "Upgrades",
+            "Rules", "Samples", "Simulation", "Soak",
         ];
         var folders = SourceTree.Tests.Select(file => file.Folder.Split('/').ElementAtOrDefault(2)).OfType<string>();
         Assert.That(folders.Except(SourceTree.Product.SelectMany(file => file.Folder.Split('/'))), Is.EquivalentTo(own));

@@ -1,4 +1,5 @@
 using MessagePack;
+using Orchestrator.Core.Upgrades;
 
 namespace Orchestrator.Control.Store;
 
@@ -9,10 +10,10 @@ public sealed record Transaction
     public const int CurrentFormat = StoredKinds.CurrentFormat;
 
     /// <summary>
-    /// The lowest format that can represent the changes; see <see cref="Formats"/>. A state machine that supports only
-    /// lower formats stops instead of guessing.
+    /// A format that can represent the changes. Applying the transaction raises the state's format to it. A state
+    /// machine that supports only lower formats stops instead of guessing.
     /// </summary>
-    [Key(0)] public int Format { get; init; } = Formats.Lowest;
+    [Key(0)] public int Format { get; init; } = UpgradeGate.OldestWritableFormat;
 
     [Key(1)] public ImmutableArray<Change> Changes { get; init; } = [];
 
@@ -28,7 +29,6 @@ public sealed record Transaction
     /// <param name="start">the index before the first one; later versions exist only in the dry-run copy</param>
     public static Transaction Join(IEnumerable<Transaction> steps, ulong start) => new()
     {
-        Format = Formats.Version05,
         Changes =
         [
             .. steps.SelectMany(step => step.Changes)

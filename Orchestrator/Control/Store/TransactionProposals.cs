@@ -20,6 +20,5 @@ public static class TransactionProposals
         return applied;
     }
 
-    public static ReadOnlyMemory<byte> ToCommand(this Transaction transaction) =>
-        RecordSerializer.Serialize(transaction with { Format = FormatRules.Of(transaction) });
+    public static ReadOnlyMemory<byte> ToCommand(this Transaction transaction) => RecordSerializer.Serialize(transaction);
 }

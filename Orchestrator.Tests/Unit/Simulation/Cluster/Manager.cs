@@ -59,7 +59,7 @@ internal sealed class Manager
     {
         foreach (var observer in _cluster.ProposalObservers)
             observer(State, transaction);
-        var command = RecordSerializer.Serialize(transaction with { Format = FormatRules.Of(transaction) });
+        var command = RecordSerializer.Serialize(transaction);
         var proposal = new Proposal(command, fence, CancellationToken.None);
         _waiting.Add((proposal, answer));
         _cluster.Time.After(0, () => _process.Input(() => _proposals.Add(proposal, _process.Core, _process.Ticks)));

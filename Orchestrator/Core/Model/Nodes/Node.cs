@@ -1,5 +1,6 @@
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.Upgrades;
 
 namespace Orchestrator.Core.Model;
 
@@ -39,9 +40,15 @@ public sealed record Node : StoreObject
 
     public bool IsDiskFull => Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
 
-    /// <summary>Ready, neither paused nor drained, and with a working runtime. Its disk may be full.</summary>
+    /// <summary>Ready, not paused, drained or outdated, and with a working runtime. Its disk may be full.</summary>
     public bool IsAvailable =>
-        IsReady && Spec.Availability == Availability.Active && Description.RuntimeError.Length == 0;
+        IsReady && Spec.Availability == Availability.Active && Description.RuntimeError.Length == 0 && !IsOutdated;
+
+    /// <summary>The node keeps its session and its tasks, but gets no new work until it is upgraded.</summary>
+    public bool IsOutdated => UpgradeGate.IsOutdated(Description.DaemonVersion);
+
+    /// <summary>Follows the node's name in a message; see <see cref="IsOutdated"/>.</summary>
+    public string OutdatedReason => UpgradeGate.DescribeOutdated(Description.DaemonVersion);
 
     /// <summary>The node is not down and has overlay networking, but its version lacks the capability.</summary>
     public bool IsOutdatedFor(AgentCapabilities capability) =>
