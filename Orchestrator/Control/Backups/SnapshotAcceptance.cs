@@ -1,4 +1,4 @@
-using Orchestrator.Control.Legacy;
+using Orchestrator.Control.StoredData;
 
 namespace Orchestrator.Control.Backups;
 

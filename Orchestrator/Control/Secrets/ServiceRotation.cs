@@ -1,6 +1,6 @@
-using Orchestrator.Control.Legacy;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.StoredData;
 
 namespace Orchestrator.Control.Secrets;
 

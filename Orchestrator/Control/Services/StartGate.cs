@@ -1,5 +1,5 @@
-using Orchestrator.Control.Legacy;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.StoredData;
 
 namespace Orchestrator.Control.Services;
 

@@ -1,5 +1,5 @@
-using Orchestrator.Control.Legacy;
 using Orchestrator.Control.Services;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Serialization;
 

@@ -1,4 +1,4 @@
-using Orchestrator.Control.Legacy;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Stacks;

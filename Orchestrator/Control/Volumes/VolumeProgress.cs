@@ -1,3 +1,5 @@
+using Orchestrator.Control.StoredData;
+
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Updates <see cref="Volume"/> records from task statuses. Each record is one node's copy of a named volume,

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Networks;
-using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Volumes;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 

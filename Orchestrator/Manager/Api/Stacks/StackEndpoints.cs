@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Control;
 using Orchestrator.Control.Stacks;
+using Orchestrator.Control.StoredData;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;

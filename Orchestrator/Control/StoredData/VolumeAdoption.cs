@@ -1,4 +1,6 @@
-namespace Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.StoredData;
 
 /// <summary>Creates records for the volumes that were in use before the cluster tracked volumes. Each record describes
 /// one node's copy of a volume. A copy is either bound, so that every task that mounts the volume must run on its node,

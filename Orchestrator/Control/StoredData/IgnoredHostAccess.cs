@@ -1,6 +1,6 @@
 using Orchestrator.Control.Scheduling;
 
-namespace Orchestrator.Control.Stacks;
+namespace Orchestrator.Control.StoredData;
 
 /// <summary>Versions 0.1 and 0.2 ignored the Compose keys <c>privileged</c>, <c>devices</c> and <c>pid</c>. Services
 /// created by those versions keep running without that host access until a node allows it. Pure.</summary>

@@ -1,6 +1,6 @@
 using Orchestrator.Control.Backups;
 
-namespace Orchestrator.Control.Legacy;
+namespace Orchestrator.Control.StoredData;
 
 /// <summary>Finds the suspect snapshots among the legacy ones, which are from before version 0.4. A snapshot is suspect
 /// if it was taken after the volume had lost its data, as when a failover replaced the volume with an empty one. A

@@ -1,6 +1,6 @@
 using Orchestrator.Control.Services;
 
-namespace Orchestrator.Control.Legacy;
+namespace Orchestrator.Control.StoredData;
 
 /// <summary>Infers from its services whether a stack's newest revision has failed. This is needed for revisions that
 /// were stored while a manager ran version 0.4: they have no <see cref="Deployment"/> record. Pure.</summary>

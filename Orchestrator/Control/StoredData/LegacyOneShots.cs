@@ -1,6 +1,6 @@
 using Orchestrator.Control.Stacks;
 
-namespace Orchestrator.Control.Legacy;
+namespace Orchestrator.Control.StoredData;
 
 /// <summary>Recognizes what a rollback of version 0.5 or earlier has done to a migration. Such a rollback stored no
 /// hold: it left the migration's newer spec in place, and only turned its retries off. Pure.</summary>
