@@ -53,4 +53,4 @@ jobs:
           home=$GITHUB_SERVER_URL/$GH_REPO tag=$GITHUB_REF_NAME
           gh release create "$tag" ./* --draft --verify-tag --title "swarmnet ${tag#v}" --notes \
             "[Install]($home/blob/$tag/docs/start/install.md) with \`RELEASE=$home/releases/download/$tag\`.
-          Before an upgrade, read the [upgrade notes]($home/blob/$tag/docs/reference/upgrade-notes.md)."
+          Before an upgrade, read the [changelog]($home/blob/$tag/CHANGELOG.md)."
