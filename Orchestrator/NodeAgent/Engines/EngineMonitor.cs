@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
 using Orchestrator.Core.Names;
-using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Core.Upgrades;
 using Orchestrator.NodeAgent.Images;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Tasks;
@@ -51,7 +51,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         TryUpdateDescription();
     }
 
-    /// <summary>From now on, managers of any version assign no tasks to the node.</summary>
+    /// <summary>From now on, the managers assign no tasks to the node.</summary>
     public void OnHostShutdown()
     {
         _isHostStopping = true;
@@ -158,12 +158,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         EngineLabels = reported.EngineLabels.SetItems(agent.Options.EngineLabels.RemoveRange(DerivedLabels.All)),
         DaemonVersion = agent.Options.DaemonVersion,
         Reserved = agent.Options.Reserved,
-        Capabilities = OptionRules.SupportedCapabilities | AgentCapabilities.OneOffs // OneOffs is for exec --new
-            | AgentCapabilities.Conditions | AgentCapabilities.MultiTenancy | AgentCapabilities.ServiceNames
-            | AgentCapabilities.VolumeTransfers | AgentCapabilities.Plugins | AgentCapabilities.CaRotation
-            | AgentCapabilities.UsageReports | AgentCapabilities.SecretDrivers | AgentCapabilities.NoNewPrivileges
-            | AgentCapabilities.WriterClaims
-            | AgentCapabilities.DataSafety | AgentCapabilities.SafeRestores // backup and restore safeguards
+        Capabilities = VersionCapabilities.All
             | (agent.Runtime is IVolumeRuntime ? AgentCapabilities.Volumes : 0)
             | (agent.Files.IsAvailable ? AgentCapabilities.TaskFiles : 0) | PrivilegePolicy.Allowed(agent),
     };
