@@ -5,7 +5,7 @@ namespace Orchestrator.Raft;
 /// <summary>A command in the log, with the client ID and sequence number that deduplicate it.</summary>
 /// <remarks>Little-endian layout: marker, version and flags (1 byte each), client ID (16 bytes), start index, sequence,
 /// lowest outstanding and term (8 bytes each), then the command. No MessagePack value begins with the marker byte,
-/// which distinguishes envelopes from the bare commands written before version 0.1.</remarks>
+/// which distinguishes envelopes from bare commands.</remarks>
 internal readonly record struct CommandEnvelope
 {
     public const int HeaderSize = 51;

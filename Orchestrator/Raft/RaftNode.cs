@@ -38,7 +38,7 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
 
     /// <summary>Restores the latest snapshot. Later entries are applied once the group confirms them.</summary>
     /// <remarks>Blocks; call it before serving.</remarks>
-    /// <exception cref="LogException">in use, newer version, corrupt, another node's, or the disk fails</exception>
+    /// <exception cref="LogException">in use, other version, corrupt, another node's, or the disk fails</exception>
     /// <exception cref="ArgumentException">the options are invalid</exception>
     public static RaftNode Open(RaftNodeOptions options, RaftContext context)
     {

@@ -10,7 +10,7 @@ namespace Orchestrator.Raft;
 /// <summary>The replicated state: the state machine, and the client sessions that deduplicate commands.</summary>
 /// <remarks>
 /// A snapshot is <see cref="CommandEnvelope.Mark"/>, a version, the length of the sessions (4 bytes, little-endian),
-/// the sessions and the state machine's snapshot. Snapshots and commands without the mark predate version 0.1.
+/// the sessions and the state machine's snapshot. Snapshots and commands without the mark have no sessions.
 /// </remarks>
 internal sealed class ReplicatedState(IStateMachine machine)
 {

@@ -36,7 +36,7 @@ public sealed class DurableLog : IDisposable
     /// <summary>0 if unknown: before the first entry, or after the whole log was truncated.</summary>
     public ulong LastTerm { get; private set; }
 
-    /// <summary>The IDs of the segments' encryption keys; 0 for an unencrypted segment.</summary>
+    /// <summary>The IDs of the segments' encryption keys.</summary>
     public IEnumerable<ulong> KeyIds => _segments.Select(segment => segment.KeyId);
 
     /// <summary>Verifies the log, truncates a torn tail, and ensures that every replayed entry is durable.</summary>

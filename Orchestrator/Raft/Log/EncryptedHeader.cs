@@ -8,7 +8,7 @@ namespace Orchestrator.Raft.Log;
 /// two are the "purpose" of the key derivation (HKDF's info), so a file cannot be passed off under another name or
 /// kind.</remarks>
 /// <param name="Number">depends on the kind of file; for a snapshot, the length of the plaintext</param>
-/// <param name="KeyId">the ID of the long-lived key; 0 if not encrypted (format 1)</param>
+/// <param name="KeyId">the ID of the long-lived key</param>
 internal sealed record EncryptedHeader(ulong Number, ulong KeyId, ReadOnlyMemory<byte> Bytes)
 {
     public const int Size = 64;
@@ -32,10 +32,10 @@ internal sealed record EncryptedHeader(ulong Number, ulong KeyId, ReadOnlyMemory
     }
 
     /// <summary>Null when these are not the bytes of an intact header of this kind.</summary>
-    /// <exception cref="LogException">a newer program wrote it</exception>
+    /// <exception cref="LogException">the format version is unsupported</exception>
     public static EncryptedHeader? Read(ReadOnlySpan<byte> source, ReadOnlySpan<byte> kind, string path)
     {
-        if (FileHeader.ReadVersion(source, kind, path) != FileHeader.Version || !IsIntact(source, CheckedSize))
+        if (!FileHeader.IsValid(source, kind, path) || !IsIntact(source))
             return null;
         return new EncryptedHeader(
             BinaryPrimitives.ReadUInt64LittleEndian(source[FileHeader.Size..]),
@@ -43,14 +43,14 @@ internal sealed record EncryptedHeader(ulong Number, ulong KeyId, ReadOnlyMemory
             source[..Size].ToArray());
     }
 
-    /// <summary>Whether the checked bytes are followed by their checksum and the end mark.</summary>
-    public static bool IsIntact(ReadOnlySpan<byte> header, int checkedSize) =>
-        header.Length >= checkedSize + (2 * sizeof(uint)) && Crc32C.IsIntact(header, checkedSize)
-        && BinaryPrimitives.ReadUInt32LittleEndian(header[(checkedSize + sizeof(uint))..]) == EndMark;
-
     /// <exception cref="LogException">the key is missing</exception>
     public AtRestCipher Cipher(LogKeys keys, string path) => new(
         keys.Find(KeyId, path).Bytes,
         Bytes.Span.Slice(SaltOffset, AtRestCipher.SaltSize),
         Bytes.Span[..PurposeSize]);
+
+    /// <summary>Whether the checked bytes are followed by their checksum and the end mark.</summary>
+    private static bool IsIntact(ReadOnlySpan<byte> header) =>
+        header.Length >= Size && Crc32C.IsIntact(header, CheckedSize)
+        && BinaryPrimitives.ReadUInt32LittleEndian(header[(CheckedSize + sizeof(uint))..]) == EndMark;
 }

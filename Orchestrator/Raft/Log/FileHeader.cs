@@ -8,11 +8,7 @@ internal static class FileHeader
 {
     public const int Size = 16;
 
-    /// <summary>Format 1, from before swarmnet 0.1, had neither encryption nor members.</summary>
-    public const uint FirstVersion = 1;
-
-    public const uint Version = 2;
-
+    private const uint Version = 2;
     private const int CheckedSize = 12;
 
     public static ReadOnlySpan<byte> Segment => "swarmlog"u8;
@@ -29,17 +25,26 @@ internal static class FileHeader
         Crc32C.WriteAfter(target, CheckedSize);
     }
 
-    /// <summary>The format version, from 1; null when the bytes are not such a header.</summary>
-    /// <exception cref="LogException">when a newer program wrote it</exception>
-    public static uint? ReadVersion(ReadOnlySpan<byte> source, ReadOnlySpan<byte> kind, string path)
+    /// <summary>Whether the bytes begin with an intact header of this kind.</summary>
+    /// <exception cref="LogException">the header is intact, but has another format version</exception>
+    public static bool IsValid(ReadOnlySpan<byte> source, ReadOnlySpan<byte> kind, string path)
     {
         if (source.Length < Size || !source[..8].SequenceEqual(kind) || !Crc32C.IsIntact(source, CheckedSize))
-            return null;
+            return false;
         var version = BinaryPrimitives.ReadUInt32LittleEndian(source[8..]);
         if (version > Version)
             throw new LogException(LogFailure.NewerVersion, $"{path} has format version {version}, but this swarmnet "
                 + $"reads only versions up to {Version}: a newer swarmnet wrote the directory. Start that version or a "
                 + "later one. Nothing was changed.");
-        return version == 0 ? null : version;
+        if (version is > 0 and < Version)
+            throw new LogException(LogFailure.ObsoleteVersion, $"{path} has format version {version}, but this "
+                + $"swarmnet reads only version {Version}: an unreleased build wrote the file. Create a backup with "
+                + "the swarmnet that last used the directory, and restore it with this one. Nothing was changed.");
+        return version == Version;
     }
+
+    /// <summary>Accepts a damaged header, which the file's reader reports or repairs.</summary>
+    /// <inheritdoc cref="IsValid" path="/exception"/>
+    public static void RequireSupportedVersion(FileWindow window, ReadOnlySpan<byte> kind) =>
+        _ = IsValid(window.Peek(0, Size), kind, window.Path);
 }

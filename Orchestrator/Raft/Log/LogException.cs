@@ -14,6 +14,8 @@ public enum LogFailure
 
     NewerVersion,
 
+    ObsoleteVersion,
+
     /// <summary>Stored data is altered or missing. Nothing was truncated or repaired.</summary>
     Corrupt,
 

@@ -63,7 +63,7 @@ public sealed class LogKeys
             + $"{_path}. Nothing was changed. Files from different directories or different points in time were mixed. "
             + Corruption.Remedy);
 
-    /// <param name="id">the ID of a file's key; 0 if the file needs no key</param>
+    /// <param name="id">the ID of a file's key; 0 if it is unknown</param>
     public bool Lacks(ulong id) => id != 0 && !Array.Exists(_keys, key => key.Id == id);
 
     /// <summary>Returns when a new active key is durable.</summary>
@@ -114,7 +114,7 @@ public sealed class LogKeys
 
     private static LogKey[] Parse(byte[] bytes, string path)
     {
-        var intact = FileHeader.ReadVersion(bytes, FileHeader.Keys, path) is not null
+        var intact = FileHeader.IsValid(bytes, FileHeader.Keys, path)
             && bytes.Length > KeysOffset + sizeof(uint)
             && Crc32C.IsIntact(bytes, bytes.Length - sizeof(uint));
         var count = intact ? BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(FileHeader.Size)) : 0;

@@ -23,23 +23,21 @@ public sealed record StoredMember
 /// <summary>The file <c>hardstate</c>, replaced as a whole.</summary>
 /// <remarks>
 /// File header, term u64, vote u64, member id u64, lengths of node id and membership (u32 each), node id, membership,
-/// CRC-32C. Format 1: file header, term u64, lengths of node id and vote (u16 each), node id, vote, CRC-32C.
+/// CRC-32C.
 /// </remarks>
 public sealed class MemberFile(string directory, ILogDisk disk)
 {
     private const int MaxNode = 255;
     private const int TextOffset = FileHeader.Size + 32;
-    private const int FirstFormatTextOffset = FileHeader.Size + 12;
 
     private readonly string _path = Path.Combine(directory, DataFiles.HardState);
 
     /// <summary>Null when this directory was never used.</summary>
-    /// <param name="assumed">supplies the member ID and membership, which format 1 does not store</param>
-    /// <exception cref="LogException">damaged, missing, or written by a newer version</exception>
-    internal LoadedMember? Load(StoredMember assumed)
+    /// <exception cref="LogException">damaged, missing, or in an unsupported format version</exception>
+    internal StoredMember? Load()
     {
         if (File.Exists(_path))
-            return Parse(AtomicFile.Read(_path), assumed) ?? throw Corruption.At(_path, 0, "checksum mismatch");
+            return Parse(AtomicFile.Read(_path)) ?? throw Corruption.At(_path, 0, "checksum mismatch");
         if (DataFiles.Indexes(directory, DataFiles.SegmentSuffix) is []
             && DataFiles.Indexes(directory, DataFiles.SnapshotSuffix) is [])
             return null;
@@ -68,17 +66,10 @@ public sealed class MemberFile(string directory, ILogDisk disk)
         return bytes;
     }
 
-    private LoadedMember? Parse(byte[] bytes, StoredMember assumed)
+    private StoredMember? Parse(byte[] bytes)
     {
-        var version = FileHeader.ReadVersion(bytes, FileHeader.HardState, _path);
-        if (version is null || !Crc32C.IsIntact(bytes, bytes.Length - sizeof(uint)))
-            return null;
-        return version == FileHeader.FirstVersion ? ParseFirstFormat(bytes, assumed) : ParseCurrentFormat(bytes);
-    }
-
-    private static LoadedMember? ParseCurrentFormat(byte[] bytes)
-    {
-        if (bytes.Length < TextOffset + sizeof(uint))
+        if (!FileHeader.IsValid(bytes, FileHeader.HardState, _path) || bytes.Length < TextOffset + sizeof(uint)
+            || !Crc32C.IsIntact(bytes, bytes.Length - sizeof(uint)))
             return null;
         var body = bytes.AsSpan(FileHeader.Size);
         var nodeLength = BinaryPrimitives.ReadUInt32LittleEndian(body[24..]);
@@ -86,33 +77,12 @@ public sealed class MemberFile(string directory, ILogDisk disk)
         if (bytes.Length != (long)TextOffset + nodeLength + initialLength + sizeof(uint))
             return null;
         var vote = new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(body[8..]));
-        return new LoadedMember(IsFirstFormat: false, new StoredMember
+        return new StoredMember
         {
             Id = new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(body[16..])),
             Node = Encoding.UTF8.GetString(bytes, TextOffset, (int)nodeLength),
             HardState = new HardState(BinaryPrimitives.ReadUInt64LittleEndian(body), vote),
             Initial = MembershipCodec.Decode(bytes.AsSpan(TextOffset + (int)nodeLength, (int)initialLength)),
-        });
-    }
-
-    /// <summary>Format 1, from before version 0.1, had a single manager, so any vote is for itself.</summary>
-    private static LoadedMember? ParseFirstFormat(byte[] bytes, StoredMember assumed)
-    {
-        if (bytes.Length < FirstFormatTextOffset + sizeof(uint))
-            return null;
-        var body = bytes.AsSpan(FileHeader.Size);
-        var nodeLength = BinaryPrimitives.ReadUInt16LittleEndian(body[8..]);
-        var voteLength = BinaryPrimitives.ReadUInt16LittleEndian(body[10..]);
-        if (bytes.Length != FirstFormatTextOffset + nodeLength + voteLength + sizeof(uint))
-            return null;
-        return new LoadedMember(IsFirstFormat: true, assumed with
-        {
-            Node = Encoding.UTF8.GetString(bytes, FirstFormatTextOffset, nodeLength),
-            HardState = new HardState(
-                BinaryPrimitives.ReadUInt64LittleEndian(body), voteLength == 0 ? MemberId.None : assumed.Id),
-        });
+        };
     }
 }
-
-/// <param name="IsFirstFormat">the file has format 1, so the member ID and membership are the assumed ones</param>
-internal sealed record LoadedMember(bool IsFirstFormat, StoredMember Member);

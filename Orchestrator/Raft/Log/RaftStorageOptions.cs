@@ -29,7 +29,7 @@ internal sealed record RaftStorageOptions
     public long KeptBytes { get; init; } = 8 * 1024 * 1024;
 }
 
-/// <summary>The identity for a new directory, or for one that is upgraded from format 1.</summary>
+/// <summary>The identity for a new directory.</summary>
 /// <param name="Initial">the initial membership: this member as the only voter, or empty for a host that waits to
-/// join. Format 1 had a single manager, so it requires the former</param>
+/// join</param>
 public sealed record NewMember(MemberId Id, Membership Initial);

@@ -10,8 +10,7 @@ namespace Orchestrator.Raft.Log;
 /// each time that the file is opened for writing, and a counter (u32). It therefore does not repeat when an offset is
 /// rewritten after truncation or a crash, or when a copy of the directory is restored.
 /// </remarks>
-/// <param name="cipher">null for unencrypted records, which can be read but not written</param>
-internal sealed class RecordCipher(AtRestCipher? cipher) : IDisposable
+internal sealed class RecordCipher(AtRestCipher cipher) : IDisposable
 {
     public const int Overhead = AtRestCipher.NonceSize + AtRestCipher.TagSize;
 
@@ -28,7 +27,7 @@ internal sealed class RecordCipher(AtRestCipher? cipher) : IDisposable
     /// <param name="target">the plaintext's length plus <see cref="Overhead"/></param>
     public void Seal(ReadOnlySpan<byte> plain, Span<byte> target, ReadOnlySpan<byte> associated)
     {
-        Invariant.Require(cipher is not null && _left > 0, "nonces are never used twice");
+        Invariant.Require(_left > 0, "nonces are never used twice");
         BinaryPrimitives.WriteUInt32LittleEndian(_nonce.AsSpan(sizeof(ulong)), _left--);
         _nonce.CopyTo(target);
         cipher.Seal(_nonce, plain, target[_nonce.Length..], associated);
@@ -37,8 +36,6 @@ internal sealed class RecordCipher(AtRestCipher? cipher) : IDisposable
     /// <summary>Returns the plaintext; null if authentication fails.</summary>
     public byte[]? Open(ReadOnlySpan<byte> record, ReadOnlySpan<byte> associated)
     {
-        if (cipher is null)
-            return record.ToArray();
         if (record.Length < Overhead)
             return null;
         var plain = new byte[record.Length - Overhead];
@@ -46,5 +43,5 @@ internal sealed class RecordCipher(AtRestCipher? cipher) : IDisposable
         return cipher.TryOpen(nonce, record[nonce.Length..], plain, associated) ? plain : null;
     }
 
-    public void Dispose() => cipher?.Dispose();
+    public void Dispose() => cipher.Dispose();
 }

@@ -9,7 +9,7 @@ namespace Orchestrator.Raft.Log;
 /// CRC-32C of the stored payload · CRC-32C of the 36 bytes before. The header checksum distinguishes a damaged length
 /// from a short file. Both marks are non-zero, so an unwritten first or last sector is detected. The payload is
 /// encrypted by <see cref="RecordCipher"/>, with kind, term and index as associated data. Its checksum distinguishes
-/// damage from tampering and needs no key. Format 1 stores the payload unencrypted.
+/// damage from tampering and needs no key.
 /// </remarks>
 internal static class RecordFormat
 {

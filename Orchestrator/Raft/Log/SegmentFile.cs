@@ -15,8 +15,7 @@ internal sealed record SegmentFile(FileWindow Window, EncryptedHeader Header, Re
             var header = SegmentHeader.Read(window, firstIndex)
                 ?? throw Corruption.At(window.Path, 0, "the segment header is damaged");
             window.IgnoreZeros(header.Bytes.Length); // preallocated space; no record ends with a zero
-            var cipher = header.KeyId == 0 ? null : header.Cipher(env.Keys, window.Path);
-            return new SegmentFile(window, header, new RecordCipher(cipher));
+            return new SegmentFile(window, header, new RecordCipher(header.Cipher(env.Keys, window.Path)));
         }
         catch
         {
@@ -33,5 +32,5 @@ internal sealed record SegmentFile(FileWindow Window, EncryptedHeader Header, Re
 }
 
 /// <param name="First">index of its first entry</param>
-/// <param name="KeyId">the ID of its encryption key; 0 = none</param>
+/// <param name="KeyId">the ID of its encryption key</param>
 internal readonly record struct Segment(ulong First, ulong KeyId);

@@ -6,9 +6,8 @@ namespace Orchestrator.Raft.Log;
 internal sealed class SegmentWriter(LogEnv env, DiskFile file, EncryptedHeader header) : IDisposable
 {
     private readonly DiskFile _file = file;
-    private readonly RecordCipher _cipher = header.KeyId == 0
-        ? new RecordCipher(null)
-        : RecordCipher.ForWriting(header.Cipher(env.Keys, file.Path), env.Keys.Random);
+    private readonly RecordCipher _cipher =
+        RecordCipher.ForWriting(header.Cipher(env.Keys, file.Path), env.Keys.Random);
 
     private long _length;
 

@@ -9,15 +9,11 @@ namespace Orchestrator.Raft.Log;
 /// <remarks>
 /// File header, index u64, term u64, state length u64, membership length u32, CRC-32C of the membership, CRC-32C of the
 /// state, 8 zero bytes, CRC-32C of the preceding 60 bytes. On disk it is stored in an <see cref="EncryptedFile"/>.
-/// Format 1 is unencrypted and has no membership. Its 48-byte header: file header, index, term, state length, CRC-32C
-/// of the state, CRC-32C of the header.
 /// </remarks>
 internal static class SnapshotContent
 {
     private const int HeaderSize = 64;
     private const int CheckedSize = 60;
-    private const int FirstFormatHeaderSize = 48;
-    private const int FirstFormatCheckedSize = 44;
 
     /// <param name="state">called twice: the header needs the length and the checksum before the state follows</param>
     public static StreamedContent Of(LogPosition position, Membership membership, Action<IBufferWriter<byte>> state)
@@ -43,11 +39,11 @@ internal static class SnapshotContent
     }
 
     /// <summary>Null if the content is corrupt.</summary>
-    /// <exception cref="LogException">a newer program wrote it</exception>
+    /// <exception cref="LogException">the format version is unsupported</exception>
     public static StoredSnapshot? Parse(ReadOnlyMemory<byte> content, string path)
     {
         var bytes = content.Span;
-        if (FileHeader.ReadVersion(bytes, FileHeader.SnapshotContent, path) is null || bytes.Length < HeaderSize
+        if (!FileHeader.IsValid(bytes, FileHeader.SnapshotContent, path) || bytes.Length < HeaderSize
             || !Crc32C.IsIntact(bytes, CheckedSize))
             return null;
         var membersLength = BinaryPrimitives.ReadUInt32LittleEndian(bytes[40..]);
@@ -74,20 +70,6 @@ internal static class SnapshotContent
             return null;
         var members = new byte[length];
         return reader.TryRead(HeaderSize, members) ? MembershipCodec.Decode(members) : null;
-    }
-
-    /// <param name="file">the whole file</param>
-    /// <param name="membership">supplied by the caller, because format 1 does not store it</param>
-    public static StoredSnapshot? ParseFirstFormat(ReadOnlyMemory<byte> file, Membership membership)
-    {
-        var bytes = file.Span;
-        if (bytes.Length < FirstFormatHeaderSize)
-            return null;
-        var state = file[FirstFormatHeaderSize..];
-        var intact = Crc32C.IsIntact(bytes, FirstFormatCheckedSize)
-            && BinaryPrimitives.ReadInt64LittleEndian(bytes[32..]) == state.Length
-            && BinaryPrimitives.ReadUInt32LittleEndian(bytes[40..]) == Crc32C.Of(state.Span);
-        return intact ? new StoredSnapshot(ReadPosition(bytes), membership, state) : null;
     }
 
     private static (long Length, uint Crc) Measure(Action<IBufferWriter<byte>> state, ByteSink sink)

@@ -1,21 +1,14 @@
-using Orchestrator.Raft.Algorithm;
-
 namespace Orchestrator.Raft.Log;
 
 /// <summary>One snapshot file: an encrypted <see cref="SnapshotContent"/>, named by its index.</summary>
 internal static class SnapshotFile
 {
     /// <summary>Null if the file is damaged or has another index.</summary>
-    /// <param name="initial">the membership to assume for a format 1 snapshot</param>
-    /// <exception cref="LogException">the file is unreadable, its key is missing, or its version is newer</exception>
-    public static StoredSnapshot? Load(LogEnv env, ulong index, Membership initial)
+    /// <exception cref="LogException">the file is unreadable, lacks its key, or has another version</exception>
+    public static StoredSnapshot? Load(LogEnv env, ulong index)
     {
         var path = DataFiles.Snapshot(env.Directory, index);
-        StoredSnapshot? snapshot = null;
-        if (IsFirstFormat(path))
-            snapshot = SnapshotContent.ParseFirstFormat(AtomicFile.Read(path), initial);
-        else if (Content(env, path) is { } content)
-            snapshot = SnapshotContent.Parse(content, path);
+        var snapshot = Content(env, path) is { } content ? SnapshotContent.Parse(content, path) : null;
         return snapshot?.Position.Index == index ? snapshot : null;
     }
 
@@ -40,14 +33,7 @@ internal static class SnapshotFile
         }
     }
 
-    public static bool IsFirstFormat(string path)
-    {
-        using var window = new FileWindow(path);
-        var header = window.Peek(0, FileHeader.Size);
-        return FileHeader.ReadVersion(header, FileHeader.Snapshot, path) == FileHeader.FirstVersion;
-    }
-
-    /// <summary>The ID of the file's encryption key; 0 if the file is unencrypted or damaged.</summary>
+    /// <summary>The ID of the file's encryption key; 0 if the file is damaged.</summary>
     public static ulong KeyId(string path)
     {
         using var window = new FileWindow(path);

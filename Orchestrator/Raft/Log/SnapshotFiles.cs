@@ -20,13 +20,13 @@ public sealed partial class SnapshotFiles(LogEnv env)
     public ulong CompactIndex => Indexes() is [.., var older, _] ? older : 0;
 
     /// <summary>The newest snapshot that can be read, and which newer ones cannot.</summary>
-    /// <param name="initial">the membership for format 1 files; snapshots of other Raft groups are ignored</param>
+    /// <param name="initial">identifies the Raft group; snapshots of other groups are ignored</param>
     internal LoadedSnapshot Load(Membership initial)
     {
         var damaged = ImmutableArray.CreateBuilder<ulong>();
         foreach (var index in Indexes().Reverse().Where(index => !IsOfOtherGroup(index, initial)))
         {
-            if (SnapshotFile.Load(env, index, initial) is { } snapshot)
+            if (SnapshotFile.Load(env, index) is { } snapshot)
             {
                 _newest = index;
                 return new LoadedSnapshot(snapshot, damaged.ToImmutable());
@@ -46,7 +46,7 @@ public sealed partial class SnapshotFiles(LogEnv env)
             env.Disk.FlushDirectory(env.Directory);
     }
 
-    /// <summary>Deletes old snapshots whose encryption key is gone. Up to v0.2, a power cut could leave them.</summary>
+    /// <summary>Deletes superseded snapshots whose encryption key is gone. Older directories may have them.</summary>
     public void DropKeyless()
     {
         var older = Indexes().Where(index => index < Newest).Select(index => DataFiles.Snapshot(env.Directory, index));
@@ -66,14 +66,6 @@ public sealed partial class SnapshotFiles(LogEnv env)
             env.Disk.Delete(DataFiles.Snapshot(env.Directory, index));
             env.Disk.FlushDirectory(env.Directory);
         }
-    }
-
-    /// <summary>Rewrites format 1 snapshots, encrypted and with the membership.</summary>
-    public void Upgrade(Membership initial)
-    {
-        foreach (var index in Indexes().Where(i => SnapshotFile.IsFirstFormat(DataFiles.Snapshot(env.Directory, i))))
-            if (SnapshotFile.Load(env, index, initial) is { } snapshot)
-                SnapshotFile.Write(env, index, Content(snapshot));
     }
 
     /// <summary>Writes durably, unless a newer snapshot exists, then deletes all but the last two.</summary>
@@ -102,10 +94,7 @@ public sealed partial class SnapshotFiles(LogEnv env)
 
     private bool IsOfOtherGroup(ulong index, Membership initial)
     {
-        var path = DataFiles.Snapshot(env.Directory, index);
-        if (SnapshotFile.IsFirstFormat(path))
-            return false;
-        using var reader = SnapshotFile.OpenContent(env, path);
+        using var reader = SnapshotFile.OpenContent(env, DataFiles.Snapshot(env.Directory, index));
         return reader is not null && SnapshotContent.ReadMembership(reader) is { } members
             && members.Incarnation != initial.Incarnation;
     }

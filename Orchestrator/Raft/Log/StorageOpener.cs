@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Orchestrator.Core.Primitives;
 using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
@@ -46,18 +45,17 @@ internal sealed class StorageOpener(RaftStorageOptions options, ILogDisk disk, A
 
     private OpenedStorage Recover(DirectoryLock dirLock, ILogger logger)
     {
-        LogDirectory.Clean(disk, _directory);
+        RequireSupportedVersions();
         var loaded = LoadMember();
-        var member = loaded?.Member ?? NewMember;
-        var isCurrentFormat = loaded is { IsFirstFormat: false }; // false for a new or unencrypted (format 1) directory
-        var env = OpenEnv(mayCreateKeys: !isCurrentFormat, logger);
+        LogDirectory.Clean(disk, _directory);
+        var member = loaded ?? NewMember;
+        var env = OpenEnv(mayCreateKeys: loaded is null, logger);
         var snapshots = new SnapshotFiles(env);
         var snapshot = snapshots.Load(member.Initial);
         var entries = new RecoveredEntries(snapshot.Start.Snapshot.Index, options);
         var log = DurableLog.Open(env, snapshot.Start, entries.Add);
-        if (!isCurrentFormat)
-            MemberFile.Save(member); // before snapshots are rewritten, so that all have the same member ID
-        snapshots.Upgrade(member.Initial); // from the unencrypted format 1
+        if (loaded is null)
+            MemberFile.Save(member);
         snapshots.QuarantineDamaged(snapshot.Damaged);
         snapshots.DropKeyless(); // older snapshots whose encryption key is gone
         snapshots.DropOtherGroups(member.Initial); // left by a forced recovery
@@ -76,15 +74,27 @@ internal sealed class StorageOpener(RaftStorageOptions options, ILogDisk disk, A
         return new OpenedStorage(storage, state, snapshot.Snapshot);
     }
 
-    private LoadedMember? LoadMember()
+    /// <summary>Runs before any repair, so that a directory with a file of another version stays unchanged.</summary>
+    private void RequireSupportedVersions()
     {
-        var loaded = MemberFile.Load(NewMember);
-        if (loaded is { } known && known.Member.Node != options.Node)
+        foreach (var index in DataFiles.Indexes(_directory, DataFiles.SegmentSuffix))
+            Require(DataFiles.Segment(_directory, index), FileHeader.Segment);
+        foreach (var index in DataFiles.Indexes(_directory, DataFiles.SnapshotSuffix))
+            Require(DataFiles.Snapshot(_directory, index), FileHeader.Snapshot);
+
+        static void Require(string path, ReadOnlySpan<byte> kind)
+        {
+            using var window = new FileWindow(path);
+            FileHeader.RequireSupportedVersion(window, kind);
+        }
+    }
+
+    private StoredMember? LoadMember()
+    {
+        var loaded = MemberFile.Load();
+        if (loaded is not null && loaded.Node != options.Node)
             throw new LogException(LogFailure.WrongMember, $"data directory {_directory} belongs to member "
-                + $"{known.Member.Node}, but this member is {options.Node}. Give each member its own directory.");
-        Invariant.Require(
-            loaded is not { IsFirstFormat: true } || options.InitialMember.Initial.Members is [{ IsVoter: true }],
-            "format 1 is a single manager's");
+                + $"{loaded.Node}, but this member is {options.Node}. Give each member its own directory.");
         return loaded;
     }
 

@@ -27,7 +27,7 @@ public sealed record PeerHello
     /// <summary>The sender's <c>ip:port</c> for replies, which a lagging receiver may not know. May be empty.</summary>
     [Key(4)] public string Address { get; init; } = "";
 
-    /// <summary>The latest command format that the sender reads. Version 0.1 sends none.</summary>
+    /// <summary>The latest command format that the sender reads. The default applies if it sends none.</summary>
     [Key(5)] public int Format { get; init; } = 4;
 }
 

@@ -21,16 +21,15 @@ public sealed class StateFilesTests
     public void Term_vote_and_members_are_remembered_and_any_damage_to_them_is_refused()
     {
         var file = new MemberFile(_directory.Path, new PosixDisk());
-        Assert.That(file.Load(StorageBench.Member), Is.Null);
+        Assert.That(file.Load(), Is.Null);
         file.Save(StorageBench.Member);
         file.Save(StorageBench.Member with { HardState = new HardState(8, new MemberId(5)) });
-        var read = file.Load(StorageBench.Member with { Id = new MemberId(99), Node = "other" })!;
-        Assert.That(read.IsFirstFormat, Is.False);
-        Assert.That(read.Member.HardState, Is.EqualTo(new HardState(8, new MemberId(5))));
-        Assert.That((read.Member.Id, read.Member.Node), Is.EqualTo((StorageBench.Member.Id, "node-1")));
-        Assert.That(read.Member.Initial.Members, Is.EqualTo(StorageBench.Member.Initial.Members));
+        var read = file.Load()!;
+        Assert.That(read.HardState, Is.EqualTo(new HardState(8, new MemberId(5))));
+        Assert.That((read.Id, read.Node), Is.EqualTo((StorageBench.Member.Id, "node-1")));
+        Assert.That(read.Initial.Members, Is.EqualTo(StorageBench.Member.Initial.Members));
         Damages.EachByte(Path.Combine(_directory.Path, DataFiles.HardState), at =>
-            Assert.That(() => file.Load(StorageBench.Member), Throws.TypeOf<LogException>(), $"byte {at} went unnoticed"));
+            Assert.That(() => file.Load(), Throws.TypeOf<LogException>(), $"byte {at} went unnoticed"));
     }
 
     [Test]
@@ -38,7 +37,7 @@ public sealed class StateFilesTests
     {
         File.WriteAllBytes(DataFiles.Segment(_directory.Path, 1), new byte[64]);
         var file = new MemberFile(_directory.Path, new PosixDisk());
-        Assert.That(() => file.Load(StorageBench.Member),
+        Assert.That(() => file.Load(),
             Throws.TypeOf<LogException>().With.Message.Contains("hardstate"));
     }
 
